@@ -45,7 +45,6 @@ import type { ClientListener } from './broker/network/client-listener.ts';
 import type { MemoryBudget } from './broker/network/memory-budget.ts';
 import { firstUsersOf } from './broker/network/sasl-servers.ts';
 import { RetentionHold } from './broker/partition/retention-hold.ts';
-import { TRANSACTIONS_FEATURE_LEVEL } from './broker/partition/transaction.ts';
 import { PatientDisk } from './broker/patient-disk.ts';
 import { ownNamesOf, refuseHttpRequest } from './broker/refuse-http-request.ts';
 import { registeredBrokers } from './broker/registered-brokers.ts';
@@ -165,7 +164,6 @@ export class BrokerInstance {
   #partitions: Partitions | undefined;
   #services: ClusterServices | undefined;
   #coordinator: GroupCoordinator | undefined;
-  /** Undefined: this version knows no transactions. */
   #transactions: TransactionCoordinator | undefined;
   #lake: Lake | undefined;
   #hold: RetentionHold | undefined;
@@ -511,13 +509,12 @@ export class BrokerInstance {
     });
     this.#coordinator = coordinator;
     const environment = this.#machine;
-    const topics = [groupTopic({ coordinator, environment, time, image: () => stateMachine.image })];
-    if ((this.#machine.highestFeatureLevel ?? HIGHEST_FEATURE_LEVEL) >= TRANSACTIONS_FEATURE_LEVEL) {
-      const options = { cluster: controller, groups: driver, partitions, environment, time, config };
-      this.#transactions = createTransactionCoordinator(options);
-      topics.push(transactionTopic(this.#transactions, options));
-    }
-    partitions.useCoordinators(topics);
+    const options = { cluster: controller, groups: driver, partitions, environment, time, config };
+    this.#transactions = createTransactionCoordinator(options);
+    partitions.useCoordinators([
+      groupTopic({ coordinator, environment, time, image: () => stateMachine.image }),
+      transactionTopic(this.#transactions, options),
+    ]);
     return coordinator;
   }
 
@@ -616,7 +613,7 @@ export class BrokerInstance {
       authorizer: this.#authorizer,
       quotas: replicas.quotas,
       coordinator,
-      transactions: this.#transactions,
+      transactions: this.#transactions!,
       lake: this.#lake,
       restores: this.#restores,
       remote: this.#remote,

@@ -53,7 +53,7 @@ export interface ServedParts {
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
   readonly coordinator: GroupCoordinator;
-  readonly transactions: TransactionCoordinator | undefined;
+  readonly transactions: TransactionCoordinator;
   readonly lake: Lake | undefined;
   readonly restores: Restores | undefined;
   readonly remote: RemoteStorage | undefined;
@@ -151,9 +151,7 @@ export class ClientFront {
       space: () => disk.space(),
     });
     for (const handler of groupHandlers(coordinator, transactions)) handlers.add(handler);
-    if (transactions !== undefined) {
-      for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
-    }
+    for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
     handlers.add(lakeHandler(lake));
     handlers.add(restoreHandler(restores));
     handlers.add(doctorHandler(parts));

@@ -1,16 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { groupHandlers } from '../src/broker/handlers/group-handlers.ts';
-import { createHandlers } from '../src/broker/handlers/handlers.ts';
 import { ALL_APIS, apiName } from '../src/kafka-protocol/api-keys.ts';
-import { FakeBroker } from './fakes/fake-broker.ts';
+import { kafkaHandlers } from './fakes/kafka-handlers.ts';
 
 /** `| 0 | Produce | 0–11 | …` */
 const ROW = /^\| (\d+) \| (\w+) \| (\d+)(?:–(\d+))? \|/;
 
 test('docs/kafka-compatibility.md names the APIs and versions that are served', () => {
-  const handlers = createHandlers(new FakeBroker().services);
-  for (const handler of groupHandlers({} as never)) handlers.add(handler);
+  const handlers = kafkaHandlers();
   const page = readFileSync(new URL('../docs/kafka-compatibility.md', import.meta.url), 'utf8');
   const rows = page.split('\n').flatMap((line) => {
     const [, key, name, min, max = min] = ROW.exec(line) ?? [];

@@ -1,15 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { groupHandlers } from '../src/broker/handlers/group-handlers.ts';
-import { createHandlers } from '../src/broker/handlers/handlers.ts';
 import { codeName, OPERATION, RESOURCE_TYPE } from '../src/kafka-protocol/acl-codes.ts';
-import { FakeBroker } from './fakes/fake-broker.ts';
+import { kafkaHandlers } from './fakes/kafka-handlers.ts';
 
 const RIGHT = /\b(?:TOPIC|GROUP|CLUSTER|TRANSACTIONAL_ID) [A-Z_]+/g;
 
 test('docs/security.md names the rights that handlers ask for', () => {
-  const handlers = createHandlers(new FakeBroker().services);
-  for (const handler of groupHandlers({} as never)) handlers.add(handler);
+  const handlers = kafkaHandlers();
   const asked = [...handlers.all()].map(({ api, access }) => [
     api.name,
     access.map((right) => `${codeName(RESOURCE_TYPE, right.resourceType)} ${codeName(OPERATION, right.operation)}`),

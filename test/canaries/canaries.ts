@@ -46,12 +46,6 @@ const MAY_LEAVE_ANNOUNCED_LEADER: Edit = {
   replace: 'true,',
 };
 
-/** Nobody can write in transactions before there is the feature level for it. */
-const WITH_TRANSACTIONS: readonly Edit[] = [
-  { file: 'src/std/feature-level.ts', find: 'HIGHEST_FEATURE_LEVEL = 7', replace: 'HIGHEST_FEATURE_LEVEL = 8' },
-  { file: 'src/broker/cluster/features.ts', find: '5, 6, 7]', replace: '5, 6, 7, 8]' },
-];
-
 export const CANARIES: readonly Canary[] = [
   {
     name: 'commit-older-term',
@@ -1062,7 +1056,6 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/partition-reader.ts',
     find: "isolation === 'uncommitted' ? log.endOffset : lastStableOffset;",
     replace: 'log.endOffset;',
-    also: WITH_TRANSACTIONS,
   },
   {
     name: 'reader-in-front-of-aborted-records',
@@ -1071,7 +1064,6 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/transactions/committed-read.ts',
     find: 'if (run !== undefined) this.#add(',
     replace: 'if (run === undefined) this.#add(new Uint8Array(0));\n    else if (this.#hasNoGaps) this.#add(',
-    also: WITH_TRANSACTIONS,
   },
   {
     name: 'transactions-not-in-checkpoint',
@@ -1080,6 +1072,5 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/partition-state-machine.ts',
     find: 'PartitionTransactions.decode(state.transactions, this.#producers);',
     replace: 'new PartitionTransactions(this.#producers);',
-    also: WITH_TRANSACTIONS,
   },
 ];

@@ -352,14 +352,6 @@ describe('idempotent producer', () => {
     for (const value of ['a', 'b']) await send(value);
     expect(values(await consume(topic, 2))).toEqual(['a', 'b']);
   });
-
-  test('is told that there are no transactions', async () => {
-    const producer = kafka(1).producer({ transactionalId: 'tx', idempotent: true, maxInFlightRequests: 1 });
-    clients.push(producer);
-    await producer.connect();
-    await expect(producer.transaction()).rejects.toThrow(/coordinator/);
-    expect(errors).toEqual(expect.arrayContaining([expect.stringMatching(/version of API is not supported/)]));
-  });
 });
 
 describe('consumer groups', () => {

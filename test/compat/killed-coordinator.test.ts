@@ -4,8 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs, { type Producer } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { TRANSACTIONS_FEATURE_LEVEL } from '../../src/broker/partition/transaction.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
 import { until } from './test-cluster.ts';
@@ -112,7 +110,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-describe.skipIf(HIGHEST_FEATURE_LEVEL < TRANSACTIONS_FEATURE_LEVEL)('transactions', () => {
+describe('transactions', () => {
   test('are whole or not there at all, whichever broker dies', { timeout: 120_000 }, async () => {
     await Promise.all(IDS.map(start));
     const admin = kafka().admin();

@@ -56,7 +56,7 @@ export class TestCluster {
   readonly #ports: readonly Ports[];
   readonly #properties: Record<string, string | number | boolean>;
   readonly #instances = new Map<number, BrokerInstance>();
-  /** For what a released broker does not do yet. */
+  /** Brokers that start from now on act like an older version. */
   highestFeatureLevel: number | undefined;
 
   private constructor(claimed: ClaimedPorts, properties: Record<string, string | number | boolean>) {

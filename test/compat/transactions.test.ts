@@ -10,7 +10,6 @@ import {
 } from '@platformatic/kafka';
 import kafkajs, { type Admin, type Consumer, type Producer } from 'kafkajs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { TRANSACTIONS_FEATURE_LEVEL } from '../../src/broker/partition/transaction.ts';
 import { KafkaClient } from '../../src/client/kafka-client.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { describeProducersApi } from '../../src/kafka-protocol/messages/describe-producers.ts';
@@ -38,7 +37,7 @@ const kafka = () =>
   });
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3, {}, undefined, TRANSACTIONS_FEATURE_LEVEL);
+  cluster = await TestCluster.start(3);
   admin = kafka().admin();
   await admin.connect();
 });

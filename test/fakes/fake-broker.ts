@@ -31,6 +31,7 @@ import { Histogram } from '../../src/std/histogram.ts';
 import { SILENT_LOG } from '../../src/std/log.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
+import { fakeTransactions } from './fake-transactions.ts';
 
 export class FakePartition implements PartitionLog {
   readonly group: RaftGroup;
@@ -245,8 +246,10 @@ export class FakeBroker {
     }
     const voters = 'controller.quorum.voters=1@127.0.0.1:9192';
     const { config } = parseBrokerConfig(`node.id=1\n${voters}\nlog.dirs=/data\n${properties}`);
+    const cluster = this.#cluster();
     this.services = {
-      cluster: this.#cluster(),
+      cluster,
+      transactions: fakeTransactions({ cluster, clock: this.machine, timers: this.machine }),
       groups: { leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
       elections: {
         elect: (groupIds) => {

@@ -1,15 +1,19 @@
-/** The transaction coordinator of a {@link FakeBroker}, whose commands are applied one turn later and whose partitions confirm every end. */
+/** The transaction coordinator of a fake broker, whose commands are applied one turn later and whose partitions confirm every end. */
+
+import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
 import { decodeTransactionCommand } from '../../src/broker/transactions/transaction-command.ts';
 import type { TransactionCoordinator } from '../../src/broker/transactions/transaction-coordinator.ts';
 import { TransactionShard } from '../../src/broker/transactions/transaction-shard.ts';
 import { TransactionState } from '../../src/broker/transactions/transaction-state.ts';
 import { logIndex, term } from '../../src/std/brands.ts';
-import type { FakeBroker } from './fake-broker.ts';
 
 const CONFIG = { timeoutMaxMs: 2 ** 31 - 1, settleWaitMs: 10, idExpirationMs: 1_000_000 };
 
-export function fakeTransactions(broker: FakeBroker): TransactionCoordinator {
-  const { cluster, timers, clock } = broker.services;
+export function fakeTransactions({
+  cluster,
+  timers,
+  clock,
+}: Pick<HandlerServices, 'cluster' | 'timers' | 'clock'>): TransactionCoordinator {
   const state = new TransactionState();
   let index = 0;
   const shard: TransactionShard = new TransactionShard({

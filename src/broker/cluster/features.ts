@@ -10,7 +10,7 @@ export interface Feature {
 }
 
 /** The level by itself, for what Kafka has no feature for. */
-export const FEATURES: readonly Feature[] = [{ name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7] }];
+export const FEATURES: readonly Feature[] = [{ name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7, 8] }];
 
 /** Version of a feature at a feature level. */
 export function versionAt({ versions }: Feature, featureLevel: number): number {

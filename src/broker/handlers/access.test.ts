@@ -1,7 +1,7 @@
 /** What a client may do is asked before anything is looked up: who has no rights changes nothing, and can not tell what exists. */
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
-import { fakeCoordinator } from '../../../test/fakes/fake-coordinator.ts';
+import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import { type RequestVocabulary, randomRequest } from '../../../test/fakes/random-request.ts';
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
@@ -13,10 +13,10 @@ import type { HandlerTable } from '../network/dispatch.ts';
 import { type Acl, aclKey } from '../security/acl.ts';
 import { AclAuthorizer, type ClientRights } from '../security/authorizer.ts';
 import type { Right } from '../security/rights.ts';
+import type { TransactionPartition } from '../transactions/transaction-command.ts';
+import type { TransactionShard } from '../transactions/transaction-shard.ts';
 import { backupHandler, placementHandler, restoreHandler } from './controller-commands.ts';
 import { doctorHandler } from './doctor.ts';
-import { groupHandlers } from './group-handlers.ts';
-import { createHandlers } from './handlers.ts';
 import { lakeHandler } from './lake.ts';
 
 const REQUESTS_PER_VERSION = 12;
@@ -53,13 +53,13 @@ class Served {
         return Promise.resolve({ kind: 'done', result: { name: 't' } } as const);
       },
     };
-    this.handlers = createHandlers(this.broker.services);
+    this.handlers = kafkaHandlers(this.broker);
     const others = [
       lakeHandler(commands),
       doctorHandler({ findProblems: () => [], describe: () => ({}) }),
       ...[backupHandler, placementHandler, restoreHandler].map((create) => create(commands)),
     ];
-    for (const handler of [...groupHandlers(fakeCoordinator(this.broker)), ...others]) this.handlers.add(handler);
+    for (const handler of others) this.handlers.add(handler);
   }
 
   /** Gives time for an answer, which may not come for longer. */
@@ -128,7 +128,7 @@ describe('a client without rights', () => {
 describe('handlers', () => {
   test('ask for the rights that they name, and for no others', async () => {
     const served = new Served();
-    served.broker.addTopic('t', [1]);
+    const { topicId } = served.broker.addTopic('t', [1]);
     const random = new SeededRandom(1);
     const asked = new Map<string, Set<Right>>();
     let current = new Set<Right>();
@@ -145,6 +145,9 @@ describe('handlers', () => {
     for (const [api, version, frame] of requests(served.handlers, random)) {
       current = asked.get(api.name) ?? new Set();
       asked.set(api.name, current);
+      if (api.name === 'DescribeTransactions') {
+        for (const id of WORDS.strings) await openTransaction(served.broker, id, { topicId, partition: 0 });
+      }
       await served.ask(api, version, frame);
     }
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
@@ -153,6 +156,20 @@ describe('handlers', () => {
     );
   });
 });
+
+/** Only a transaction with partitions has topics to be described. */
+async function openTransaction(
+  broker: FakeBroker,
+  transactionalId: string,
+  place: TransactionPartition,
+): Promise<void> {
+  const shard = broker.services.transactions.shardOf(transactionalId) as TransactionShard;
+  const request = { transactionalId, isGone: () => false };
+  shard.init({ ...request, identity: undefined, timeoutMs: 2 ** 31 - 1 }, ({ identity }) =>
+    shard.join({ ...request, identity, partitions: [place] }, () => undefined),
+  );
+  await broker.time.runFor(10);
+}
 
 function sorted(rights: readonly Right[]): string[] {
   return rights.map(({ resourceType, operation }) => `${resourceType} ${operation}`).sort();

@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { fakeCoordinator } from '../../../test/fakes/fake-coordinator.ts';
-import { fakeTransactions } from '../../../test/fakes/fake-transactions.ts';
 import { randomRequest } from '../../../test/fakes/random-request.ts';
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ALL_APIS } from '../../kafka-protocol/api-keys.ts';
@@ -24,8 +23,7 @@ const BYTES = [new Uint8Array(0), Buffer.alloc(70), encodeRecordBatch([{ timesta
 /** A broker with some topics and groups; answers to Produce come at once. */
 class AnyBroker {
   readonly broker = new FakeBroker();
-  readonly #transactions = fakeTransactions(this.broker);
-  readonly handlers = createHandlers({ ...this.broker.services, transactions: this.#transactions });
+  readonly handlers = createHandlers(this.broker.services);
   readonly random: SeededRandom;
   asked: Uint8Array = BYTES[0]!;
   /** Strings to ask for: those that mean something, and those that were answered. */
@@ -43,7 +41,7 @@ class AnyBroker {
         done({ errorCode: 0, baseOffset: 3, logAppendTimeMs: 5, logStartOffset: 1, errorMessage: LONG });
     }
     const groups = fakeCoordinator(broker, this.random);
-    const transactions = this.#transactions;
+    const { transactions } = broker.services;
     for (const handler of groupHandlers(groups, transactions)) this.handlers.add(handler);
     const options = { transactions, groups, cluster: broker.services.cluster };
     for (const handler of transactionHandlers(options)) this.handlers.add(handler);

@@ -10,7 +10,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
-import { TRANSACTIONS_FEATURE_LEVEL } from '../partition/transaction.ts';
+import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { GROUP, TRANSACTIONAL_ID } from '../security/rights.ts';
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 
@@ -19,7 +19,7 @@ const KEY_TYPE_TRANSACTION = 1;
 
 interface Coordinators {
   readonly groups: GroupCoordinator;
-  readonly transactions: TransactionCoordinator | undefined;
+  readonly transactions: TransactionCoordinator;
 }
 
 interface Located {
@@ -31,7 +31,7 @@ interface Located {
   readonly port: number;
 }
 
-export function findCoordinatorHandler(groups: GroupCoordinator, transactions?: TransactionCoordinator): AnyHandler {
+export function findCoordinatorHandler(groups: GroupCoordinator, transactions: TransactionCoordinator): AnyHandler {
   return defineHandler({
     api: findCoordinatorApi,
     access: [GROUP.describe, TRANSACTIONAL_ID.describe],
@@ -48,7 +48,7 @@ export function findCoordinatorHandler(groups: GroupCoordinator, transactions?: 
 }
 
 async function locate(
-  coordinators: Coordinators,
+  { groups, transactions }: Coordinators,
   context: RequestContext,
   key: string,
   keyType: number,
@@ -63,8 +63,13 @@ async function locate(
   });
   const right = keyType === KEY_TYPE_TRANSACTION ? TRANSACTIONAL_ID.describe : GROUP.describe;
   if (!context.isAllowed(right, key)) return failed(right.errorCode, 'Authorization failed.');
-  const coordinator = coordinatorFor(keyType, coordinators);
-  if (typeof coordinator === 'string') return failed(ErrorCode.UNSUPPORTED_VERSION, coordinator);
+  if (keyType !== KEY_TYPE_GROUP && keyType !== KEY_TYPE_TRANSACTION) {
+    return failed(ErrorCode.UNSUPPORTED_VERSION, 'Only consumer groups and transactional ids have a coordinator');
+  }
+  if (keyType === KEY_TYPE_TRANSACTION && !transactions.isEnabled) {
+    return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE, TRANSACTIONS_NEED_LEVEL);
+  }
+  const coordinator = keyType === KEY_TYPE_GROUP ? groups : transactions;
   const broker = await coordinator.locate(key, context.listener);
   if (typeof broker === 'number') return failed(broker, 'The coordinator is being elected');
   return {
@@ -75,17 +80,4 @@ async function locate(
     host: broker.host,
     port: broker.port,
   };
-}
-
-/** Or why there is none. */
-function coordinatorFor(
-  keyType: number,
-  { groups, transactions }: Coordinators,
-): GroupCoordinator | TransactionCoordinator | string {
-  if (keyType === KEY_TYPE_GROUP) return groups;
-  if (transactions === undefined) return 'Only consumer groups have a coordinator: there are no transactions';
-  if (keyType !== KEY_TYPE_TRANSACTION) return 'Only consumer groups and transactional ids have a coordinator';
-  if (transactions.isEnabled) return transactions;
-  const level = TRANSACTIONS_FEATURE_LEVEL;
-  return `Transactions need feature level ${level}: kafka-features.sh upgrade --feature flotilla.level=${level}`;
 }

@@ -14,7 +14,7 @@ import { offsetDeleteHandler } from './offset-delete.ts';
 import { offsetFetchHandler } from './offset-fetch.ts';
 import { syncGroupHandler } from './sync-group.ts';
 
-export function groupHandlers(coordinator: GroupCoordinator, transactions?: TransactionCoordinator): AnyHandler[] {
+export function groupHandlers(coordinator: GroupCoordinator, transactions: TransactionCoordinator): AnyHandler[] {
   const ofGroups = [
     joinGroupHandler,
     syncGroupHandler,

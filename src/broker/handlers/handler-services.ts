@@ -27,8 +27,7 @@ export interface HandlerServices {
   readonly timers: Timers;
   readonly records: RecordCounters;
   readonly audit: AuditLog;
-  /** Undefined: this version knows no transactions. */
-  readonly transactions?: TransactionCoordinator | undefined;
+  readonly transactions: TransactionCoordinator;
   /** Bytes of responses made and not yet sent, of all connections. */
   readonly responseMemory: MemoryBudget;
   /** Why no broker of this cluster takes records; undefined: they do. */

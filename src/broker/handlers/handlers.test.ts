@@ -433,10 +433,12 @@ describe('OffsetForLeaderEpoch and DeleteRecords', () => {
 });
 
 describe('InitProducerId', () => {
-  test('gives new ids to idempotent producers and refuses transactions', async () => {
+  test('gives new ids to idempotent producers and refuses what no transactional one may ask for', async () => {
     expect(await ask(22, 4, { transactionalId: null })).toEqual({ errorCode: 0, producerId: 1000, producerEpoch: 0 });
     expect((await ask(22, 4, { transactionalId: null, producerId: 1000, producerEpoch: 0 })).producerId).toBe(1001);
-    expect((await ask(22, 4, { transactionalId: 'tx' })).errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
+    expect((await ask(22, 4, { transactionalId: 'tx', transactionTimeoutMs: 0 })).errorCode).toBe(
+      ErrorCode.INVALID_TRANSACTION_TIMEOUT,
+    );
     expect((await ask(22, 4, { transactionalId: '' })).errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 });

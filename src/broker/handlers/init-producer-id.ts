@@ -31,8 +31,6 @@ export function initProducerIdHandler({ cluster, transactions }: HandlerServices
         if (!context.isAllowed(TRANSACTIONAL_ID.write, transactionalId))
           return failed(TRANSACTIONAL_ID.write.errorCode);
         if (transactionalId === '') return failed(ErrorCode.INVALID_REQUEST);
-        // A client must not believe that there were transactions.
-        if (transactions?.isEnabled !== true) return failed(ErrorCode.UNSUPPORTED_VERSION);
         return initTransactionalId(transactions, transactionalId, request, context);
       }
       if (!context.rights.hasSomewhere(TOPIC.write) && !context.isAllowed(CLUSTER.idempotentWrite)) {

@@ -18,7 +18,7 @@ import type { TopicImage } from '../cluster/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
-import { TRANSACTIONS_FEATURE_LEVEL } from '../partition/transaction.ts';
+import { TRANSACTIONS_FEATURE_LEVEL, TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
 import { endpointsOf, leaderHint, localPartition } from './partition-access.ts';
@@ -125,7 +125,7 @@ function refusalOf(
     const { errorCode } = TRANSACTIONAL_ID.write;
     if (!context.isAllowed(TRANSACTIONAL_ID.write, request.transactionalId)) return { errorCode, message: null };
     if (cluster.image.featureLevel < TRANSACTIONS_FEATURE_LEVEL) {
-      return { errorCode: ErrorCode.INVALID_TXN_STATE, message: 'Transactions are not served by this broker' };
+      return { errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL };
     }
   }
   return undefined;

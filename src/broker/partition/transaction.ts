@@ -8,6 +8,7 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 
 /** From this one on there are transactions. */
 export const TRANSACTIONS_FEATURE_LEVEL = 8;
+export const TRANSACTIONS_NEED_LEVEL = `Transactions need feature level ${TRANSACTIONS_FEATURE_LEVEL}: flotilla cluster raise`;
 
 /** Who writes in which transaction. */
 export interface TransactionIdentity {

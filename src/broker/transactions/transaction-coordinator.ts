@@ -92,6 +92,7 @@ export class TransactionCoordinator {
 
   /** The shard that answers for a transactional id here, or NOT_COORDINATOR. Whether it may answer now it says itself. */
   shardOf(transactionalId: string): TransactionShard | ErrorCode {
+    if (!this.isEnabled) return ErrorCode.UNSUPPORTED_VERSION;
     return this.#shards.get(this.#locator.partitionOf(transactionalId) ?? -1) ?? ErrorCode.NOT_COORDINATOR;
   }
 

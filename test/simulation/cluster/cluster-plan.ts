@@ -1,7 +1,5 @@
 /** What a seed decides before its run begins: the cluster, its properties, the clients, which faults there are and how often (swarm testing: seeds differ in kind, not only in order). */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
-import { TRANSACTIONS_FEATURE_LEVEL } from '../../../src/broker/partition/transaction.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
 import { drawLake, LAKE_FAULTS, type LakePlan } from './lake-plan.ts';
@@ -270,7 +268,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
 }
 
 function drawTransactions(random: SeededRandom): ClusterPlan['transactions'] {
-  const isTransactional = random.chance(0.5) && HIGHEST_FEATURE_LEVEL >= TRANSACTIONS_FEATURE_LEVEL;
+  const isTransactional = random.chance(0.5);
   return isTransactional ? { seed: random.below(2 ** 31) } : undefined;
 }
 
