@@ -83,6 +83,8 @@ function setUp({ hasLake = true } = {}) {
       get: () => ({ membership: { voters: [1, 2, 3].map((id) => ({ brokerId: brokerId(id) })) } }),
       isBrokerLive: (id: number) => broker.live.has(id),
       leaderOf: (id: number) => broker.leaders.get(id),
+      featureLevelOf: () => 1,
+      startsOf: () => 0,
     } as unknown as RaftGroups,
     driver,
     plaintextLinks: () => 1,
