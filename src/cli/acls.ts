@@ -9,8 +9,7 @@ import { describeAclsApi } from '../kafka-protocol/messages/describe-acls.ts';
 import { type AclOptions, type Creation, creationsOf, filtersOf } from './acl-options.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { commaList } from './option-values.ts';
-import { type Column, print } from './terminal.ts';
-import { show } from './topics.ts';
+import { type Column, print, show } from './terminal.ts';
 
 interface Row {
   readonly principal: string;

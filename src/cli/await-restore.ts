@@ -1,7 +1,7 @@
+import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeTimers } from '../node/node-time.ts';
-import { askController } from './ask-controller.ts';
 import { print, progress } from './terminal.ts';
 
 interface Status {

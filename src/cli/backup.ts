@@ -1,10 +1,10 @@
 /** `flotilla backup`: the backup of the whole cluster in an object store. */
 import type { Command } from 'commander';
+import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { backupApi } from '../kafka-protocol/messages/backup.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeClock } from '../node/node-time.ts';
-import { askController } from './ask-controller.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber, wholeNumber } from './option-values.ts';
 import { type Column, print, style, table } from './terminal.ts';

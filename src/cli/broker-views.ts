@@ -1,8 +1,9 @@
 /** What `flotilla upgrade` knows of each broker, asked over the Kafka port. Brokers that are too old to say it are judged by what the cluster says of their replicas. */
+
+import { askDoctor, type Problem, problemsOf } from '../client/examine-cluster.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
-import { askDoctor, type Problem, problemsOf } from './examine-cluster.ts';
 
 export interface BrokerView {
   readonly id: number;

@@ -1,5 +1,5 @@
 /** The options by which every command finds its cluster, and the client that they make. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Endpoint, KafkaClient } from '../client/kafka-client.ts';
 import { connectSocket } from '../node/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
@@ -15,18 +15,19 @@ export interface ConnectionOptions {
 }
 
 const DEFAULT_PORT = 9092;
+const DEFAULT_SERVER = `127.0.0.1:${DEFAULT_PORT}`;
 
 export function addConnectionOptions(command: Command): Command {
   return command
-    .option(
-      '--bootstrap-server <HOST:PORT,...>',
-      'brokers to ask, any of the cluster (environment: FLOTILLA_BOOTSTRAP_SERVER)',
-      parseEndpoints,
-      parseEndpoints(process.env.FLOTILLA_BOOTSTRAP_SERVER ?? `127.0.0.1:${DEFAULT_PORT}`),
+    .addOption(
+      new Option('--bootstrap-server <HOST:PORT,...>', 'brokers to ask, any of the cluster')
+        .env('FLOTILLA_BOOTSTRAP_SERVER')
+        .argParser(parseEndpoints)
+        .default(parseEndpoints(DEFAULT_SERVER), DEFAULT_SERVER),
     )
     .option(
       '--command-config <FILE>',
-      "how to log in, and whom to trust, in the properties of Kafka's clients (environment: FLOTILLA_COMMAND_CONFIG)",
+      "how to log in, and whom to trust, in the properties of Kafka's clients (env: FLOTILLA_COMMAND_CONFIG)",
       process.env.FLOTILLA_COMMAND_CONFIG,
     )
     .option('--timeout <SECONDS>', 'how long to wait for answers', positiveNumber, 15);
@@ -38,25 +39,30 @@ export function parseEndpoints(text: string): Endpoint[] {
     const host = match?.[1] ?? match?.[2];
     const port = Number(match?.[3] ?? DEFAULT_PORT);
     if (host === undefined || port < 1 || port > 65_535) {
-      throw new InvalidArgumentError(`"${part}" is not HOST:PORT, such as 127.0.0.1:${DEFAULT_PORT}.`);
+      throw new InvalidArgumentError(`"${part}" is not HOST:PORT, such as ${DEFAULT_SERVER}.`);
     }
     return { host, port };
   });
 }
 
-/** Runs `use` with a client of the cluster, which is closed in the end. */
-export async function withClient<T>(options: ConnectionOptions, use: (client: KafkaClient) => Promise<T>): Promise<T> {
-  const { bootstrapServer, commandConfig } = options;
-  const { credentials, tls }: ClientSecurity = commandConfig ? readClientProperties(commandConfig) : {};
-  const client = new KafkaClient({
-    bootstrap: bootstrapServer,
+export function createClient(
+  options: ConnectionOptions,
+  { credentials, tls }: ClientSecurity = options.commandConfig ? readClientProperties(options.commandConfig) : {},
+): KafkaClient {
+  return new KafkaClient({
+    bootstrap: options.bootstrapServer,
     connect: (endpoint, timeoutMs) => connectSocket(endpoint, timeoutMs, tls),
     login: credentials && { credentials, random: nodeRandom },
     timers: nodeTimers,
     clock: nodeClock,
     clientId: 'flotilla',
-    timeoutMs: options.timeout * 1000,
+    timeoutMs: Math.ceil(options.timeout * 1000),
   });
+}
+
+/** Runs `use` with a client of the cluster, which is closed in the end. */
+export async function withClient<T>(options: ConnectionOptions, use: (client: KafkaClient) => Promise<T>): Promise<T> {
+  const client = createClient(options);
   try {
     return await use(client);
   } finally {

@@ -1,9 +1,9 @@
 /** `flotilla doctor`: asks every broker what is wrong, and says it once. */
 import type { Command } from 'commander';
+import { type Problem, problemsOf } from '../client/examine-cluster.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { type Problem, problemsOf } from './examine-cluster.ts';
 import { print, style } from './terminal.ts';
 
 const COLORS = { critical: 'red', warning: 'yellow', notice: 'cyan' } as const;

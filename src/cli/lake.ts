@@ -1,13 +1,13 @@
 /** `flotilla lake`: the export of topics into Iceberg tables. */
 import { type Command, InvalidArgumentError } from 'commander';
+import { alterConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone } from '../client/request-error.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { lakeApi } from '../kafka-protocol/messages/lake.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { type Column, print, style } from './terminal.ts';
-import { alterConfigs, ownConfigs, show } from './topics.ts';
+import { type Column, print, show, style } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
 
@@ -61,7 +61,7 @@ export function addLakeCommands(program: Command): void {
       .action((topic: string, options: Shown) =>
         withClient(options, async (client) => {
           if ((await ownConfigs(client, topic))['iceberg.enable'] !== 'true') throw notExported(topic);
-          await alterConfigs(client, topic, [{ name: 'iceberg.pause', value }]);
+          await alterConfigs(client, { kind: 'topic', name: topic }, [{ name: 'iceberg.pause', value }]);
           say(options, { topic }, `${topic} ${done}`);
         }),
       );

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { commaList, positiveNumber, seedRange, wholeNumber } from './option-values.ts';
+import { commaList, positiveNumber, seedRange, timeOf, wholeNumber } from './option-values.ts';
 
 describe('Values of options', () => {
   it('takes what is meant', () => {
@@ -22,4 +22,12 @@ describe('Values of options', () => {
   it.each(['', '5', '5..', '5..x', '5..4', '-1..3'])('refuses "%s" as a range of seeds', (text) => {
     expect(() => seedRange(text)).toThrow('FIRST..LAST');
   });
+});
+
+it('takes dates and ages for times, and nothing that only looks like one', () => {
+  expect(timeOf('2030-01-31T12:00+01:00', 0)).toBe(Date.UTC(2030, 0, 31, 11));
+  expect(timeOf('2030-01-31', 0)).toBe(new Date(2030, 0, 31).getTime());
+  expect(timeOf('2m', 500_000)).toBe(380_000);
+  for (const text of ['12', '2030-02-30', '2030-13-01', '2030-01-01Tnoon', '5w'])
+    expect(timeOf(text, 0)).toBeUndefined();
 });

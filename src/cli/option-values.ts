@@ -1,5 +1,6 @@
 /** Values of command line options: each is checked where it is read, so that a mistake ends in a sentence that names the option. */
 import { InvalidArgumentError } from 'commander';
+import type { ConfigChange } from '../client/configs.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../kafka-protocol/sasl/scram-keys.ts';
 
 /** Parser of whole numbers from `least` to `most`. */
@@ -33,10 +34,50 @@ export function commaList(text: string): readonly string[] {
   return text.split(',').filter((word) => word !== '');
 }
 
-export function brokerList(text: string): readonly number[] {
-  const ids = text.split(',').map((word) => (/^\d+$/.test(word.trim()) ? Number(word) : Number.NaN));
-  if (ids.every((id) => id >= 0) && new Set(ids).size === ids.length) return ids;
-  throw new InvalidArgumentError('Ids of brokers are needed, each once, such as 1,2,3.');
+function numberList(what: string): (text: string) => readonly number[] {
+  return (text) => {
+    const ids = text.split(',').map((word) => (/^\d+$/.test(word.trim()) ? Number(word) : Number.NaN));
+    if (ids.every((id) => id >= 0) && new Set(ids).size === ids.length) return ids;
+    throw new InvalidArgumentError(`${what} are needed, each once, such as 1,2,3.`);
+  };
+}
+
+export const brokerList = numberList('Ids of brokers');
+export const partitionList = numberList('Numbers of partitions');
+
+export function signedNumber(text: string): number {
+  if (/^[+-]?\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('A whole number is needed, such as 1 or -100.');
+}
+
+export function someText(text: string): string {
+  if (text !== '') return text;
+  throw new InvalidArgumentError('At least one character is needed.');
+}
+
+export function keyAndValue(text: string): readonly [key: string, value: string] {
+  const at = text.indexOf('=');
+  if (at < 1) throw new InvalidArgumentError(`"${text}" is not KEY=VALUE.`);
+  return [text.slice(0, at), text.slice(at + 1)];
+}
+
+/** `KEY=` alone goes back to the default. */
+export function collectConfig(text: string, previous: readonly ConfigChange[] = []): ConfigChange[] {
+  const [name, value] = keyAndValue(text);
+  return [...previous, { name, value: value === '' ? null : value }];
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** A date in ISO form, local unless it names a zone, or an age such as `15m`. Undefined if it is neither. */
+export function timeOf(text: string, nowMs: number): number | undefined {
+  const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
+  if (unit !== undefined) return nowMs - Number(amount) * UNIT_MS[unit]!;
+  // Date.parse takes "12" for a month, 30 February for a day in March, and a date alone for UTC.
+  const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](.+))?$/.exec(text) ?? [];
+  const timeMs = Date.parse(`${date}T${time}`);
+  if (date === undefined || Number.isNaN(timeMs)) return undefined;
+  return new Date(date).toISOString().startsWith(date) ? timeMs : undefined;
 }
 
 export function oneMechanism(text: string): ScramMechanism {

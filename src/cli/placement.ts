@@ -1,5 +1,6 @@
 /** `flotilla cluster drain, undrain, decommission, rebalance`, and `flotilla partitions move`: which brokers hold what. */
 import type { Command } from 'commander';
+import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
 import { alterPartitionReassignmentsApi } from '../kafka-protocol/messages/alter-partition-reassignments.ts';
@@ -7,7 +8,6 @@ import { listPartitionReassignmentsApi } from '../kafka-protocol/messages/list-p
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { placementApi } from '../kafka-protocol/messages/placement.ts';
 import { nodeTimers } from '../node/node-time.ts';
-import { askController } from './ask-controller.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList, wholeNumber } from './option-values.ts';
 import { print, progress } from './terminal.ts';

@@ -4,9 +4,13 @@ import { VERSION } from '../std/version.ts';
 import { addAclCommands } from './acls.ts';
 import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
+import { addCompletionCommands } from './completion.ts';
+import { addConfigCommands } from './configs.ts';
+import { addConsumeCommand } from './consume.ts';
 import { addDoctorCommand } from './doctor.ts';
 import { addGroupCommands } from './groups.ts';
 import { addLakeCommands } from './lake.ts';
+import { addProduceCommand } from './produce.ts';
 import { addRestoreCommand } from './restore.ts';
 import { addTopicCommands } from './topics.ts';
 import { addUpgradeCommand } from './upgrade.ts';
@@ -20,7 +24,10 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
     .showHelpAfterError('(flotilla help shows the commands)')
     .exitOverride();
   addTopicCommands(program);
+  addProduceCommand(program);
+  addConsumeCommand(program);
   addGroupCommands(program);
+  addConfigCommands(program);
   addClusterCommands(program);
   addDoctorCommand(program);
   addUpgradeCommand(program);
@@ -39,5 +46,6 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
     .description('runs one broker, as flotilla-broker does')
     .argument('<FILE>')
     .action((file: string) => runBroker(file));
+  addCompletionCommands(program);
   return program;
 }

@@ -1,8 +1,9 @@
 /** `flotilla restore --topic`: one topic comes back into a cluster that works. */
+
+import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeClock } from '../node/node-time.ts';
-import { askController } from './ask-controller.ts';
 import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { type Hole, printHoles } from './print-holes.ts';

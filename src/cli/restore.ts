@@ -1,9 +1,9 @@
 /** `flotilla restore`: an empty cluster takes over everything from a backup, or any cluster one topic. */
 import { type Command, InvalidArgumentError } from 'commander';
+import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeClock } from '../node/node-time.ts';
-import { askController } from './ask-controller.ts';
 import { untilRestored } from './await-restore.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';

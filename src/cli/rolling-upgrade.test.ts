@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import type { Problem } from '../client/examine-cluster.ts';
 import type { BrokerView } from './broker-views.ts';
-import type { Problem } from './examine-cluster.ts';
 import { obstacleTo, type RollingUpgrade, upgradeBrokers } from './rolling-upgrade.ts';
 
 const problem = (code: string, severity: Problem['severity'] = 'warning'): Problem => ({

@@ -3,7 +3,7 @@ import { styleText } from 'node:util';
 
 type Style = Parameters<typeof styleText>[0];
 
-const isTerminal = process.stdout.isTTY === true;
+export const isTerminal = process.stdout.isTTY === true;
 const hasColor = isTerminal && process.env.NO_COLOR === undefined;
 
 export function style(format: Style, text: string): string {
@@ -48,6 +48,20 @@ export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]
     lines.push(cells.join('  ').trimEnd());
   }
   return lines.join('\n');
+}
+
+export function show<Row>(options: { json: boolean }, rows: readonly Row[], columns: readonly Column<Row>[]): void {
+  print(options.json ? JSON.stringify(rows) : table(columns, rows));
+}
+
+/** 1 → "1 record", 1200 → "1,200 records". Without Intl, which takes longer to load than a command to run. */
+export function counted(count: number, noun: string): string {
+  return `${`${count}`.replace(/\B(?=(\d{3})+$)/g, ',')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** For the person at the terminal, and no part of the output. */
+export function hint(text: string): void {
+  if (isTerminal) process.stderr.write(`${style('dim', text)}\n`);
 }
 
 export function megabytes(bytes: number | null): string {

@@ -11,8 +11,7 @@ import { nodeRandom } from '../node/node-random.ts';
 import { readTextFile } from '../node/read-text-file.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { oneMechanism, wholeNumber } from './option-values.ts';
-import { askSecret, type Column, print } from './terminal.ts';
-import { show } from './topics.ts';
+import { askSecret, type Column, print, show } from './terminal.ts';
 
 const ITERATIONS_DEFAULT = 4_096;
 

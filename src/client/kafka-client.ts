@@ -8,7 +8,7 @@ import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { findCoordinatorApi } from '../kafka-protocol/messages/find-coordinator.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import type { VersionRange } from '../kafka-protocol/schema.ts';
-import type { Clock, Random, Timers } from '../std/environment.ts';
+import type { Clock, Random, TimerHandle, Timers } from '../std/environment.ts';
 import type { Socket } from '../std/network.ts';
 import { Connection } from './connection.ts';
 import { type Credentials, logIn } from './log-in.ts';
@@ -31,7 +31,11 @@ export interface KafkaClientOptions {
   readonly timeoutMs: number;
 }
 
+export type Metadata = DecodedResponseOf<typeof metadataApi>;
+
 const RETRY_MS = 100;
+/** After so long without an answer, a question that any broker can answer goes to the next one too. */
+const SECOND_OPINION_MS = 1_000;
 /** One broker that does not answer must not take the time in which others would. */
 const CONNECT_TIMEOUT_MS = 3_000;
 /** Refusals wait at the broker. */
@@ -58,37 +62,73 @@ export class KafkaClient {
   readonly #options: KafkaClientOptions;
   /** Also those that are being opened, so that questions at the same time share one. */
   readonly #open = new Map<string, Promise<OpenBroker>>();
+  /** As the last Metadata response had them. */
+  #brokers: Metadata['brokers'] = [];
+  #lastAnswering: Endpoint | undefined;
   #isClosed = false;
 
   constructor(options: KafkaClientOptions) {
     this.#options = options;
   }
 
-  /** Asks any of the bootstrap servers. */
-  ask<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
-    const { bootstrap } = this.#options;
-    return this.#retry(question, (attempt) => Promise.resolve(bootstrap[attempt % bootstrap.length]!));
+  get timeoutMs(): number {
+    return this.#options.timeoutMs;
+  }
+
+  get clock(): Clock {
+    return this.#options.clock;
+  }
+
+  /** A client with connections of its own: a broker answers in order, so a request that waits holds up all behind it. */
+  fork(): KafkaClient {
+    return new KafkaClient({ ...this.#options, bootstrap: this.#serversInTurn() });
+  }
+
+  /** The wait between two attempts. */
+  async pause(): Promise<void> {
+    this.#expectOpen();
+    await new Promise<void>((resolve) => this.#options.timers.after(RETRY_MS, resolve));
+  }
+
+  /** Asks any broker, first the one that answered last. */
+  async ask<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
+    const servers = this.#serversInTurn();
+    let asked: Endpoint | undefined;
+    const response = await this.#retry(question, async (attempt) => {
+      asked = servers[attempt % servers.length];
+      return asked;
+    });
+    this.#lastAnswering = asked;
+    return response;
+  }
+
+  /** The brokers, and these topics (null: all). Creates none. */
+  async metadata(topics: readonly string[] | null): Promise<Metadata> {
+    const body = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation: false };
+    const metadata = await this.#lookUp({ api: metadataApi, body });
+    this.#brokers = metadata.brokers;
+    return metadata;
   }
 
   askController<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
-      const { brokers, controllerId } = await this.ask({ api: metadataApi, body: { topics: [] } });
+      const { brokers, controllerId } = await this.metadata([]);
       return brokers.find(({ nodeId }) => nodeId === controllerId);
     });
   }
 
   askBroker<A extends AnyApi>(id: number, question: Question<A>): Promise<DecodedResponseOf<A>> {
-    return this.#retry(question, async () => {
-      const { brokers } = await this.ask({ api: metadataApi, body: { topics: [] } });
-      return brokers.find(({ nodeId }) => nodeId === id);
+    return this.#retry(question, async (attempt) => {
+      const known = (): Endpoint | undefined => this.#brokers.find(({ nodeId }) => nodeId === id);
+      if (attempt > 0 || known() === undefined) await this.metadata([]);
+      return known();
     });
   }
 
   /** Asks who leads a partition of a topic. */
   askLeader<A extends AnyApi>(topic: string, partition: number, question: Question<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
-      const body = { topics: [{ name: topic }], allowAutoTopicCreation: false };
-      const { brokers, topics } = await this.ask({ api: metadataApi, body });
+      const { brokers, topics } = await this.metadata([topic]);
       const [found] = topics;
       const code = found?.errorCode ?? ErrorCode.NONE;
       // A broker looks twice before it says so.
@@ -101,7 +141,7 @@ export class KafkaClient {
 
   askCoordinator<A extends AnyApi>(group: string, question: Question<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
-      const found = await this.ask({
+      const found = await this.#lookUp({
         api: findCoordinatorApi,
         body: { key: group, keyType: 0 },
         maxVersion: 3,
@@ -112,6 +152,21 @@ export class KafkaClient {
       }
       return found;
     });
+  }
+
+  /** One attempt, for callers that decide themselves whom to ask next. */
+  async askOnce<A extends AnyApi>(
+    endpoint: Endpoint,
+    { api, body, maxVersion = Number.POSITIVE_INFINITY }: Question<A>,
+    timeoutMs: number,
+  ): Promise<DecodedResponseOf<A>> {
+    const { connection, versions } = await this.#connect(endpoint, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
+    const served = api.isPrivate ? api.versions : versions.get(api.key);
+    const version = Math.min(api.versions.max, maxVersion, served?.max ?? -1);
+    if (served === undefined || version < Math.max(api.versions.min, served.min)) {
+      throw new UnservedApiError(`The broker at ${addressOf(endpoint)} does not serve ${api.name} as needed`);
+    }
+    return connection.request(api, version, body, timeoutMs);
   }
 
   /** Questions that are under way reject. */
@@ -126,56 +181,70 @@ export class KafkaClient {
     this.#open.clear();
   }
 
+  #expectOpen(): void {
+    if (this.#isClosed) throw new Error('The client is closed');
+  }
+
+  #serversInTurn(): readonly Endpoint[] {
+    const all = [this.#lastAnswering ?? [], this.#options.bootstrap, this.#brokers].flat();
+    return [...new Map(all.map((server) => [addressOf(server), server])).values()];
+  }
+
+  /** Like `ask`, for questions that change nothing: a frozen broker does not take the time in which others would answer. */
+  #lookUp<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
+    const { timers, timeoutMs } = this.#options;
+    const waits: TimerHandle[] = [];
+    return new Promise<DecodedResponseOf<A>>((resolve, reject) => {
+      const askToo = async (server: Endpoint): Promise<void> => {
+        const response = await this.askOnce(server, question, timeoutMs);
+        if (isRetriable(question.codeOf?.(response) ?? ErrorCode.NONE)) return;
+        this.#lastAnswering = server;
+        resolve(response);
+      };
+      for (const [index, server] of this.#serversInTurn().entries()) {
+        if (index > 0) waits.push(timers.after(index * SECOND_OPINION_MS, () => askToo(server).catch(() => undefined)));
+      }
+      this.ask(question).then(resolve, reject);
+    }).finally(() => {
+      for (const wait of waits) wait.cancel();
+    });
+  }
+
   async #retry<A extends AnyApi>(
     question: Question<A>,
     find: (attempt: number) => Promise<Endpoint | undefined>,
   ): Promise<DecodedResponseOf<A>> {
-    const { timers, clock, timeoutMs, bootstrap } = this.#options;
+    const { clock, timeoutMs, bootstrap } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let problem = 'nobody says who answers it';
     for (let attempt = 0; ; attempt++) {
-      if (this.#isClosed) throw new Error('The client is closed');
+      this.#expectOpen();
       const leftMs = deadlineMs - clock.monotonicMs();
       const isLast = leftMs <= RETRY_MS;
       try {
         const endpoint = await find(attempt);
         if (endpoint !== undefined) {
-          const response = await this.#askAt(endpoint, question, Math.max(1, leftMs));
+          const response = await this.askOnce(endpoint, question, Math.max(1, leftMs));
           const code = question.codeOf?.(response) ?? ErrorCode.NONE;
           if (!isRetriable(code) || isLast) return response;
           problem = errorName(code);
         }
       } catch (error) {
-        if (error instanceof RequestError || error instanceof UnservedApiError) throw error;
+        if (isRefusal(error)) throw error;
         problem = (error as Error).message;
       }
       if (isLast) {
-        const servers = bootstrap.map(({ host, port }) => `${host}:${port}`).join(', ');
+        const servers = bootstrap.map(addressOf).join(', ');
         throw new Error(`No answer to ${question.api.name} from ${servers} within ${timeoutMs / 1000} s: ${problem}`);
       }
       // The next bootstrap server is tried at once.
-      if ((attempt + 1) % bootstrap.length === 0) await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve));
+      if ((attempt + 1) % bootstrap.length === 0) await this.pause();
     }
-  }
-
-  async #askAt<A extends AnyApi>(
-    endpoint: Endpoint,
-    { api, body, maxVersion = Number.POSITIVE_INFINITY }: Question<A>,
-    timeoutMs: number,
-  ): Promise<DecodedResponseOf<A>> {
-    const { connection, versions } = await this.#connect(endpoint, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
-    const served = api.isPrivate ? api.versions : versions.get(api.key);
-    const version = Math.min(api.versions.max, maxVersion, served?.max ?? -1);
-    if (served === undefined || version < Math.max(api.versions.min, served.min)) {
-      throw new UnservedApiError(
-        `The broker at ${endpoint.host}:${endpoint.port} does not serve ${api.name} as needed`,
-      );
-    }
-    return connection.request(api, version, body, timeoutMs);
   }
 
   async #connect(endpoint: Endpoint, timeoutMs: number): Promise<OpenBroker> {
-    const name = `${endpoint.host}:${endpoint.port}`;
+    this.#expectOpen();
+    const name = addressOf(endpoint);
     for (;;) {
       const known = this.#open.get(name);
       const opening = known ?? this.#openBroker(endpoint, timeoutMs);
@@ -222,6 +291,15 @@ export class KafkaClient {
       throw error;
     }
   }
+}
+
+/** Whether asking again would be in vain. */
+export function isRefusal(error: unknown): boolean {
+  return error instanceof RequestError || error instanceof UnservedApiError;
+}
+
+function addressOf({ host, port }: Endpoint): string {
+  return `${host}:${port}`;
 }
 
 class UnservedApiError extends Error {

@@ -1,6 +1,6 @@
-import type { KafkaClient } from '../client/kafka-client.ts';
-import { expectNone } from '../client/request-error.ts';
 import type { CommandApi } from '../kafka-protocol/command-api.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
 
 /** Asks the broker that leads the metadata. Throws its sentence if it refuses. */
 export async function askController<Answer>(

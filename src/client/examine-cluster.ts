@@ -1,7 +1,8 @@
 /** What brokers say is wrong, which `flotilla doctor` shows and `flotilla upgrade` heeds. */
-import type { KafkaClient } from '../client/kafka-client.ts';
-import { expectNone } from '../client/request-error.ts';
+
 import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
 
 export interface Problem {
   readonly code: string;
@@ -12,8 +13,13 @@ export interface Problem {
   readonly remedy: string;
 }
 
-export async function askDoctor<Answer>(client: KafkaClient, id: number, command: string): Promise<Answer> {
-  const body = { command, options: Buffer.from('{}') };
+export async function askDoctor<Answer>(
+  client: KafkaClient,
+  id: number,
+  command: string,
+  options: object = {},
+): Promise<Answer> {
+  const body = { command, options: Buffer.from(JSON.stringify(options)) };
   const { errorCode, errorMessage, result } = await client.askBroker(id, { api: doctorApi, body });
   if (errorMessage !== null) throw new Error(errorMessage);
   expectNone('Doctor', errorCode);

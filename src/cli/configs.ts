@@ -1,0 +1,103 @@
+/** `flotilla configs`: what is set for a topic, a broker or all brokers, and changes of it. */
+import type { Command } from 'commander';
+import {
+  alterConfigs,
+  type Config,
+  type ConfigChange,
+  type ConfigResource,
+  describeConfigs,
+} from '../client/configs.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
+import { collectConfig, wholeNumber } from './option-values.ts';
+import { type Column, print, show } from './terminal.ts';
+
+interface ConfigOptions extends ConnectionOptions {
+  readonly topic?: string;
+  readonly broker?: number;
+  readonly cluster?: boolean;
+  readonly all?: boolean;
+  readonly dryRun?: boolean;
+  readonly json: boolean;
+}
+
+interface Changed extends ConfigChange {
+  readonly before: string | null;
+}
+
+export function addConfigCommands(program: Command): void {
+  const configs = program.command('configs').description('configs of topics and brokers');
+  const command = (name: string, description: string): Command =>
+    addConnectionOptions(
+      configs
+        .command(name)
+        .description(description)
+        .option('--topic <TOPIC>', 'of a topic')
+        .option('--broker <BROKER>', 'of one broker', wholeNumber(0))
+        .option('--cluster', 'what is set for all brokers while they run')
+        .option('--json', 'as JSON', false),
+    );
+  const changing = (name: string, description: string): Command =>
+    command(name, description).option('--dry-run', 'only ask whether the cluster would take it');
+
+  command('describe', 'configs that are set, or those named, and where their values come from')
+    .argument('[KEY...]')
+    .option('--all', 'also those that have their default')
+    .action((keys: string[], options: ConfigOptions) =>
+      withClient(options, (client) => describe(client, keys, options)),
+    );
+  changing('set', 'changes configs, all or none')
+    .argument('<KEY=VALUE...>', '', collectConfig)
+    .action((changes: ConfigChange[], options: ConfigOptions) =>
+      withClient(options, (client) => change(client, changes, options)),
+    );
+  changing('reset', 'takes configs back to their defaults')
+    .argument('<KEY...>')
+    .action((keys: string[], options: ConfigOptions) => {
+      const changes = keys.map((name) => ({ name, value: null }));
+      return withClient(options, (client) => change(client, changes, options));
+    });
+}
+
+function resourceOf({ topic, broker, cluster }: ConfigOptions): ConfigResource {
+  if ([topic, broker, cluster].filter((given) => given !== undefined).length !== 1) {
+    throw new Error('Give one of --topic, --broker and --cluster');
+  }
+  return topic === undefined ? { kind: 'broker', name: `${broker ?? ''}` } : { kind: 'topic', name: topic };
+}
+
+const CONFIGS: readonly Column<Config>[] = [
+  { title: 'CONFIG', text: ({ name }) => name },
+  { title: 'FROM', text: ({ source }) => source, format: ({ source }) => (source === 'default' ? 'dim' : undefined) },
+  { title: 'VALUE', text: ({ value, isSensitive }) => (isSensitive ? '(secret)' : (value ?? '-')) },
+];
+
+async function describe(client: KafkaClient, keys: readonly string[], options: ConfigOptions): Promise<void> {
+  const configs = await describeConfigs(client, resourceOf(options));
+  const others = options.cluster ? '--broker N --all shows what a broker goes by' : '--all shows every config';
+  const unknown = keys.find((key) => configs.every(({ name }) => name !== key));
+  if (unknown !== undefined) throw new Error(`There is no ${unknown} here: ${others}`);
+  const shown = configs.filter(({ name, source }) =>
+    keys.length > 0 ? keys.includes(name) : options.all || source !== 'default',
+  );
+  if (shown.length === 0 && !options.json) print(`Nothing is set: ${others}`);
+  else show(options, shown, CONFIGS);
+}
+
+const CHANGES: readonly Column<Changed>[] = [
+  { title: 'CONFIG', text: ({ name }) => name },
+  { title: 'BEFORE', text: ({ before }) => before ?? '-' },
+  { title: 'AFTER', text: ({ value }) => value ?? '(default)' },
+];
+
+async function change(client: KafkaClient, changes: readonly ConfigChange[], options: ConfigOptions): Promise<void> {
+  const resource = resourceOf(options);
+  const configs = await describeConfigs(client, resource);
+  await alterConfigs(client, resource, changes, { validateOnly: options.dryRun ?? false });
+  const changed = changes.map(({ name, value }) => {
+    const config = configs.find((each) => each.name === name);
+    return { name, before: config?.value ?? null, value: config?.isSensitive && value !== null ? '(secret)' : value };
+  });
+  show(options, changed, CHANGES);
+  if (options.dryRun && !options.json) print('\nDry run: the cluster would take this. Nothing was changed.');
+}

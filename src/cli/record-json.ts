@@ -1,0 +1,107 @@
+/**
+ * A record as one line of JSON, and back to the same bytes. A key or value that is a JSON object or array on one line
+ * is copied as text, never parsed and printed again: that would round 64-bit numbers.
+ */
+import { bufferOf, textOf } from '../client/bytes-as-text.ts';
+import type { OutgoingRecord } from '../client/producer.ts';
+import type { TopicPartition } from '../client/topic-partition.ts';
+import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
+import type { LogRecord } from '../kafka-protocol/records.ts';
+
+/** Members of an object, as they were written. */
+type Members = ReadonlyMap<string, string>;
+
+const RECORD_FIELDS = ['key', 'keyBase64', 'value', 'valueBase64', 'headers', 'timestamp'];
+/** Where a record was says nothing of where it goes. */
+const IGNORED_FIELDS = ['topic', 'partition', 'offset'];
+
+export function recordToJson({ topic, partition }: TopicPartition, record: LogRecord): string {
+  const { offset, timestamp, key, value } = record;
+  const headers = record.headers.map((each) => `{"key":${JSON.stringify(each.key)},${member('value', each.value)}}`);
+  const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestamp}`;
+  return `{${place},${member('key', key)},${member('value', value)},"headers":[${headers.join()}]}`;
+}
+
+/** Throws an error that names the field. */
+export function recordFromJson(line: Uint8Array, nowMs: number): OutgoingRecord {
+  const text = textOf(line)?.trim() ?? '';
+  if (!text.startsWith('{') || !isJson(text)) throw new Error('It is no JSON object, such as {"key":"a","value":"b"}');
+  const members = membersOf(text);
+  const unknown = [...members.keys()].find((name) => !RECORD_FIELDS.includes(name) && !IGNORED_FIELDS.includes(name));
+  if (unknown !== undefined) throw new Error(`"${unknown}" is not known. Allowed: ${RECORD_FIELDS.join(', ')}`);
+  if (!members.has('value') && !members.has('valueBase64')) throw new Error('"value" is missing; null deletes a key');
+  const timestamp = Number(members.get('timestamp') ?? Math.floor(nowMs));
+  if (!Number.isSafeInteger(timestamp) || timestamp < -1)
+    throw new Error('"timestamp" must be milliseconds since 1970');
+  const headers = headersOf(members.get('headers') ?? '[]');
+  return { timestamp, key: bytesOf(members, 'key'), value: bytesOf(members, 'value'), headers };
+}
+
+function member(name: string, bytes: Uint8Array | null): string {
+  if (bytes === null) return `"${name}":null`;
+  const text = textOf(bytes);
+  if (text === undefined) return `"${name}Base64":"${bufferOf(bytes).toString('base64')}"`;
+  const isEmbedded = /^[[{]/.test(text) && /[\]}]/.test(text.at(-1)!) && !/[\r\n]/.test(text) && isJson(text);
+  return `"${name}":${isEmbedded ? text : JSON.stringify(text)}`;
+}
+
+function bytesOf(members: Members, name: string): Uint8Array | null {
+  const encoded = members.get(`${name}Base64`);
+  if (encoded === undefined) {
+    const json = members.get(name) ?? 'null';
+    return json === 'null' ? null : Buffer.from(json.startsWith('"') ? JSON.parse(json) : json);
+  }
+  if (members.has(name)) throw new Error(`Give either "${name}" or "${name}Base64"`);
+  const base64: unknown = JSON.parse(encoded);
+  const bytes = Buffer.from(String(base64), 'base64');
+  if (bytes.toString('base64') !== base64) throw new Error(`"${name}Base64" is not Base64`);
+  return bytes;
+}
+
+function headersOf(json: string): RecordHeader[] {
+  const refusal = (): Error => new Error('"headers" must be a list such as [{"key":"a","value":"b"}]');
+  if (!json.startsWith('[')) throw refusal();
+  return partsOf(json).map((part) => {
+    const members = membersOf(part.startsWith('{') ? part : '{}');
+    const key: unknown = JSON.parse(members.get('key') ?? 'null');
+    if (typeof key !== 'string') throw refusal();
+    return { key, value: bytesOf(members, 'value') };
+  });
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function membersOf(object: string): Members {
+  const parts = partsOf(object);
+  const members = new Map<string, string>();
+  for (let at = 0; at < parts.length; at += 2) members.set(JSON.parse(parts[at]!), parts[at + 1]!);
+  return members;
+}
+
+/** What stands between the outermost commas and colons of a valid object or array. */
+function partsOf(json: string): string[] {
+  const parts: string[] = [];
+  let start = 1;
+  let depth = 0;
+  let isInString = false;
+  for (let at = 1; at < json.length - 1; at++) {
+    const character = json[at];
+    if (character === '\\') at++;
+    else if (character === '"') isInString = !isInString;
+    else if (isInString) continue;
+    else if (character === '{' || character === '[') depth++;
+    else if (character === '}' || character === ']') depth--;
+    else if (depth === 0 && (character === ',' || character === ':')) {
+      parts.push(json.slice(start, at));
+      start = at + 1;
+    }
+  }
+  return [...parts, json.slice(start, -1)].map((part) => part.trim()).filter((part) => part !== '');
+}

@@ -1,0 +1,40 @@
+/** A record for a person at a terminal: one line, in which nothing that a producer wrote can steer the terminal. */
+import { bufferOf, textOf } from '../client/bytes-as-text.ts';
+import type { TopicPartition } from '../client/topic-partition.ts';
+import type { LogRecord } from '../kafka-protocol/records.ts';
+import { style } from './terminal.ts';
+
+const BINARY_BYTES_SHOWN = 32;
+const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/** `placeWidth`: the room for partition and offset. */
+export function recordLine({ partition }: TopicPartition, record: LogRecord, placeWidth: number): string {
+  const { offset, timestamp, key, value, headers } = record;
+  return [
+    style('dim', `${localTime(timestamp)}  ${`${partition}@${offset}`.padEnd(placeWidth)}`),
+    ...(key === null ? [] : [style('cyan', readable(key))]),
+    readable(value),
+    ...headers.map((header) => style('dim', `${printable(header.key)}=${readable(header.value)}`)),
+  ].join('  ');
+}
+
+function localTime(timestamp: number): string {
+  const shifted = new Date(timestamp - new Date(timestamp).getTimezoneOffset() * 60_000);
+  if (timestamp < 0 || Number.isNaN(shifted.getTime())) return '(no time)'.padEnd(23);
+  return shifted.toISOString().replace('T', ' ').slice(0, -1);
+}
+
+function readable(bytes: Uint8Array | null): string {
+  if (bytes === null) return '(null)';
+  const text = textOf(bytes);
+  if (text !== undefined) return printable(text);
+  const hex = `0x${bufferOf(bytes).toString('hex', 0, BINARY_BYTES_SHOWN)}`;
+  return bytes.length > BINARY_BYTES_SHOWN ? `${hex}… (${bytes.length} bytes)` : hex;
+}
+
+function printable(text: string): string {
+  return text.replace(
+    /\p{Cc}/gu,
+    (control) => ESCAPES[control] ?? `\\x${Buffer.from(control, 'latin1').toString('hex')}`,
+  );
+}

@@ -1,0 +1,110 @@
+/** `flotilla groups reset`: says what moving a group's positions would mean, and moves them when told to. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import {
+  applyReset,
+  distanceOf,
+  type Move,
+  planReset,
+  type ResetPlan,
+  type ResetTarget,
+} from '../client/reset-plan.ts';
+import { partitionsOf } from '../client/topic-partition.ts';
+import { nodeClock } from '../node/node-time.ts';
+import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
+import { partitionList, positiveNumber, signedNumber, timeOf, wholeNumber } from './option-values.ts';
+import { type Column, counted, hint, print, table } from './terminal.ts';
+
+interface ResetOptions extends ConnectionOptions {
+  readonly topic?: string;
+  readonly partition?: readonly number[];
+  readonly to?: 'earliest' | 'latest';
+  readonly toDatetime?: number;
+  readonly toOffset?: number;
+  readonly shiftBy?: number;
+  readonly execute?: boolean;
+  readonly wait?: number;
+  readonly json?: boolean;
+}
+
+export function addResetCommand(groups: Command): void {
+  const command = groups
+    .command('reset')
+    .description('moves the positions of a group; a dry run without --execute')
+    .argument('<GROUP>')
+    .option('--topic <TOPIC>', 'only this one, instead of all in which the group has positions')
+    .option('--partition <N,...>', 'only these of the topic', partitionList)
+    .addOption(new Option('--to <WHERE>', 'the first record, or behind the last').choices(['earliest', 'latest']))
+    .option('--to-datetime <TIME>', 'the first record from 2030-01-31T12:00:00Z on, or of the last 15m', parseTime)
+    .option('--to-offset <OFFSET>', 'the record that is read next', wholeNumber(0))
+    .option('--shift-by <N>', '1 skips one record, -100 reads a hundred again', signedNumber)
+    .addOption(new Option('--dry-run', 'only say what would change, which is the default').conflicts('execute'))
+    .option('--execute', 'do it')
+    .option('--wait <SECONDS>', 'with --execute: wait so long for a moment without members', positiveNumber)
+    .option('--json', 'as JSON');
+  addConnectionOptions(command).action((group: string, options: ResetOptions) =>
+    withClient(options, (client) => reset(client, group, options)),
+  );
+}
+
+function parseTime(text: string): number {
+  const timeMs = timeOf(text, nodeClock.wallMs());
+  if (timeMs !== undefined) return timeMs;
+  throw new InvalidArgumentError(
+    'A time such as 2030-01-31T12:00:00Z is needed, or an age such as 90s, 15m, 2h or 7d.',
+  );
+}
+
+function targetOf({ to, toDatetime, toOffset, shiftBy }: ResetOptions): ResetTarget {
+  const targets: ResetTarget[] = [];
+  if (to !== undefined) targets.push({ kind: to });
+  if (toDatetime !== undefined) targets.push({ kind: 'time', timeMs: toDatetime });
+  if (toOffset !== undefined) targets.push({ kind: 'offset', offset: toOffset });
+  if (shiftBy !== undefined) targets.push({ kind: 'shift', by: shiftBy });
+  if (targets.length !== 1) throw new Error('Give one of --to, --to-datetime, --to-offset and --shift-by');
+  return targets[0]!;
+}
+
+async function reset(client: KafkaClient, group: string, options: ResetOptions): Promise<void> {
+  const { topic, partition, execute = false, wait = 0 } = options;
+  const target = targetOf(options);
+  if (partition !== undefined && topic === undefined) throw new Error('--partition needs --topic');
+  const partitions = topic === undefined ? undefined : await partitionsOf(client, topic, partition);
+  const plan = await planReset(client, group, { target, partitions });
+  if (execute) {
+    if (plan.members > 0 && wait > 0) hint(`Waiting for the members of ${group} to stop or restart`);
+    await applyReset(client, plan, { waitMs: wait * 1000 });
+  }
+  if (options.json) print(JSON.stringify({ ...plan, isDone: execute }));
+  else print(`${table(MOVES, plan.moves)}\n\n${execute ? `Done: ${group} will ${effectOf(plan)}.` : dryRun(plan)}`);
+}
+
+function dryRun(plan: ResetPlan): string {
+  const next = plan.members === 0 ? 'Add' : `Stop its ${counted(plan.members, 'member')}, then add`;
+  return `Dry run: ${plan.group} would ${effectOf(plan)}. ${next} --execute to do it.`;
+}
+
+function effectOf({ skipped, repeated, moves }: ResetPlan): string {
+  const fresh = moves.filter(({ from }) => from === null).length;
+  const effects = [
+    skipped > 0 && `skip ${counted(skipped, 'record')}`,
+    repeated > 0 && `read ${counted(repeated, 'record')} again`,
+    fresh > 0 && `have a first position in ${counted(fresh, 'partition')}`,
+  ];
+  return effects.filter(Boolean).join(' and ') || 'skip and repeat nothing';
+}
+
+function changeOf(move: Move): string {
+  const distance = distanceOf(move);
+  if (distance === 0) return '-';
+  return distance > 0 ? `skips ${distance}` : `repeats ${-distance}`;
+}
+
+const MOVES: readonly Column<Move>[] = [
+  { title: 'TOPIC', text: ({ topic }) => topic },
+  { title: 'PARTITION', align: 'right', text: ({ partition }) => `${partition}` },
+  { title: 'FROM', align: 'right', text: ({ from }) => `${from ?? '-'}` },
+  { title: 'TO', align: 'right', text: ({ to }) => `${to}` },
+  { title: 'LAG THEN', align: 'right', text: ({ to, end }) => `${end - to}` },
+  { title: 'CHANGE', text: changeOf, format: (move) => (distanceOf(move) > 0 ? 'yellow' : undefined) },
+];

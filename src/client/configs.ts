@@ -1,0 +1,90 @@
+/** The configs of topics and brokers, and where their values come from. */
+import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
+import { describeConfigsApi } from '../kafka-protocol/messages/describe-configs.ts';
+import { incrementalAlterConfigsApi } from '../kafka-protocol/messages/incremental-alter-configs.ts';
+import type { KafkaClient, Question } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
+
+export interface ConfigResource {
+  readonly kind: 'topic' | 'broker';
+  /** A broker's is its id; an empty one stands for what all brokers share. */
+  readonly name: string;
+}
+
+export type ConfigSource = 'topic' | 'broker' | 'cluster' | 'file' | 'default';
+
+export interface Config {
+  readonly name: string;
+  readonly value: string | null;
+  readonly source: ConfigSource;
+  readonly isReadOnly: boolean;
+  readonly isSensitive: boolean;
+  readonly documentation: string | null;
+}
+
+export interface ConfigChange {
+  readonly name: string;
+  /** Null: back to the default. */
+  readonly value: string | null;
+}
+
+const RESOURCE_TYPES = { topic: 2, broker: 4 } as const;
+const SOURCES: Readonly<Record<number, ConfigSource>> = { 1: 'topic', 2: 'broker', 3: 'cluster', 4: 'file' };
+const SET = 0;
+const DELETE = 1;
+
+export async function describeConfigs(client: KafkaClient, resource: ConfigResource): Promise<Config[]> {
+  const body = { resources: [{ ...wireForm(resource), configurationKeys: null }], includeDocumentation: true };
+  const { results } = await askAbout(client, resource, { api: describeConfigsApi, body });
+  const { errorCode, errorMessage, configs } = results[0]!;
+  expectNone(subjectOf(resource), errorCode, errorMessage);
+  return configs
+    .map(({ name, value, configSource, readOnly, isSensitive, documentation }) => ({
+      name,
+      value,
+      source: SOURCES[configSource] ?? 'default',
+      isReadOnly: readOnly,
+      isSensitive,
+      documentation,
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** What is set for the topic itself. */
+export async function ownConfigs(client: KafkaClient, topic: string): Promise<Readonly<Record<string, string | null>>> {
+  const configs = await describeConfigs(client, { kind: 'topic', name: topic });
+  return Object.fromEntries(configs.filter(({ source }) => source === 'topic').map(({ name, value }) => [name, value]));
+}
+
+export async function alterConfigs(
+  client: KafkaClient,
+  resource: ConfigResource,
+  changes: readonly ConfigChange[],
+  { validateOnly = false } = {},
+): Promise<void> {
+  const configs = changes.map(({ name, value }) => ({ name, value, configOperation: value === null ? DELETE : SET }));
+  const body = { resources: [{ ...wireForm(resource), configs }], validateOnly };
+  const { responses } = await askAbout(client, resource, { api: incrementalAlterConfigsApi, body });
+  for (const { errorCode, errorMessage } of responses) expectNone(subjectOf(resource), errorCode, errorMessage);
+}
+
+/** A broker speaks only of itself. */
+async function askAbout<A extends AnyApi>(
+  client: KafkaClient,
+  { kind, name }: ConfigResource,
+  question: Question<A>,
+): Promise<DecodedResponseOf<A>> {
+  if (kind === 'topic' || name === '') return client.ask(question);
+  const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
+  if (!ids.includes(Number(name))) throw new Error(`Broker ${name} is not among those that run: ${ids.join(', ')}`);
+  return client.askBroker(Number(name), question);
+}
+
+function wireForm({ kind, name }: ConfigResource) {
+  return { resourceType: RESOURCE_TYPES[kind], resourceName: name };
+}
+
+function subjectOf({ kind, name }: ConfigResource): string {
+  if (kind === 'topic') return `Topic ${name}`;
+  return name === '' ? 'All brokers' : `Broker ${name}`;
+}

@@ -1,0 +1,91 @@
+/** What an application sees of one partition in a Fetch response: no markers, nothing aborted, nothing outside its range. */
+
+import { decompress } from '../kafka-protocol/compression.ts';
+import { ProtocolError } from '../kafka-protocol/protocol-error.ts';
+import { iterateBatches, type RecordBatch } from '../kafka-protocol/record-batch.ts';
+import { DECOMPRESSED_BYTES_MAX_DEFAULT, type LogRecord, readRecords } from '../kafka-protocol/records.ts';
+import { bufferOf } from './bytes-as-text.ts';
+import { nameOf, type TopicPartition } from './topic-partition.ts';
+
+export interface ReadRange extends TopicPartition {
+  readonly from: number;
+  /** Exclusive; the end of the partition if that comes first. Undefined: records are awaited for ever. */
+  readonly to?: number | undefined;
+}
+
+export interface Piece extends TopicPartition {
+  /** May be empty: markers, aborted records and what compaction removed have offsets too. */
+  readonly records: readonly LogRecord[];
+  /** The offset up to which the partition is read. */
+  readonly next: number;
+  /** A sentence on what could not be read. */
+  readonly problem?: string;
+}
+
+/** Sees all records of a batch as bytes. False spares a search the work of taking them apart. */
+export type BatchFilter = (records: Buffer) => boolean;
+
+export interface Fetched {
+  readonly records: Uint8Array | null;
+  readonly abortedTransactions: readonly { readonly producerId: number; readonly firstOffset: number }[] | null;
+}
+
+/** A megabyte may decompress to gigabytes, so a piece ends with the batch that takes it past this. */
+const PIECE_BYTES = 4 * 2 ** 20;
+/** About what a record takes in memory besides its bytes. */
+const RECORD_OVERHEAD_BYTES = 256;
+
+export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: BatchFilter): Generator<Piece> {
+  const { topic, partition, from, to = Number.POSITIVE_INFINITY } = range;
+  const isVisible = visibilityIn(fetched);
+  let records: LogRecord[] = [];
+  let bytes = 0;
+  let next = from;
+  let given = from;
+  const cut = (): Piece => {
+    const piece = { topic, partition, records, next };
+    [records, bytes, given] = [[], 0, next];
+    return piece;
+  };
+  for (const batch of iterateBatches(fetched.records ?? new Uint8Array())) {
+    const first = next;
+    next = Math.max(next, Math.min(batch.lastOffset + 1, to));
+    if (batch.baseOffset >= to) break;
+    try {
+      if (!batch.isCrcValid()) throw new ProtocolError('Their checksum is wrong');
+      if (!isVisible(batch)) continue;
+      if (mayMatch?.(plainRecords(batch)) === false) continue;
+      for (const record of readRecords(batch)) {
+        if (record.offset >= first && record.offset < to) records.push(record);
+        bytes += sizeOf(record);
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      const offsets = `Offsets ${batch.baseOffset} to ${batch.lastOffset} of ${nameOf(range)}`;
+      yield { ...cut(), problem: `${offsets} cannot be read. ${error.message}` };
+    }
+    if (bytes >= PIECE_BYTES) yield cut();
+  }
+  if (next > given) yield cut();
+}
+
+/** To be asked for each batch in turn: an aborted transaction reaches from its first offset to its producer's next marker. */
+function visibilityIn({ abortedTransactions }: Fetched): (batch: RecordBatch) => boolean {
+  const ahead = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
+  const aborting = new Set<number>();
+  return (batch) => {
+    while (ahead.length > 0 && ahead.at(-1)!.firstOffset <= batch.lastOffset) aborting.add(ahead.pop()!.producerId);
+    if (batch.isControl) aborting.delete(batch.producerId);
+    return !batch.isControl && batch.recordCount > 0 && !(batch.isTransactional && aborting.has(batch.producerId));
+  };
+}
+
+function plainRecords({ codec, records }: RecordBatch): Buffer {
+  return bufferOf(decompress(codec, records, DECOMPRESSED_BYTES_MAX_DEFAULT));
+}
+
+function sizeOf({ key, value, headers }: LogRecord): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += RECORD_OVERHEAD_BYTES + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}

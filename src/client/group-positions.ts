@@ -1,0 +1,106 @@
+/** The offsets that groups have committed: read, compared with the ends of partitions, and set from outside. */
+import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { offsetCommitApi } from '../kafka-protocol/messages/offset-commit.ts';
+import { offsetFetchApi } from '../kafka-protocol/messages/offset-fetch.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { attemptMs } from './leaders.ts';
+import { listOffsets } from './list-offsets.ts';
+import { expectNone } from './request-error.ts';
+import { byName, nameOf, perTopic, type TopicPartition } from './topic-partition.ts';
+
+export interface CommittedOffset extends TopicPartition {
+  readonly offset: number;
+  readonly leaderEpoch?: number;
+  readonly metadata?: string;
+}
+
+export interface Position extends TopicPartition {
+  readonly committed: number;
+  /** Null: the partition is gone, or did not answer. */
+  readonly end: number | null;
+  readonly lag: number | null;
+}
+
+export class GroupHasMembersError extends Error {
+  override name = 'GroupHasMembersError';
+
+  constructor(group: string) {
+    super(`Group ${group} has members: stop them first, or they would overwrite the positions`);
+  }
+}
+
+/** What a coordinator says to a commit from outside while there are members. */
+const HAS_MEMBERS: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.ILLEGAL_GENERATION,
+  ErrorCode.REBALANCE_IN_PROGRESS,
+]);
+
+export async function committedOffsets(client: KafkaClient, group: string): Promise<CommittedOffset[]> {
+  const fetched = await client.askCoordinator(group, {
+    api: offsetFetchApi,
+    body: { groupId: group, topics: null },
+    maxVersion: 7,
+    codeOf: ({ errorCode }) => errorCode,
+  });
+  expectNone(`Positions of group ${group}`, fetched.errorCode);
+  return offsetsIn(fetched.topics);
+}
+
+/** Many groups of one coordinator in one request. Those that it has no answer for are missing. */
+export async function committedOffsetsAt(
+  client: KafkaClient,
+  broker: number,
+  groups: readonly string[],
+): Promise<Map<string, CommittedOffset[]>> {
+  if (groups.length === 0) return new Map();
+  const body = { groups: groups.map((groupId) => ({ groupId, topics: null })) };
+  const fetched = await client.askBroker(broker, { api: offsetFetchApi, body });
+  const answered = fetched.groups.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
+  return new Map(answered.map(({ groupId, topics }) => [groupId, offsetsIn(topics)]));
+}
+
+export async function groupPositions(client: KafkaClient, group: string): Promise<Position[]> {
+  const offsets = await committedOffsets(client, group);
+  const ends = await listOffsets(client, offsets, 'latest', { timeoutMs: attemptMs(client) });
+  return offsets.map(({ topic, partition, offset }, index) => {
+    const end = ends[index] ?? null;
+    return { topic, partition, committed: offset, end, lag: end === null ? null : Math.max(0, end - offset) };
+  });
+}
+
+/** Throws {@link GroupHasMembersError}. */
+export async function commitOffsets(
+  client: KafkaClient,
+  group: string,
+  offsets: readonly CommittedOffset[],
+): Promise<void> {
+  if (offsets.length === 0) return;
+  const topics = perTopic(offsets, ({ partition, offset, leaderEpoch = -1, metadata = null }) => ({
+    partitionIndex: partition,
+    committedOffset: offset,
+    committedLeaderEpoch: leaderEpoch,
+    committedMetadata: metadata,
+  }));
+  const answer = await client.askCoordinator(group, {
+    api: offsetCommitApi,
+    body: { groupId: group, memberId: '', topics },
+    codeOf: (response) => response.topics[0]?.partitions[0]?.errorCode,
+  });
+  for (const { name: topic, partitions } of answer.topics) {
+    for (const { partitionIndex: partition, errorCode } of partitions) {
+      if (HAS_MEMBERS.has(errorCode)) throw new GroupHasMembersError(group);
+      expectNone(`Position of ${group} in ${nameOf({ topic, partition })}`, errorCode);
+    }
+  }
+}
+
+function offsetsIn(topics: DecodedResponseOf<typeof offsetFetchApi>['topics']): CommittedOffset[] {
+  return topics
+    .flatMap(({ name, partitions }) =>
+      partitions.map((each) => ({ topic: name, partition: each.partitionIndex, offset: each.committedOffset })),
+    )
+    .filter(({ offset }) => offset >= 0)
+    .sort(byName);
+}

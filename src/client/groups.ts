@@ -1,0 +1,93 @@
+/** Consumer groups and their members. */
+import { consumerProtocolAssignment, decodeVersioned } from '../kafka-protocol/coordinator-records.ts';
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { deleteGroupsApi } from '../kafka-protocol/messages/delete-groups.ts';
+import { describeGroupsApi } from '../kafka-protocol/messages/describe-groups.ts';
+import { listGroupsApi } from '../kafka-protocol/messages/list-groups.ts';
+import { ProtocolError } from '../kafka-protocol/protocol-error.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
+import { byName, type TopicPartition } from './topic-partition.ts';
+
+export interface ListedGroup {
+  readonly group: string;
+  readonly state: string;
+  readonly protocol: string;
+}
+
+export interface GroupMember {
+  readonly memberId: string;
+  readonly groupInstanceId: string | null;
+  readonly clientId: string;
+  readonly clientHost: string;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface DescribedGroup {
+  readonly group: string;
+  /** `Dead`: there is no such group of the classic protocol. */
+  readonly state: string;
+  readonly protocolType: string;
+  readonly protocolData: string;
+  readonly members: readonly GroupMember[];
+}
+
+export async function listGroups(client: KafkaClient): Promise<ListedGroup[]> {
+  const { brokers } = await client.metadata([]);
+  const lists = await Promise.all(brokers.map(({ nodeId }) => listGroupsOf(client, nodeId)));
+  const distinct = new Map(lists.flat().map((listed) => [listed.group, listed]));
+  return [...distinct.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
+}
+
+/** The groups that a broker coordinates. */
+export async function listGroupsOf(client: KafkaClient, broker: number): Promise<ListedGroup[]> {
+  const listed = await client.askBroker(broker, { api: listGroupsApi, body: {}, codeOf: ({ errorCode }) => errorCode });
+  expectNone('List of groups', listed.errorCode);
+  return listed.groups.map((each) => ({ group: each.groupId, state: each.groupState, protocol: each.protocolType }));
+}
+
+export async function describeGroup(client: KafkaClient, group: string): Promise<DescribedGroup> {
+  const { groups } = await client.askCoordinator(group, {
+    api: describeGroupsApi,
+    body: { groups: [group], includeAuthorizedOperations: false },
+    // Later versions answer for an unknown group with an error.
+    maxVersion: 5,
+    codeOf: (response) => response.groups[0]?.errorCode,
+  });
+  const { errorCode, groupState, protocolType, protocolData, members } = groups[0]!;
+  expectNone(`Group ${group}`, errorCode);
+  return {
+    group,
+    state: groupState,
+    protocolType,
+    protocolData,
+    members: members.map(({ memberId, groupInstanceId, clientId, clientHost, memberAssignment }) => ({
+      memberId,
+      groupInstanceId,
+      clientId,
+      clientHost,
+      partitions: protocolType === 'consumer' ? assignedPartitions(memberAssignment) : [],
+    })),
+  };
+}
+
+export async function deleteGroup(client: KafkaClient, group: string): Promise<void> {
+  const { results } = await client.askCoordinator(group, {
+    api: deleteGroupsApi,
+    body: { groupsNames: [group] },
+    codeOf: (response) => response.results[0]?.errorCode,
+  });
+  expectNone(`Group ${group}`, results[0]?.errorCode ?? ErrorCode.NONE);
+}
+
+/** An assignment is empty during a rebalance, and otherwise whatever a client wrote. */
+function assignedPartitions(assignment: Uint8Array): TopicPartition[] {
+  try {
+    return decodeVersioned(consumerProtocolAssignment, assignment)
+      .assignedPartitions.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+      .sort(byName);
+  } catch (error) {
+    if (error instanceof ProtocolError) return [];
+    throw error;
+  }
+}

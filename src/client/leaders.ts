@@ -1,0 +1,78 @@
+/** Who leads partitions, and questions that go to each leader for its share of them. */
+import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
+import { type Endpoint, isRefusal, type KafkaClient } from './kafka-client.ts';
+import { RequestError } from './request-error.ts';
+import { nameOf, type TopicPartition } from './topic-partition.ts';
+
+export interface Leader extends Endpoint {
+  readonly nodeId: number;
+}
+
+/** How long a leader may be silent before the client looks whether another one has taken over. */
+export function attemptMs(client: KafkaClient): number {
+  return client.timeoutMs / 3;
+}
+
+/** In the order of `partitions`. An error is final if `isRefusal` says so. */
+export async function findLeaders(
+  client: KafkaClient,
+  partitions: readonly TopicPartition[],
+): Promise<(Leader | Error)[]> {
+  const metadata = await client.metadata([...new Set(partitions.map(({ topic }) => topic))]);
+  const brokers = new Map(metadata.brokers.map((broker) => [broker.nodeId, broker]));
+  const topics = new Map(
+    metadata.topics.map((topic) => [
+      topic.name,
+      { code: topic.errorCode, leaders: new Map(topic.partitions.map((each) => [each.partitionIndex, each.leaderId])) },
+    ]),
+  );
+  return partitions.map((each) => {
+    const topic = topics.get(each.topic);
+    const leader = topic?.leaders.get(each.partition);
+    if (leader !== undefined) return brokers.get(leader) ?? new Error(`${nameOf(each)} has no leader`);
+    const code = topic?.code || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    return code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ? new RequestError(nameOf(each), code) : errorOf(each, code);
+  });
+}
+
+/** A leader's code for a partition: a refusal, unless it is worth asking again. */
+export function errorOf(partition: TopicPartition, code: number, message?: string | null): Error {
+  const refusal = new RequestError(nameOf(partition), code, message);
+  return isRetriable(code) ? new Error(refusal.message) : refusal;
+}
+
+export interface LeaderQuestion<P, Answer> {
+  /** One request. Answers by `nameOf`. */
+  ask(leader: Leader, share: readonly P[], timeoutMs: number): Promise<ReadonlyMap<string, Answer | Error>>;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Asks until each partition has an answer or a refusal, or the time is over. In the order of `partitions`. */
+export async function askLeaders<P extends TopicPartition, Answer>(
+  client: KafkaClient,
+  partitions: readonly P[],
+  { ask, timeoutMs = client.timeoutMs }: LeaderQuestion<P, Answer>,
+): Promise<(Answer | Error)[]> {
+  const deadlineMs = client.clock.monotonicMs() + timeoutMs;
+  const outcomes = new Map<P, Answer | Error>();
+  const askShare = async ([leader, share]: [Leader, P[]]): Promise<void> => {
+    const answers = await ask(leader, share, Math.min(timeoutMs, attemptMs(client))).catch((error: Error) => error);
+    for (const each of share) {
+      const answer = answers instanceof Error ? answers : answers.get(nameOf(each));
+      outcomes.set(each, answer ?? new Error(`Broker ${leader.nodeId} said nothing of ${nameOf(each)}`));
+    }
+  };
+  for (let open = partitions; open.length > 0; ) {
+    const shares = new Map<Leader, P[]>();
+    for (const [index, leader] of (await findLeaders(client, open)).entries()) {
+      if (leader instanceof Error) outcomes.set(open[index]!, leader);
+      else if (shares.has(leader)) shares.get(leader)!.push(open[index]!);
+      else shares.set(leader, [open[index]!]);
+    }
+    await Promise.all([...shares].map(askShare));
+    open = open.filter((each) => outcomes.get(each) instanceof Error && !isRefusal(outcomes.get(each)));
+    if (open.length === 0 || client.clock.monotonicMs() >= deadlineMs) break;
+    await client.pause();
+  }
+  return partitions.map((each) => outcomes.get(each)!);
+}

@@ -1,0 +1,153 @@
+/**
+ * An idempotent producer for one topic. A partition has one batch under way, which is repeated byte for byte until a
+ * leader answers: so records are stored once and in order.
+ */
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
+import { produceApi } from '../kafka-protocol/messages/produce.ts';
+import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
+import { encodeRecordBatch, type NewRecord } from '../kafka-protocol/records.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { askLeaders, errorOf, type Leader } from './leaders.ts';
+import { partitionForKey } from './partition-for-key.ts';
+import { expectNone, RequestError } from './request-error.ts';
+import { nameOf, noSuchPartition, partitionsOf, type TopicPartition } from './topic-partition.ts';
+
+export interface OutgoingRecord extends NewRecord {
+  readonly headers?: readonly RecordHeader[] | undefined;
+  /** Undefined: that of its key. Records without one stay together, and go to the next partition with each `send`. */
+  readonly partition?: number | undefined;
+}
+
+export interface Stored {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+interface Identity {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
+
+interface Batch extends TopicPartition {
+  /** Places of its records among those given to `send`. */
+  readonly indexes: readonly number[];
+  readonly bytes: Uint8Array;
+}
+
+/** Below the default of `max.message.bytes`. */
+const BATCH_BYTES = 1_000_000;
+const SEQUENCES = 2 ** 31;
+
+export class Producer {
+  readonly #client: KafkaClient;
+  readonly #topic: string;
+  readonly #identity: Identity;
+  /** The next one of each partition. */
+  readonly #sequences: number[];
+  #keylessPartition: number;
+  #batchBytes = BATCH_BYTES;
+  #last: Promise<unknown> = Promise.resolve();
+
+  private constructor(client: KafkaClient, topic: string, partitions: number, identity: Identity) {
+    this.#client = client;
+    this.#topic = topic;
+    this.#identity = identity;
+    this.#sequences = new Array<number>(partitions).fill(0);
+    this.#keylessPartition = identity.producerId % partitions;
+  }
+
+  static async open(client: KafkaClient, topic: string): Promise<Producer> {
+    const partitions = await partitionsOf(client, topic);
+    const { errorCode, producerId, producerEpoch } = await client.ask({
+      api: initProducerIdApi,
+      body: { transactionalId: null, transactionTimeoutMs: 0 },
+      codeOf: (response) => response.errorCode,
+    });
+    expectNone(`A producer of topic ${topic}`, errorCode);
+    return new Producer(client, topic, partitions.length, { producerId, producerEpoch });
+  }
+
+  /** Resolves when all are acknowledged. If it rejects, any of them may be stored, and every later call rejects too. */
+  send(records: readonly OutgoingRecord[]): Promise<Stored[]> {
+    const sent = this.#last.then(() => this.#send(records));
+    this.#last = sent;
+    return sent;
+  }
+
+  async #send(records: readonly OutgoingRecord[]): Promise<Stored[]> {
+    const waiting = this.#distribute(records);
+    const stored = new Array<Stored>(records.length);
+    while (waiting.size > 0) {
+      const batches = [...waiting].map(([partition, indexes]) => this.#nextBatch(records, partition, indexes));
+      const outcomes = await askLeaders(this.#client, batches, { ask: (...request) => this.#produce(...request) });
+      for (const [at, { partition, indexes, bytes }] of batches.entries()) {
+        const outcome = outcomes[at]!;
+        if (outcome instanceof Error) {
+          if (!isTooLarge(outcome) || indexes.length === 1) throw outcome;
+          this.#batchBytes = Math.min(this.#batchBytes, bytes.length / 2);
+          continue;
+        }
+        for (const [delta, index] of indexes.entries()) stored[index] = { partition, offset: outcome + delta };
+        this.#sequences[partition] = (this.#sequences[partition]! + indexes.length) % SEQUENCES;
+        const rest = waiting.get(partition)!.slice(indexes.length);
+        if (rest.length > 0) waiting.set(partition, rest);
+        else waiting.delete(partition);
+      }
+    }
+    return stored;
+  }
+
+  #distribute(records: readonly OutgoingRecord[]): Map<number, number[]> {
+    const count = this.#sequences.length;
+    this.#keylessPartition = (this.#keylessPartition + 1) % count;
+    const indexes = new Map<number, number[]>();
+    for (const [index, record] of records.entries()) {
+      const partition = record.partition ?? (record.key ? partitionForKey(record.key, count) : this.#keylessPartition);
+      if (!(partition in this.#sequences)) throw noSuchPartition({ topic: this.#topic, partition }, count);
+      if (!indexes.has(partition)) indexes.set(partition, []);
+      indexes.get(partition)!.push(index);
+    }
+    return indexes;
+  }
+
+  #nextBatch(records: readonly OutgoingRecord[], partition: number, waiting: readonly number[]): Batch {
+    const indexes: number[] = [];
+    let size = 0;
+    for (const index of waiting) {
+      size += sizeOf(records[index]!);
+      if (size > this.#batchBytes && indexes.length > 0) break;
+      indexes.push(index);
+    }
+    const taken = indexes.map((index) => records[index]!);
+    const bytes = encodeRecordBatch(taken, { ...this.#identity, baseSequence: this.#sequences[partition] });
+    return { topic: this.#topic, partition, indexes, bytes };
+  }
+
+  async #produce(leader: Leader, batches: readonly Batch[], timeoutMs: number): Promise<Map<string, number | Error>> {
+    const partitionData = batches.map(({ partition, bytes }) => ({ index: partition, records: bytes }));
+    const body = { acks: -1, timeoutMs: Math.ceil(timeoutMs), topicData: [{ name: this.#topic, partitionData }] };
+    const { responses } = await this.#client.askOnce(leader, { api: produceApi, body }, timeoutMs);
+    return new Map(
+      responses[0]?.partitionResponses.map(({ index, errorCode, errorMessage, baseOffset }) => {
+        const answered = { topic: this.#topic, partition: index };
+        return [
+          nameOf(answered),
+          errorCode === ErrorCode.NONE ? baseOffset : errorOf(answered, errorCode, errorMessage),
+        ];
+      }),
+    );
+  }
+}
+
+function isTooLarge(error: Error): boolean {
+  const code = error instanceof RequestError ? error.code : undefined;
+  return code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE;
+}
+
+/** At least what a record adds to a batch. */
+function sizeOf({ key, value, headers = [] }: OutgoingRecord): number {
+  let bytes = 40 + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  return bytes;
+}

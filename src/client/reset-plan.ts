@@ -1,0 +1,106 @@
+/** Moves the positions of a group in two steps: a plan that changes nothing, and then exactly that plan. */
+import { commitOffsets, committedOffsets, GroupHasMembersError } from './group-positions.ts';
+import { describeGroup } from './groups.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { requireOffsets } from './list-offsets.ts';
+import { nameOf, type TopicPartition } from './topic-partition.ts';
+
+export type ResetTarget =
+  | { readonly kind: 'earliest' | 'latest' }
+  | { readonly kind: 'time'; readonly timeMs: number }
+  | { readonly kind: 'offset'; readonly offset: number }
+  | { readonly kind: 'shift'; readonly by: number };
+
+export interface Move extends TopicPartition {
+  /** Null: the group has no position there. */
+  readonly from: number | null;
+  /** Never outside of `start` and `end`, which are the partition's. */
+  readonly to: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface ResetPlan {
+  readonly group: string;
+  readonly members: number;
+  readonly moves: readonly Move[];
+  /** Offsets that the group will never read, and that it will read again. */
+  readonly skipped: number;
+  readonly repeated: number;
+}
+
+export interface Reset {
+  readonly target: ResetTarget;
+  /** Undefined: all in which the group has a position. */
+  readonly partitions?: readonly TopicPartition[] | undefined;
+}
+
+export async function planReset(client: KafkaClient, group: string, reset: Reset): Promise<ResetPlan> {
+  const [{ members }, committed] = await Promise.all([describeGroup(client, group), committedOffsets(client, group)]);
+  const { target, partitions = committed } = reset;
+  if (partitions.length === 0) throw new Error(`Group ${group} has no positions: check its name, or name a topic`);
+  const positions = new Map(committed.map((each) => [nameOf(each), each.offset]));
+  const atTime = target.kind === 'time' ? await requireOffsets(client, partitions, target.timeMs) : [];
+  const starts = await requireOffsets(client, partitions, 'earliest');
+  const ends = await requireOffsets(client, partitions, 'latest');
+  const moves = partitions.map(({ topic, partition }, index): Move => {
+    const name = nameOf({ topic, partition });
+    const [from, start, end] = [positions.get(name) ?? null, starts[index]!, ends[index]!];
+    const wanted = (): number => {
+      switch (target.kind) {
+        case 'earliest':
+          return start;
+        case 'latest':
+          return end;
+        case 'time':
+          return atTime[index]!;
+        case 'offset':
+          return target.offset;
+        case 'shift':
+          if (from === null) throw new Error(`Group ${group} has no position in ${name} to shift: give an offset`);
+          return from + target.by;
+      }
+    };
+    return { topic, partition, from, to: within(wanted(), { start, end }), start, end };
+  });
+  const total = (sign: number): number => moves.reduce((sum, move) => sum + Math.max(0, sign * distanceOf(move)), 0);
+  return { group, members: members.length, moves, skipped: total(1), repeated: total(-1) };
+}
+
+/** Forwards, counting only offsets that exist. */
+export function distanceOf(move: Move): number {
+  return move.from === null ? 0 : move.to - within(move.from, move);
+}
+
+/**
+ * Throws {@link GroupHasMembersError} unless the group is without members at some moment within `waitMs`. Refuses a plan
+ * that the group has outrun: skipping one record would then mean reading many again.
+ */
+export async function applyReset(
+  client: KafkaClient,
+  { group, moves }: { readonly group: string; readonly moves: readonly Omit<Move, 'start' | 'end'>[] },
+  { waitMs = 0, signal }: { readonly waitMs?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+): Promise<void> {
+  const deadlineMs = client.clock.monotonicMs() + waitMs;
+  const offsets = moves.map(({ topic, partition, to }) => ({ topic, partition, offset: to }));
+  for (;;) {
+    try {
+      if ((await describeGroup(client, group)).members.length > 0) throw new GroupHasMembersError(group);
+      const positions = new Map((await committedOffsets(client, group)).map((each) => [nameOf(each), each.offset]));
+      const outrun = moves.find((move) => ![move.from, move.to].includes(positions.get(nameOf(move)) ?? null));
+      if (outrun !== undefined) {
+        throw new Error(`Group ${group} has moved in ${nameOf(outrun)} since the dry run, so nothing was changed`);
+      }
+      signal?.throwIfAborted();
+      return await commitOffsets(client, group, offsets);
+    } catch (error) {
+      if (!(error instanceof GroupHasMembersError) || client.clock.monotonicMs() >= deadlineMs) throw error;
+    }
+    await client.pause();
+    signal?.throwIfAborted();
+  }
+}
+
+function within(offset: number, { start, end }: Pick<Move, 'start' | 'end'>): number {
+  return Math.min(Math.max(offset, start), end);
+}

@@ -1,0 +1,41 @@
+/** Creates, enlarges and deletes topics. */
+import { createPartitionsApi } from '../kafka-protocol/messages/create-partitions.ts';
+import { createTopicsApi } from '../kafka-protocol/messages/create-topics.ts';
+import { deleteTopicsApi } from '../kafka-protocol/messages/delete-topics.ts';
+import type { ConfigChange } from './configs.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
+
+/** What is not given follows the defaults of the cluster. */
+export interface NewTopic {
+  readonly partitions?: number | undefined;
+  readonly replicationFactor?: number | undefined;
+  readonly configs?: readonly ConfigChange[] | undefined;
+}
+
+/** Both numbers are -1 where the broker is too old to say them. */
+export async function createTopic(
+  client: KafkaClient,
+  name: string,
+  { partitions = -1, replicationFactor = -1, configs = [] }: NewTopic = {},
+): Promise<{ partitions: number; replicationFactor: number }> {
+  const topics = [{ name, numPartitions: partitions, replicationFactor, assignments: [], configs }];
+  const response = await client.askController({ api: createTopicsApi, body: { topics, timeoutMs: client.timeoutMs } });
+  const created = response.topics[0]!;
+  expectNone(`Topic ${name}`, created.errorCode, created.errorMessage);
+  return { partitions: created.numPartitions, replicationFactor: created.replicationFactor };
+}
+
+export async function setPartitionCount(client: KafkaClient, name: string, count: number): Promise<void> {
+  const { results } = await client.askController({
+    api: createPartitionsApi,
+    body: { topics: [{ name, count, assignments: null }], timeoutMs: 60_000, validateOnly: false },
+  });
+  for (const { errorCode, errorMessage } of results) expectNone(`Topic ${name}`, errorCode, errorMessage);
+}
+
+export async function deleteTopics(client: KafkaClient, names: readonly string[]): Promise<void> {
+  const body = { topicNames: names, timeoutMs: client.timeoutMs };
+  const { responses } = await client.askController({ api: deleteTopicsApi, body, maxVersion: 5 });
+  for (const { name, errorCode, errorMessage } of responses) expectNone(`Topic ${name}`, errorCode, errorMessage);
+}

@@ -1,0 +1,220 @@
+/** `flotilla produce`, `consume`, `groups reset`, `configs` and completion against three brokers, checked by kafkajs. */
+import { Readable } from 'node:stream';
+import kafkajs, { Kafka, logLevel, Partitioners, type ProducerConfig } from 'kafkajs';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { completeWords } from '../../src/cli/complete-words.ts';
+import { createClient, parseEndpoints } from '../../src/cli/connection-options.ts';
+import { createProgram } from '../../src/cli/program.ts';
+import { textOf } from '../../src/client/bytes-as-text.ts';
+import { commitOffsets, committedOffsets } from '../../src/client/group-positions.ts';
+import { describeGroup } from '../../src/client/groups.ts';
+import type { KafkaClient } from '../../src/client/kafka-client.ts';
+import { Producer } from '../../src/client/producer.ts';
+import { type Piece, readPartitions } from '../../src/client/read-partitions.ts';
+import { applyReset, planReset } from '../../src/client/reset-plan.ts';
+import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
+import '../support/kafkajs-codecs.ts';
+import { runFlotilla } from '../support/run-flotilla.ts';
+import { TestCluster, until } from './test-cluster.ts';
+
+let cluster: TestCluster;
+let client: KafkaClient;
+let kafka: Kafka;
+beforeAll(async () => {
+  cluster = await TestCluster.start(3);
+  client = createClient({ bootstrapServer: parseEndpoints(cluster.bootstrap[0]!), timeout: 60 });
+  kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
+});
+afterAll(async () => {
+  client.close();
+  await cluster.close();
+});
+
+const flotilla = async (line: string) => (await runFlotilla(cluster, ...line.split(' '), '--timeout', '60')).output;
+const lines = async (line: string) => (await flotilla(line)).split('\n').slice(0, -1);
+const numbers = (count: number) => Array.from({ length: count }, (_, index) => `${index}`);
+
+async function produce(line: string, input: string | Buffer): Promise<string> {
+  const stdin = vi.spyOn(process, 'stdin', 'get');
+  stdin.mockReturnValue(Readable.from([Buffer.from(input)]) as typeof process.stdin);
+  return flotilla(`produce ${line}`).finally(() => stdin.mockRestore());
+}
+
+async function otherProducer(config: ProducerConfig = {}) {
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, ...config });
+  onTestFinished(() => producer.disconnect());
+  await producer.connect();
+  return producer;
+}
+
+test('a key goes to the partition that other producers choose', async () => {
+  await flotilla('topics create keys --partitions 5');
+  const keys = numbers(40).map((number) => `${'é'.repeat(Number(number) % 7)}${number}`);
+  const said = await produce('keys --key-separator :', keys.map((key) => `${key}:ours`).join('\r\n'));
+  expect(said).toBe('Wrote 40 records to keys, in 5 partitions\n');
+  await (await otherProducer()).send({ topic: 'keys', messages: keys.map((key) => ({ key, value: 'theirs' })) });
+  const records = (await lines('consume keys --json')).map((line) => JSON.parse(line));
+  expect(records).toHaveLength(80);
+  expect(new Set(records.map(({ key, partition }) => `${key} ${partition}`)).size).toBe(40);
+  expect(await lines('consume keys --key é1 --key-separator =')).toEqual(['é1=ours', 'é1=theirs']);
+});
+
+test('batches of every codec are read, from and until offsets and times inside them', async () => {
+  await flotilla('topics create codecs --partitions 1');
+  const producer = await otherProducer();
+  const startMs = Date.now() - 3_600_000;
+  const { None, GZIP, Snappy, LZ4, ZSTD } = kafkajs.CompressionTypes;
+  for (const [batch, compression] of [None, GZIP, Snappy, LZ4, ZSTD].entries()) {
+    const messages = [2 * batch, 2 * batch + 1].map((at) => ({ value: `${at}`, timestamp: `${startMs + at * 1000}` }));
+    await producer.send({ topic: 'codecs', compression, messages });
+  }
+  expect(await lines('consume codecs --from 2h')).toEqual(numbers(10));
+  expect(await lines(`consume codecs --from ${new Date(startMs + 2500).toISOString()} --until 5`)).toEqual(['3', '4']);
+  expect(await lines('consume codecs --last 3 --limit 2')).toEqual(['7', '8']);
+  expect(await lines('consume codecs --contains 9')).toEqual(['9']);
+  expect(await lines('consume codecs --from 5m')).toEqual([]);
+  await expect(flotilla('consume codecs --partition 1')).rejects.toThrow('has no partition 1, only 0');
+  await expect(flotilla('consume nothing')).rejects.toThrow('Topic nothing does not exist');
+});
+
+test('aborted and open transactions are left out unless asked for', async () => {
+  await flotilla('topics create money --partitions 1');
+  const producer = await otherProducer({ transactionalId: 'money' });
+  for (const ending of ['abort', 'commit', 'abort', 'open'] as const) {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'money', messages: [{ value: ending }] });
+    if (ending !== 'open') await transaction[ending]();
+  }
+  expect(await lines('consume money')).toEqual(['commit']);
+  expect(await lines('consume money --isolation read_uncommitted')).toEqual(['abort', 'commit', 'abort', 'open']);
+});
+
+test('a topic is copied through JSON, byte for byte', async () => {
+  for (const topic of ['original', 'copy']) await flotilla(`topics create ${topic} --partitions 1`);
+  await produce('original --key k --header trace=1', '{"id": 9223372036854775807}');
+  await produce('original --input whole', Buffer.from([0xff, 0x0a, 0x00]));
+  const original = await flotilla('consume original --json');
+  expect(original).toContain('"key":"k","value":{"id": 9223372036854775807},"headers":[{"key":"trace","value":"1"}]');
+  expect(await produce('copy --input json', original)).toBe('Wrote 2 records to copy: partition 0, offsets 0 to 1\n');
+  expect(await flotilla('consume copy --json')).toBe(original.replaceAll('original', 'copy'));
+});
+
+test('batches shrink to what a topic takes, and a failure says how far the input is written', async () => {
+  await flotilla('topics create small --partitions 1 --config max.message.bytes=2000');
+  await produce('small', numbers(500).join('\n'));
+  await expect(produce('small', 'x'.repeat(3000))).rejects.toThrow(/MESSAGE_TOO_LARGE.*Not confirmed: line 1$/);
+  await expect(produce('small --key-separator :', 'a:500\nb\nc:1\n')).rejects.toThrow(
+    'Line 2: There is no ":" between key and value. All up to line 1 is written, and no more',
+  );
+  expect(await lines('consume small')).toEqual(numbers(501));
+});
+
+test('a reader says which offsets were deleted, and stops at the end of the partition', async () => {
+  await flotilla('topics create trimmed --partitions 1');
+  await produce('trimmed', 'a\nb\nc\n');
+  const admin = kafka.admin();
+  onTestFinished(() => admin.disconnect());
+  await admin.fetchTopicOffsets('trimmed');
+  await admin.deleteTopicRecords({ topic: 'trimmed', partitions: [{ partition: 0, offset: '2' }] });
+  const pieces: Piece[] = [];
+  for await (const piece of readPartitions(client, [{ topic: 'trimmed', partition: 0, from: 0, to: 9 }])) {
+    pieces.push(piece);
+  }
+  expect(pieces).toMatchObject([{ problem: 'Offsets 0 to 1 of trimmed-0 were deleted' }, { records: [{ offset: 2 }] }]);
+});
+
+test('a reset is a dry run until told, waits for members to leave, and refuses a plan that was outrun', async () => {
+  await flotilla('topics create jobs --partitions 1');
+  await produce('jobs', numbers(10).join('\n'));
+  const jobs = { topic: 'jobs', partition: 0 };
+  const position = async () => (await committedOffsets(client, 'workers'))[0]?.offset;
+  await expect(flotilla('groups reset workers --to latest')).rejects.toThrow('has no positions');
+  await flotilla('groups reset workers --topic jobs --to-offset 4 --execute');
+  expect(await flotilla('groups reset workers --shift-by -100')).toContain('would read 4 records again. Add --execute');
+  expect(await position()).toBe(4);
+
+  const consumer = kafka.consumer({ groupId: 'workers', maxWaitTimeInMs: 50 });
+  await consumer.subscribe({ topic: 'jobs' });
+  await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+  expect((await describeGroup(client, 'workers')).members).toMatchObject([{ partitions: [jobs] }]);
+  await expect(flotilla('groups reset workers --shift-by 1 --execute')).rejects.toThrow('has members');
+  const plan = await planReset(client, 'workers', { target: { kind: 'shift', by: 1 } });
+  expect(plan).toMatchObject({ members: 1, skipped: 1, repeated: 0 });
+  await Promise.all([applyReset(client, plan, { waitMs: 60_000 }), consumer.disconnect()]);
+  expect(await position()).toBe(5);
+
+  await commitOffsets(client, 'workers', [{ ...jobs, offset: 9 }]);
+  await expect(applyReset(client, plan)).rejects.toThrow('has moved in jobs-0 since the dry run');
+  expect(await position()).toBe(9);
+});
+
+test('configs are set, tried and reset', async () => {
+  await flotilla('topics create tuned --partitions 1');
+  const retention = async () => JSON.parse(await flotilla('configs describe --topic tuned retention.ms --json'))[0];
+  expect(await flotilla('configs set --topic tuned retention.ms=5000 --dry-run')).toContain('Nothing was changed');
+  expect(await retention()).toMatchObject({ source: 'default' });
+  await flotilla('configs set --topic tuned retention.ms=5000');
+  expect(await retention()).toMatchObject({ source: 'topic', value: '5000' });
+  await flotilla('configs set --cluster log.retention.ms=86400000');
+  await flotilla('configs reset --topic tuned retention.ms');
+  expect(await retention()).toMatchObject({ source: 'cluster', value: '86400000' });
+  expect(await flotilla('configs describe --broker 2')).toMatch(/node\.id +file +2/);
+  await expect(flotilla('configs set --topic tuned retention.ms=soon --dry-run')).rejects.toThrow('retention.ms');
+  await expect(flotilla('configs describe --broker 9')).rejects.toThrow('Broker 9 is not among those that run');
+  await expect(flotilla('configs describe')).rejects.toThrow('Give one of --topic, --broker and --cluster');
+});
+
+test('commands, options, choices and the names in a cluster are completed', async () => {
+  await flotilla('topics create zebra --partitions 1');
+  const complete = async (line: string) => {
+    const words = line.replace('HERE', `--bootstrap-server=${cluster.bootstrap[0]}`).split(' ');
+    const found = await completeWords(
+      createProgram(() => {}),
+      words,
+    );
+    return found === 'files' ? found : found.map(({ word }) => word).join(' ');
+  };
+  expect(await complete('groups res')).toBe('reset reset-offsets');
+  expect(await complete('consume zebra --f')).toBe('--from --follow');
+  expect(await complete('groups reset a --to=e')).toBe('--to=earliest');
+  expect(await complete('consume --command-config ')).toBe('files');
+  expect(await complete('__')).toBe('');
+  // It gives a cluster only a second.
+  await until(async () => (await complete('consume HERE -f z')) === 'zebra');
+  await until(async () => (await complete('configs set HERE --topic zebra retention.m')) === 'retention.ms=');
+});
+
+test('records arrive once and in order while answers get lost and each broker stops in turn', async () => {
+  await flotilla('topics create moving --partitions 3');
+  const askOnce = client.askOnce.bind(client);
+  let answers = 0;
+  vi.spyOn(client, 'askOnce').mockImplementation(async (endpoint, question, timeoutMs) => {
+    const answer = await askOnce(endpoint, question, timeoutMs);
+    if (question.api.key === produceApi.key && ++answers % 3 === 0) throw new Error('The answer is lost');
+    return answer;
+  });
+  const producer = await Producer.open(client, 'moving');
+  const ranges = [0, 1, 2].map((partition) => ({ topic: 'moving', partition, from: 0 }));
+  const read: unknown[][] = [[], [], []];
+  const stop = new AbortController();
+  const reading = (async () => {
+    for await (const { partition, records } of readPartitions(client, ranges, { signal: stop.signal })) {
+      read[partition]!.push(...records.map(({ value }) => textOf(value!)));
+    }
+  })();
+  let sent = 0;
+  const send = () => {
+    const value = Buffer.from(`${sent++}`);
+    return producer.send(ranges.map(({ partition }) => ({ partition, value, timestamp: Date.now() })));
+  };
+  for (const id of cluster.ids) {
+    await Promise.all([send(), send(), cluster.stopBroker(id)]);
+    await send();
+    await cluster.startBroker(id);
+    await cluster.untilReady(id);
+  }
+  await until(() => read.every((values) => values.length >= sent));
+  stop.abort();
+  await reading;
+  expect(read).toEqual(ranges.map(() => numbers(sent)));
+});
