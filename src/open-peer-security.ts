@@ -3,6 +3,7 @@ import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { RAFT_LISTENER } from './broker/config/listener.ts';
 import { tlsSettingsOf } from './broker/config/listener-tls.ts';
 import { RateLimitedLog } from './broker/network/rate-limited-log.ts';
+import { protocolOptions } from './node/tls/server-options.ts';
 import { TlsFiles } from './node/tls/tls-files.ts';
 import type { TlsMaterial } from './node/tls/tls-material.ts';
 import type { PeerSecurity, PeerTls } from './raft/grpc/peer-security.ts';
@@ -27,6 +28,7 @@ export async function openPeerSecurity(config: BrokerConfig, log: Log, clock: Cl
   const security = {
     tls: new CurrentKeys(files),
     tlsMode,
+    tlsOptions: protocolOptions(files.settings, { resumes: false }),
     allowInsecurePeers,
     brokerHosts: config['controller.quorum.voters'].map(({ host }) => host),
     allowedNames: config['raft.tls.allowed.names'],

@@ -62,7 +62,7 @@ function createSecureServer(
   handle: (request: IncomingMessage, response: ServerResponse) => void,
 ): Server {
   const options = (settings: TlsSettings, material: TlsFiles['material']) => ({
-    ...serverOptions(settings, material),
+    ...serverOptions(settings, material, { resumes: false }),
     // Health is shown to all, so that whoever asks for it needs no certificate.
     rejectUnauthorized: false,
   });
@@ -70,7 +70,10 @@ function createSecureServer(
     { ...LIMITS, handshakeTimeout: HANDSHAKE_MS_MAX, ...options(files.settings, files.material) },
     handle,
   );
-  files.watch((material) => server.setSecureContext(options(files.settings, material)));
+  files.watch((material, changed) => {
+    server.setSecureContext(options(files.settings, material));
+    if (changed.trust) server.closeAllConnections();
+  });
   return server;
 }
 

@@ -1,12 +1,14 @@
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectPlain } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
 import type { Listener, Socket } from '../std/network.ts';
 import type { TlsSettings } from '../std/tls-settings.ts';
+import { NodeHttpServer } from './node-http.ts';
 import { connectSocket, NodeNetwork } from './node-network.ts';
 
 const DAY_MS = 86_400_000;
@@ -91,6 +93,12 @@ const as = ({ key, certificate }: { key: string; certificate: string }): Connect
   key,
   cert: certificate,
 });
+
+/** OpenSSL keeps to the real time. */
+function setWallClock(timeMs: number): void {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(timeMs);
+  onTestFinished(() => now.mockRestore());
+}
 
 describe('NodeNetwork with TLS', () => {
   test('knows clients by their certificates, also those that take up a session again', async () => {
@@ -207,4 +215,55 @@ describe('NodeNetwork with TLS', () => {
       /ssl.keystore.location=.*absent can not be read: there is no such file/,
     );
   });
+
+  test('resumes no session whose certificate has expired since', async () => {
+    await listen();
+    const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...as(alice) });
+    const [session] = await once(socket, 'session');
+    socket.destroy();
+    setWallClock(span.validToMs + 1);
+    expect((await ask({ ...as(alice), session })).answer).toBe('closed');
+    expect(lines).toEqual(['Its certificate is not accepted: CERT_HAS_EXPIRED']);
+  });
+
+  test('does not finish a handshake by a trust store that was replaced since it began', async () => {
+    const path = join(directory, 'replaced-ca.pem');
+    writeFileSync(path, ca.certificate);
+    await listen({ trustStore: { kind: 'file', path, password: undefined } });
+    const socket = connectPlain({ port: listener.port });
+    await once(socket, 'connect');
+    await ask(as(alice));
+    writeFileSync(path, otherCa.certificate);
+    await network.checkCertificates();
+    expect((await ask({ ...as(alice), socket })).answer).toBe('closed');
+  });
+
+  test('takes a certificate that came before its time once it is valid', async () => {
+    const path = join(directory, 'early.pem');
+    writeFileSync(path, broker.key + broker.certificate);
+    await listen({ keyStore: { kind: 'file', path, password: undefined } });
+    const early = issue('broker', { validFromMs: nowMs + DAY_MS });
+    writeFileSync(path, `${early.key}\n${early.certificate}`);
+    await network.checkCertificates();
+    expect(listener.certificate).toMatchObject({ isRefused: true });
+    setWallClock(nowMs + DAY_MS);
+    await network.checkCertificates();
+    expect(listener.certificate).toMatchObject({ isRefused: false });
+  });
+});
+
+test('NodeHttpServer does not take a resumed session for a certificate', async () => {
+  listener = await new NodeHttpServer().listen({ host: '127.0.0.1', port: 0, tls: settings }, ({ hasCertificate }) =>
+    Promise.resolve({ status: hasCertificate ? 200 : 401, contentType: 'text/plain', body: '' }),
+  );
+  const sessions: Buffer[] = [];
+  const get = async (options: ConnectionOptions) => {
+    const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...options });
+    socket.write('GET /metrics HTTP/1.0\r\n\r\n');
+    socket.on('session', (ticket) => sessions.push(ticket));
+    return `${await once(socket, 'data')}`.split(' ')[1];
+  };
+  expect(await get({})).toBe('401');
+  expect(await get({ session: sessions[0] })).toBe('401');
+  expect(await get(as(alice))).toBe('200');
 });

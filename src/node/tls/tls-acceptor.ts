@@ -20,6 +20,8 @@ export type Secured = { readonly socket: TLSSocket; readonly certificate: PeerCe
 interface Handshake {
   readonly socket: TcpSocket;
   readonly done: (result: Secured) => void;
+  /** When it began: it goes by the trust store of that moment. */
+  readonly trustChanges: number;
 }
 
 export class TlsAcceptor {
@@ -30,10 +32,11 @@ export class TlsAcceptor {
   /** Connections that ended in their handshake, until Node says why: in the order in which they ended. */
   readonly #ended: Handshake[] = [];
   readonly #certificates = new Set<{ subject: string; expiresMs: number }>();
+  #trustChanges = 0;
 
   private constructor(files: TlsFiles) {
     this.files = files;
-    this.#server = createServer(serverOptions(files.settings, files.material));
+    this.#server = createServer(serverOptions(files.settings, files.material, { resumes: true }));
     this.#server.on('secureConnection', (socket) => this.#finish(socket));
     this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const handshake = this.#take(socket) ?? this.#ended.shift();
@@ -43,7 +46,7 @@ export class TlsAcceptor {
     });
     files.watch((material, changed) => {
       // A new context: sessions that began with the old one can not be taken up again.
-      this.#server.setSecureContext(serverOptions(files.settings, material));
+      this.#server.setSecureContext(serverOptions(files.settings, material, { resumes: true }));
       if (changed.trust) this.#askAgain();
     });
   }
@@ -56,7 +59,7 @@ export class TlsAcceptor {
   /** Begins the handshake; nothing was read from `socket` before. */
   secure(socket: TcpSocket, done: (result: Secured) => void): void {
     const key = keyOf(socket);
-    const handshake = { socket, done };
+    const handshake = { socket, done, trustChanges: this.#trustChanges };
     this.#handshakes.set(key, handshake);
     socket.once('close', () => {
       if (this.#handshakes.get(key) !== handshake) return;
@@ -77,19 +80,28 @@ export class TlsAcceptor {
       return;
     }
     const shown = this.files.settings.clientAuth === 'none' ? undefined : socket.getPeerX509Certificate();
-    if (shown !== undefined && !socket.authorized) {
-      socket.destroy();
-      handshake.done(`Its certificate is not accepted: ${socket.authorizationError}`);
-      return;
-    }
     if (shown === undefined) {
       handshake.done({ socket, certificate: undefined });
       return;
     }
-    const certificate = { subject: subjectOf(shown), expiresMs: Date.parse(shown.validTo) };
+    const expiresMs = Date.parse(shown.validTo);
+    const refusal = this.#refuse(socket, handshake, expiresMs);
+    if (refusal !== undefined) {
+      socket.destroy();
+      handshake.done(`Its certificate is not accepted: ${refusal}`);
+      return;
+    }
+    const certificate = { subject: subjectOf(shown), expiresMs };
     this.#certificates.add(certificate);
     socket.once('close', () => this.#certificates.delete(certificate));
     handshake.done({ socket, certificate });
+  }
+
+  #refuse(socket: TLSSocket, { trustChanges }: Handshake, expiresMs: number): string | undefined {
+    if (!socket.authorized) return `${socket.authorizationError}`;
+    // OpenSSL does not look at the certificate of a resumed session, which gives the client a ticket for the next one.
+    if (expiresMs <= Date.now()) return 'CERT_HAS_EXPIRED';
+    return trustChanges === this.#trustChanges ? undefined : 'the trust store changed during the handshake';
   }
 
   #take(socket: TcpSocket): Handshake | undefined {
@@ -101,6 +113,7 @@ export class TlsAcceptor {
 
   /** Not all at once, as each comes back with a new handshake. */
   #askAgain(): void {
+    this.#trustChanges++;
     const nowMs = Date.now();
     for (const certificate of this.#certificates) {
       certificate.expiresMs = Math.min(certificate.expiresMs, nowMs + Math.random() * PROVE_AGAIN_MS);

@@ -71,7 +71,9 @@ export class TlsFiles implements ListenerCertificate {
   async check(): Promise<void> {
     this.#warnOfEnd();
     const state = await stateOf(this.settings);
-    if (state === this.#state) return;
+    const isNew = state !== this.#state;
+    // What was refused may have become valid, or readable, without a change that shows here.
+    if (!isNew && !this.#isRefused) return;
     this.#state = state;
     const paths = pathsOf(this.settings);
     try {
@@ -88,7 +90,7 @@ export class TlsFiles implements ListenerCertificate {
     } catch (error) {
       this.#isRefused = true;
       const reason = error instanceof Error ? error.message : String(error);
-      this.#log.error({ paths, reason }, 'New certificates can not be used, so the old ones stay');
+      if (isNew) this.#log.error({ paths, reason }, 'New certificates can not be used, so the old ones stay');
     }
   }
 

@@ -38,7 +38,7 @@ export class PeerEndpoint {
   constructor(security: PeerSecurity, timers: Timers) {
     this.security = security;
     this.#timers = timers;
-    this.#server = createPeerServer(security, (socket) => this.#accept(socket));
+    this.#server = createPeerServer(security, timers, (socket) => this.#accept(socket));
     this.#server.on('connection', (socket: Socket) => {
       this.#accepted.add(socket);
       socket.on('close', () => this.#accepted.delete(socket));

@@ -9,19 +9,18 @@ import {
   checkServerIdentity,
   createServer as createTlsServer,
   type PeerCertificate,
+  type SecureContextOptions,
   type TLSSocket,
   connect as tlsConnect,
 } from 'node:tls';
+import type { Timers } from '../../std/environment.ts';
 import type { HostPort } from '../transport.ts';
+import { Strangers } from './strangers.ts';
 
 /** What both sides of a TLS connection say that they will speak. */
 const ALPN_PROTOCOLS = ['h2'];
-/** Within this time a peer has to say something, and to prove itself to TLS. */
-const TLS_HANDSHAKE_MS = 10_000;
 /** The first byte of a TLS connection; that of HTTP/2 is a letter. */
 const TLS_HANDSHAKE_RECORD = 0x16;
-/** Connections that have not proved anything yet; more are dropped. */
-const STRANGERS_MAX = 64;
 /** In front of why a peer's certificate, or ours, was not accepted: nothing that ends by itself. */
 export const NOT_PROVED = 'TLS: ';
 
@@ -37,6 +36,8 @@ export interface PeerSecurity {
   readonly tls?: PeerTls;
   /** accept: takes both, dials without TLS; dial: takes both, dials with TLS; required, if not set: TLS only. */
   readonly tlsMode?: 'accept' | 'dial' | 'required';
+  /** Versions and cipher suites. */
+  readonly tlsOptions?: SecureContextOptions;
   /** Hosts of brokers that may ask before they are known by their registration. */
   readonly brokerHosts?: readonly string[];
   /** Certificates for one of these may speak for any broker. */
@@ -72,34 +73,27 @@ export function isForBroker(certificate: X509Certificate, hosts: Iterable<string
 }
 
 /** Calls `accept` for each connection; with TLS, once the peer showed a certificate that the CA vouches for. */
-export function createPeerServer(security: PeerSecurity, accept: (socket: Socket) => void): Server {
-  const { tls, tlsMode = 'required', onStranger = () => {} } = security;
+export function createPeerServer(security: PeerSecurity, timers: Timers, accept: (socket: Socket) => void): Server {
+  const { tls, tlsMode = 'required', tlsOptions, onStranger = () => {} } = security;
   if (tls === undefined) return createServer({ noDelay: true }, accept);
-  const options = { requestCert: true, ALPNProtocols: ALPN_PROTOCOLS, handshakeTimeout: TLS_HANDSHAKE_MS };
+  const strangers = new Strangers(timers);
+  const options = { requestCert: true, ALPNProtocols: ALPN_PROTOCOLS, ...tlsOptions };
+  const letIn = (socket: Socket): void => {
+    strangers.forget(socket);
+    accept(socket);
+  };
   // It never listens. Node verifies certificates only for sockets that a server of its own has taken.
-  const secured = createTlsServer({ noDelay: true, ...options, ...keysOf(tls) }, accept);
+  const secured = createTlsServer({ noDelay: true, ...options, ...keysOf(tls) }, letIn);
   secured.on('tlsClientError', (error, socket) => onStranger(addressOf(socket), problemOf(error)));
   let { cert, ca, crl } = tls;
   const refresh = (): void => {
     if (tls.cert === cert && tls.ca === ca && tls.crl === crl) return;
     ({ cert, ca, crl } = tls);
-    secured.setSecureContext(keysOf(tls));
+    secured.setSecureContext({ ...tlsOptions, ...keysOf(tls) });
   };
-  let strangers = 0;
   return createServer({ noDelay: true }, (socket) => {
-    if (strangers >= STRANGERS_MAX) {
-      socket.destroy();
-      return;
-    }
-    strangers++;
-    const settle = (): void => {
-      strangers--;
-      socket.setTimeout(0);
-      socket.off('close', settle);
-    };
-    socket.setTimeout(TLS_HANDSHAKE_MS, () => socket.destroy());
     socket.on('error', () => {});
-    socket.on('close', settle);
+    strangers.add(socket);
     socket.once('readable', () => {
       const first = socket.read() as Buffer | null;
       // Whoever only looked whether anybody listens has left.
@@ -107,7 +101,6 @@ export function createPeerServer(security: PeerSecurity, accept: (socket: Socket
         socket.destroy();
         return;
       }
-      settle();
       socket.unshift(first);
       if (first[0] === TLS_HANDSHAKE_RECORD) {
         refresh();
@@ -115,7 +108,7 @@ export function createPeerServer(security: PeerSecurity, accept: (socket: Socket
       } else if (tlsMode === 'required') {
         onStranger(addressOf(socket), 'It does not speak TLS (raft.tls.mode)');
         socket.destroy();
-      } else accept(socket);
+      } else letIn(socket);
     });
   });
 }
@@ -126,7 +119,9 @@ export function connectToPeer({ host, port }: HostPort, security: PeerSecurity, 
   if (tls === undefined || !dialsTls(security)) return connect({ host, port, noDelay: true, onread });
   const servername = isIP(host) === 0 ? { servername: host } : {};
   const identity = { checkServerIdentity: serverCheck(security), ALPNProtocols: ALPN_PROTOCOLS };
-  return tlsConnect({ host, port, ...keysOf(tls), ...servername, ...identity }).setNoDelay(true);
+  return tlsConnect({ host, port, ...security.tlsOptions, ...keysOf(tls), ...servername, ...identity }).setNoDelay(
+    true,
+  );
 }
 
 /** Takes a certificate for the host that was dialed, or for one of the allowed names. */
