@@ -202,4 +202,18 @@ describe('Arrivals', () => {
     await time.runFor(20);
     expect(held.state).toBe('closed');
   });
+
+  test('keeps nothing of clients that left while they waited', () => {
+    open();
+    const [, ...waiting] = Array.from({ length: 5 }, () => arrive('a'));
+    for (const socket of waiting) socket.handlers.closed();
+    expect(door.line.isEmpty).toBe(true);
+  });
+
+  test('does not let two busy addresses close the handshakes of each other', async () => {
+    open({ handshakesPerSecond: 100, unauthenticatedMax: 5 });
+    const sockets = Array.from({ length: 40 }, (_, index) => arrive(`10.0.0.${index % 2}`));
+    await time.runFor(1_000);
+    expect([count(sockets, 'securing'), count(sockets, 'closed')]).toEqual([5, 0]);
+  });
 });

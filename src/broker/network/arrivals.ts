@@ -177,7 +177,7 @@ export class Arrivals {
   leave(visitor: Visitor): void {
     if (visitor.isGone) return;
     visitor.isGone = true;
-    this.#waiting.delete(visitor);
+    if (this.#waiting.delete(visitor)) visitor.door.line.remove(visitor);
     this.#unproven.delete(visitor);
     this.#count--;
     visitor.door.count--;
@@ -276,7 +276,8 @@ export class Arrivals {
     if (this.#unproven.size < unauthenticatedMax) return () => true;
     const groups = this.#unprovenByGroup();
     const most = Math.max(...Array.from(groups.values(), ({ length }) => length));
-    return (group) => (groups.get(group)?.length ?? 0) < most;
+    // Addresses that are one apart would take turns in closing each other's clients.
+    return (group) => !groups.has(group) || groups.get(group)!.length + 1 < most;
   }
 
   /** Puts a client on the clock. When there are too many, the address that has most of them gives its oldest up. */

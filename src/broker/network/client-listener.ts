@@ -3,6 +3,7 @@
  */
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } from '../../std/network.ts';
+import type { Client } from '../security/authorizer.ts';
 import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { SaslServer } from '../security/sasl/sasl-session.ts';
 import { type ArrivalLimits, Arrivals, Door, type DoorOptions, type Visitor } from './arrivals.ts';
@@ -26,6 +27,8 @@ export interface ClientListenerOptions {
   readonly addresses: readonly ClientAddress[];
   readonly limits: ArrivalLimits;
   readonly environment: Omit<ConnectionEnvironment, 'listener' | 'sasl'>;
+  /** A client came in whose certificate says who it is. */
+  readonly onCertified?: (client: Client) => void;
 }
 
 export class ClientListener {
@@ -150,6 +153,7 @@ export class ClientListener {
     };
     const connection = new ClientConnection(this.#nextConnectionId++, socket, environment, forget, principal);
     this.#connections.set(connection, socket);
+    if (principal !== ANONYMOUS) this.#options.onCertified?.(connection);
     return connection;
   }
 

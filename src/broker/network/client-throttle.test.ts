@@ -169,4 +169,11 @@ describe('a client above its quota', () => {
     expect(handled).toHaveLength(20);
     expect(decodeResponse(produceApi, 9, socket.answers[19]!).body.throttleTimeMs).toBe(0);
   });
+
+  test('is told a wait that fits into the response, however far above it is', () => {
+    const { connect } = setUp([['producer_byte_rate', 1]]);
+    const sockets = Array.from({ length: 30 }, () => connect().socket);
+    for (const socket of sockets) produce(socket, 90_000);
+    expect(decodeResponse(produceApi, 9, sockets.at(-1)!.answers[0]!).body.throttleTimeMs).toBe(2 ** 31 - 1);
+  });
 });

@@ -334,7 +334,9 @@ export class ClientConnection implements SocketHandlers {
     const isAnswered = response !== undefined && !this.#isClosed;
     request.answer = isAnswered ? encodeAnswer(request, response) : [];
     const nowMs = clock.monotonicMs();
-    const wait = this.throttle.settle(request, sizeOf(request.answer), nowMs);
+    // Before their logins all clients would share one account, and any of them could hold up the rest.
+    const isKnown = this.session === undefined || this.principal !== ANONYMOUS;
+    const wait = isKnown ? this.throttle.settle(request, sizeOf(request.answer), nowMs) : undefined;
     if (wait !== undefined) {
       if (isAnswered) request.answer = encodeAnswer(request, throttledResponse(response, wait));
       this.#mute(nowMs + wait.ms);

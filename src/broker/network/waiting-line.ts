@@ -4,7 +4,6 @@
 export interface Waiting {
   /** Of the address. */
   readonly group: string;
-  readonly isGone: boolean;
 }
 
 export class WaitingLine<Client extends Waiting> {
@@ -17,15 +16,21 @@ export class WaitingLine<Client extends Waiting> {
     else group.push(client);
   }
 
+  remove(client: Client): void {
+    const group = this.#groups.get(client.group) ?? [];
+    const position = group.indexOf(client);
+    if (position >= 0) group.splice(position, 1);
+    if (group.length === 0) this.#groups.delete(client.group);
+  }
+
   /** Undefined: nobody waits whose address may come now. */
   next(mayCome: (group: string) => boolean): Client | undefined {
     for (const [name, clients] of this.#groups) {
       if (!mayCome(name)) continue;
       this.#groups.delete(name);
-      let client = clients.pop();
-      while (client?.isGone === true) client = clients.pop();
+      const client = clients.pop();
       if (clients.length > 0) this.#groups.set(name, clients);
-      if (client !== undefined) return client;
+      return client;
     }
     return undefined;
   }

@@ -7,8 +7,7 @@ import type { Denial } from './denial.ts';
 import { RepeatedEvents } from './repeated-events.ts';
 import { describeRight } from './rights.ts';
 import type { AcceptedLogin, LoginObserver, RefusedLogin } from './sasl/login-observer.ts';
-
-const TEXT_LENGTH_MAX = 200;
+import { shortened } from './shortened.ts';
 
 export class AuditLog implements LoginObserver {
   readonly #log: Log;
@@ -20,37 +19,43 @@ export class AuditLog implements LoginObserver {
   }
 
   loggedIn({ user, isRenewal, ...facts }: AcceptedLogin): void {
-    const fields = { audit: 'login', principal: cut(`User:${user}`), ...facts };
+    const fields = { audit: 'login', principal: shortened(`User:${user}`), ...facts };
     // Of an open connection: it says nothing new.
     if (isRenewal) this.#log.debug(fields, 'Logged in again');
     else this.#log.info(fields, 'Logged in');
   }
 
+  certified({ principal, clientHost, listener }: Client): void {
+    const user = principal.slice('User:'.length);
+    this.loggedIn({ user, isRenewal: false, mechanism: 'certificate', host: clientHost, listener });
+  }
+
   refused({ user = '', cause, ...facts }: RefusedLogin): void {
-    this.#repeated.note(`refused ${facts.host} ${user} ${cause}`, (repetitions) => {
-      const fields = { audit: 'refusedLogin', user: cut(user), cause, ...facts, repetitions };
-      this.#log.warn(fields, 'Refused a login');
+    const event = { user: shortened(user), cause: shortened(cause) };
+    this.#repeated.note(`refused ${facts.host}`, event, (told) => {
+      this.#log.warn({ audit: 'refusedLogin', ...facts, ...told }, 'Refused a login');
     });
   }
 
   sessionEnded(): void {}
 
   denied({ principal, clientHost, listener, api, right, name }: Denial): void {
-    const asked = describeRight(right, cut(name ?? CLUSTER_NAME));
-    const key = `denied ${principal} ${clientHost} ${asked}`;
-    this.#repeated.note(key, (repetitions) => {
-      const fields = { principal: cut(principal), host: clientHost, listener, api, asked };
-      this.#log.warn({ audit: 'denied', ...fields, repetitions }, 'Denied access');
+    const who = { principal: shortened(principal), host: clientHost };
+    const asked = describeRight(right, shortened(name ?? CLUSTER_NAME));
+    this.#repeated.note(`denied ${who.principal} ${clientHost}`, { asked }, (told) => {
+      this.#log.warn({ audit: 'denied', ...who, listener, api, ...told }, 'Denied access');
     });
+  }
+
+  /** A command of `flotilla` that changes something. Those that take long are sent again until they are done. */
+  commanded(client: Client, what: string, command: object): void {
+    const source = `${client.principal} ${client.clientHost} ${what} ${JSON.stringify(command)}`;
+    this.#repeated.note(source, {}, () => this.changed(client, what, command));
   }
 
   /** `what`: a kind of thing, such as `users`. Every change gets its line. */
   changed({ principal, clientHost, listener }: Client, what: string, change: object): void {
-    const fields = { audit: 'change', principal: cut(principal), host: clientHost, listener, what, ...change };
+    const fields = { audit: 'change', principal: shortened(principal), host: clientHost, listener, what, ...change };
     this.#log.info(fields, `Changed ${what}`);
   }
-}
-
-function cut(text: string): string {
-  return text.length <= TEXT_LENGTH_MAX ? text : `${text.slice(0, TEXT_LENGTH_MAX)}…`;
 }

@@ -15,6 +15,7 @@ import type { Right } from './rights.ts';
 
 const CLIENTS_KEPT_MAX = 10_000;
 const NAMES_KEPT_MAX = 4096;
+const KEPT_NAME_LENGTH_MAX = 256;
 const EVERY_OPERATION = 0xffff;
 
 /** A client, as far as ACLs know it. */
@@ -193,6 +194,7 @@ class AclRights implements ClientRights {
     if (known !== undefined) return known;
     const effect = this.#rules.effectOn(resourceType, name);
     const operations = effect === 0 && this.#isUnnamed(resourceType, name) ? EVERY_OPERATION : allowedBy(effect);
+    if (name.length > KEPT_NAME_LENGTH_MAX) return operations;
     if (kept !== undefined && kept.size < NAMES_KEPT_MAX) kept.set(name, operations);
     else this.#kept[resourceType] = new Map([[name, operations]]);
     return operations;

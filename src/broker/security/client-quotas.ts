@@ -12,9 +12,12 @@ import type { Principal } from './principal.ts';
 import { Usage } from './usage.ts';
 
 const USAGES_MAX = 10_000;
+const KEPT_KEY_LENGTH_MAX = 512;
 const IDLE_MS_MAX = 3_600_000;
 /** For time in the event loop, as in Kafka: whoever was slow once is not shut out for minutes. */
 const REQUEST_WAIT_MS_MAX = 1000;
+/** What fits into `throttle_time_ms`. */
+const WAIT_MS_MAX = 2 ** 31 - 1;
 const EVERYBODY_ELSE = '\0';
 
 /** An object that is never changed (`PersistentMap`). */
@@ -51,7 +54,7 @@ export class QuotaMeter {
   }
 
   waitMs(nowMs: number): number {
-    return this.#usage.waitMs(this.limit, this.#burstMs, nowMs);
+    return Math.min(this.#usage.waitMs(this.limit, this.#burstMs, nowMs), this.#waitMsMax);
   }
 }
 
@@ -115,7 +118,7 @@ export class ClientQuotas {
         mutations: meter('controller_mutation_rate'),
         requests: meter('request_percentage', REQUEST_WAIT_MS_MAX),
       };
-      this.#accounts.set(key, account);
+      if (key.length <= KEPT_KEY_LENGTH_MAX) this.#accounts.set(key, account);
     }
     return account;
   }
@@ -143,7 +146,7 @@ export class ClientQuotas {
     return this.#options.quotas();
   }
 
-  #meterOf(name: string, found: FoundLimit | undefined, waitMsMax = Number.POSITIVE_INFINITY): QuotaMeter | undefined {
+  #meterOf(name: string, found: FoundLimit | undefined, waitMsMax = WAIT_MS_MAX): QuotaMeter | undefined {
     if (found === undefined) return undefined;
     const { clock, burstMs } = this.#options;
     const nowMs = clock.monotonicMs();

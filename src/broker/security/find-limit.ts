@@ -1,4 +1,5 @@
 import { type ClientQuota, type QuotaEntity, quotaKey } from './client-quota.ts';
+import { shortened } from './shortened.ts';
 
 export interface FoundLimit {
   readonly limit: number;
@@ -12,7 +13,8 @@ export function findLimit(
   key: string,
   { user, clientId }: { readonly user: string; readonly clientId: string },
 ): FoundLimit | undefined {
-  const both = `${user}\0${clientId}`;
+  const client = `\0${shortened(clientId)}`;
+  const both = user + client;
   const candidates: readonly (readonly [share: string, entity: QuotaEntity])[] = [
     [both, of(['client-id', clientId], ['user', user])],
     [both, of(['client-id', null], ['user', user])],
@@ -20,8 +22,8 @@ export function findLimit(
     [both, of(['client-id', clientId], ['user', null])],
     [both, of(['client-id', null], ['user', null])],
     [`${user}\0`, of(['user', null])],
-    [`\0${clientId}`, of(['client-id', clientId])],
-    [`\0${clientId}`, of(['client-id', null])],
+    [client, of(['client-id', clientId])],
+    [client, of(['client-id', null])],
   ];
   for (const [share, entity] of candidates) {
     const limit = quotas.get(quotaKey(entity))?.limits.find(([name]) => name === key)?.[1];

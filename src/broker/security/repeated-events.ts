@@ -3,6 +3,8 @@ import type { Clock } from '../../std/environment.ts';
 
 const INTERVAL_MS = 60_000;
 const KNOWN_MAX = 10_000;
+const LINES_MAX = 100;
+const TOO_MANY = { tooManyToName: true };
 
 interface Known {
   readonly toldMs: number;
@@ -13,14 +15,27 @@ export class RepeatedEvents {
   readonly #clock: Clock;
   /** By key, in the order in which they were told. */
   readonly #known = new Map<string, Known>();
+  /** In this interval, by source. */
+  readonly #lines = new Map<string, number>();
+  #intervalEndsMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Calls `tell` if it is time, with how often the event came since it was told before. */
-  note(key: string, tell: (repetitions: number) => void): void {
+  /**
+   * Calls `tell` if it is time, with the event and how often it came since it was told before. Once a source has caused
+   * many lines in a minute, its further events count as one, whatever they are about.
+   */
+  note(source: string, event: object, tell: (fields: object) => void): void {
     const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#intervalEndsMs) {
+      this.#intervalEndsMs = nowMs + INTERVAL_MS;
+      this.#lines.clear();
+    }
+    const lines = this.#lines.get(source) ?? 0;
+    const told = lines < LINES_MAX ? event : TOO_MANY;
+    const key = `${source} ${Object.values(told).join(' ')}`;
     const known = this.#known.get(key);
     if (known !== undefined && nowMs - known.toldMs < INTERVAL_MS) {
       known.untold++;
@@ -33,6 +48,7 @@ export class RepeatedEvents {
       if (!isOver && this.#known.size <= KNOWN_MAX) break;
       this.#known.delete(oldest);
     }
-    tell(known?.untold ?? 0);
+    this.#lines.set(source, lines + 1);
+    tell({ ...told, repetitions: known?.untold ?? 0 });
   }
 }

@@ -3,6 +3,7 @@
  * them. Every failure of the same address and name doubles the time. Nobody is ever locked out: that would be a weapon.
  */
 import type { Clock, Timers } from '../../../std/environment.ts';
+import { shortened } from '../shortened.ts';
 
 const DELAY_MAX_MS = 5_000;
 const FORGET_AFTER_MS = 60_000;
@@ -35,7 +36,7 @@ export class RefusalDelays {
   /** Resolves when the client may be told. */
   async hold(host: string, user: string | undefined): Promise<void> {
     const { timers, firstMs } = this.#options;
-    const count = this.#remember(`${host} ${user ?? ''}`);
+    const count = this.#remember(`${host} ${shortened(user ?? '')}`);
     if (firstMs === 0 || this.#waiting >= WAITING_MAX) return;
     const delayMs = Math.min(firstMs * 2 ** (count - 1), Math.max(firstMs, DELAY_MAX_MS));
     this.#waiting++;

@@ -130,4 +130,17 @@ describe('SaslSession', () => {
     existing.delete('token');
     expect(session.reasonToClose).toBe('User token was deleted');
   });
+
+  test('refuses a user who was deleted between challenge and proof', async () => {
+    const session = newSession();
+    const answer = logIn(session);
+    existing.delete('alice');
+    await time.runFor(1_000);
+    expect([(await answer).errorCode, session.principal]).toEqual([58, undefined]);
+  });
+
+  test('names a lifetime that fits into the response, however late the session ends', async () => {
+    sessionMsMax = 2 ** 63;
+    expect(await logIn(newSession())).toMatchObject({ sessionLifetimeMs: 2 ** 31 - 1 });
+  });
 });

@@ -50,6 +50,8 @@ const REFUSAL = 'Authentication failed: these credentials are not accepted';
 const API_VERSIONS_MAX = 3;
 const HANDSHAKES_MAX = 2;
 const PAUSE_BETWEEN_LOGINS_MS = 1_000;
+/** Clients set a timer by it, and those of Node fire at once above this. */
+const TOLD_LIFETIME_MS_MAX = 2 ** 31 - 1;
 const NOTHING = new Uint8Array(0);
 
 export class SaslSession {
@@ -140,6 +142,7 @@ export class SaslSession {
     const { user, expiresAtMs = Number.POSITIVE_INFINITY } = step.proof;
     const no = (cause: string): Step => ({ kind: 'refused', user, cause });
     if (isNobody(user)) return no('Nobody can have this name');
+    if (step.proof.isValid?.() === false) return no('The user was deleted during the login');
     if (expiresAtMs <= this.#server.clock.wallMs()) return no('Its credentials have expired');
     const before = this.#login?.proof.user;
     return before === undefined || before === user ? step : no(`It logged in as ${before} before`);
@@ -155,7 +158,8 @@ export class SaslSession {
     );
     observer.loggedIn({ ...this.#facts(mechanism), user: proof.user, isRenewal: this.#login !== undefined });
     this.#login = { principal: `User:${proof.user}`, mechanism, proof, atMs, endsAtMs: atMs + lifetimeMs };
-    return lifetimeMs === Number.POSITIVE_INFINITY ? 0 : Math.floor(lifetimeMs);
+    if (lifetimeMs === Number.POSITIVE_INFINITY) return 0;
+    return Math.max(1, Math.min(Math.floor(lifetimeMs), TOLD_LIFETIME_MS_MAX));
   }
 
   async #refuse(mechanism: string, { user, cause }: Extract<Step, { kind: 'refused' }>) {

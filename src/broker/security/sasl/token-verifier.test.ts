@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
@@ -20,6 +21,7 @@ let second: Keys;
 let time: SimulatedTime;
 let published: Record<string, Keys>;
 let reads: number;
+let answerDelay: (() => Promise<void>) | undefined;
 let verifier: TokenVerifier;
 
 beforeAll(async () => {
@@ -29,11 +31,13 @@ beforeEach(() => {
   time = new SimulatedTime();
   published = { first };
   reads = 0;
+  answerDelay = undefined;
   verifier = new TokenVerifier({ rules: RULES, readKeys, clock: time, log: SILENT_LOG });
 });
 
 async function readKeys(): Promise<Uint8Array> {
   reads++;
+  await answerDelay?.();
   if (Object.keys(published).length === 0) throw new Error('The provider is away');
   const keys = await Promise.all(
     Object.entries(published).map(async ([kid, { publicKey }]) => ({ ...(await exportJWK(publicKey)), kid })),
@@ -107,5 +111,40 @@ describe('OAUTHBEARER', () => {
     await logIn(await tokenOf());
     expect(await logIn(await tokenOf())).toMatchObject({ kind: 'refused' });
     expect(reads).toBe(3);
+  });
+
+  test('refuses a token that names a key of the provider which cannot be used', async () => {
+    const short = generateKeyPairSync('rsa', { modulusLength: 1024 }).publicKey.export({ format: 'jwk' });
+    const keys = [
+      { ...short, kid: 'RS256' },
+      { kty: 'EC', crv: 'P-256', x: 'AA', y: 'AA', kid: 'ES256' },
+    ];
+    const readKeys = () => Promise.resolve(Buffer.from(JSON.stringify({ keys })));
+    verifier = new TokenVerifier({ rules: RULES, readKeys, clock: time, log: SILENT_LOG });
+    for (const { kid } of keys) {
+      const header = Buffer.from(JSON.stringify({ alg: kid, kid })).toString('base64url');
+      expect(await logIn(`${header}.e30.AAAA`)).toMatchObject({ kind: 'refused' });
+    }
+  });
+
+  test('does not take a key that was withdrawn while nobody logged in', async () => {
+    await logIn(await tokenOf());
+    published = { second };
+    await time.runFor(3 * RULES.refreshMs);
+    const token = await tokenOf();
+    answerDelay = () => new Promise((resolve) => time.after(100, resolve));
+    const logins = Promise.all([logIn(token), logIn(token)]);
+    await tokenOf();
+    await time.runFor(100);
+    expect(await logins).toMatchObject([{ kind: 'refused' }, { kind: 'refused' }]);
+  });
+
+  test('lets others in while tokens with unknown keys wait for a provider that hangs', async () => {
+    await logIn(await tokenOf());
+    await time.runFor(30_000);
+    answerDelay = () => new Promise(() => {});
+    const unknown = await tokenOf({}, { kid: 'unknown' });
+    for (let i = 0; i < 5; i++) void logIn(unknown);
+    expect(await logIn(await tokenOf())).toMatchObject({ kind: 'proven' });
   });
 });

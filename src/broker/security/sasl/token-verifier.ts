@@ -51,6 +51,8 @@ export class TokenVerifier {
   #readMs = Number.NEGATIVE_INFINITY;
   #triedMs = Number.NEGATIVE_INFINITY;
   #reading: Promise<void> | undefined;
+  /** A reading that logins wait for. */
+  #overdue: Promise<void> | undefined;
   #running = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -72,17 +74,15 @@ export class TokenVerifier {
     return this.#reading ?? Promise.resolve();
   }
 
+  /** Never rejects: anybody can send a token. */
   async verify(token: string): Promise<VerifiedToken> {
+    const { clock, rules } = this.#options;
+    // After a long time without logins, the provider may have withdrawn these keys long ago.
+    const isOutdated = clock.monotonicMs() - this.#triedMs >= 2 * rules.refreshMs;
     const refreshed = this.refresh();
-    if (this.#keys === undefined) await refreshed;
-    if (this.#keys === undefined) return { cause: 'There are no keys to check tokens with' };
-    await this.#enter();
-    try {
-      return await this.#judge(token);
-    } finally {
-      this.#running--;
-      this.#waiting.shift()?.();
-    }
+    if (isOutdated) this.#overdue = refreshed;
+    await (this.#keys === undefined ? refreshed : this.#overdue);
+    return this.#judge(token);
   }
 
   async #judge(token: string): Promise<VerifiedToken> {
@@ -97,7 +97,11 @@ export class TokenVerifier {
       currentDate: new Date(clock.wallMs()),
       requiredClaims: ['exp', 'iat', userClaim],
     };
-    const check = async (): Promise<JWTPayload> => (await jwtVerify(token, this.#keys!, options)).payload;
+    const check = (): Promise<JWTPayload> =>
+      this.#inTurn(async () => {
+        if (this.#keys === undefined) throw new Error('there are no keys to check it with');
+        return (await jwtVerify(token, this.#keys, options)).payload;
+      });
     try {
       const payload = await check().catch(async (error: unknown) => {
         if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
@@ -109,14 +113,20 @@ export class TokenVerifier {
       if (payload.iat! * 1000 > clock.wallMs() + skewSeconds * 1000) return { user, cause: 'It is of the future' };
       return { user, expiresAtMs: payload.exp! * 1000 };
     } catch (error) {
-      if (!(error instanceof errors.JOSEError)) throw error;
-      return { cause: `Its token does not count: ${error.message}` };
+      // Not only errors of jose: a token may name a key that is too short or malformed.
+      return { cause: `Its token does not count: ${error instanceof Error ? error.message : error}` };
     }
   }
 
-  async #enter(): Promise<void> {
+  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
     while (this.#running >= AT_A_TIME) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     this.#running++;
+    try {
+      return await work();
+    } finally {
+      this.#running--;
+      this.#waiting.shift()?.();
+    }
   }
 
   async #read(): Promise<void> {

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import { SILENT_LOG } from '../../std/log.ts';
+import { AuditLog } from './audit-log.ts';
+import type { Principal } from './principal.ts';
+import { TOPIC } from './rights.ts';
+
+function setUp() {
+  const time = new SimulatedTime();
+  const lines: object[] = [];
+  const audit = new AuditLog({ ...SILENT_LOG, warn: (fields) => void lines.push(fields) }, time);
+  const request = { clientHost: '10.0.0.1', listener: 'A', clientId: null, api: 'Fetch', right: TOPIC.read };
+  const deny = (principal: Principal, name: string) => audit.denied({ ...request, principal, name });
+  return { time, lines, audit, deny };
+}
+
+test('AuditLog tells of a repeated denial once a minute, with its count', async () => {
+  const { time, lines, deny } = setUp();
+  for (let i = 0; i < 5; i++) deny('User:eve', 'orders');
+  await time.runFor(60_000);
+  deny('User:eve', 'orders');
+  expect(lines).toMatchObject([{ asked: 'READ on TOPIC orders', repetitions: 0 }, { repetitions: 4 }]);
+});
+
+test('AuditLog is not filled by a client that makes up names, and still tells of others', () => {
+  const { lines, deny } = setUp();
+  for (let i = 0; i < 1_000; i++) deny('User:eve', `topic-${i}`);
+  deny('User:bob', 'orders');
+  expect(lines.slice(100)).toMatchObject([
+    { principal: 'User:eve', tooManyToName: true },
+    { principal: 'User:bob', asked: 'READ on TOPIC orders' },
+  ]);
+});
+
+test('AuditLog neither writes nor remembers more than the beginning of what a stranger says', () => {
+  const { lines, audit } = setUp();
+  for (const end of ['a', 'b']) {
+    const text = 'x'.repeat(30_000) + end;
+    audit.refused({ mechanism: 'PLAIN', host: '10.0.0.1', listener: 'A', user: text, cause: text });
+  }
+  expect(lines).toHaveLength(1);
+  expect(JSON.stringify(lines).length).toBeLessThan(600);
+});
