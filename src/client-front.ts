@@ -152,16 +152,17 @@ export class ClientFront {
     });
     for (const handler of groupHandlers(coordinator, transactions)) handlers.add(handler);
     for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
-    handlers.add(lakeHandler(lake));
-    handlers.add(restoreHandler(restores));
+    handlers.add(lakeHandler(lake, this.#audit));
+    handlers.add(restoreHandler(restores, this.#audit));
     handlers.add(doctorHandler(parts));
-    handlers.add(placementHandler(services.mover));
-    handlers.add(backupHandler(remote?.backup));
+    handlers.add(placementHandler(services.mover, this.#audit));
+    handlers.add(backupHandler(remote?.backup, this.#audit));
     return new ClientListener({
       network,
       timers,
       addresses: config.listeners.map((listener) => clientAddress(config, listener, sasl.of(listener.name))),
       limits: arrivalLimits(config, machine.descriptors?.clientConnections),
+      onCertified: (client) => this.#audit.certified(client),
       environment: {
         handlers,
         requestMemory: this.requestMemory,

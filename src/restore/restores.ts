@@ -106,14 +106,15 @@ export class Restores {
 
   async command(name: string, options: string): Promise<CommandAnswer> {
     if (!this.#isLeader) return { kind: 'elsewhere' };
-    const execute = this.#commands[name];
+    const execute = Object.hasOwn(this.#commands, name) ? this.#commands[name] : undefined;
     if (execute === undefined) return { kind: 'refused', message: `This broker does not know the command ${name}` };
-    return this.#running.answer(`${name} ${options}`, () =>
-      execute(options).then(
-        (result) => ({ kind: 'done', result }),
-        (error: unknown) => ({ kind: 'refused', message: error instanceof Error ? error.message : String(error) }),
-      ),
-    );
+    return this.#running.answer(`${name} ${options}`, async () => {
+      try {
+        return { kind: 'done', result: await execute(options) };
+      } catch (error) {
+        return { kind: 'refused', message: error instanceof Error ? error.message : String(error) };
+      }
+    });
   }
 
   get #isLeader(): boolean {

@@ -54,10 +54,11 @@ class Served {
       },
     };
     this.handlers = kafkaHandlers(this.broker);
+    const { audit } = this.broker.services;
     const others = [
-      lakeHandler(commands),
+      lakeHandler(commands, audit),
       doctorHandler({ findProblems: () => [], describe: () => ({}) }),
-      ...[backupHandler, placementHandler, restoreHandler].map((create) => create(commands)),
+      ...[backupHandler, placementHandler, restoreHandler].map((create) => create(commands, audit)),
     ];
     for (const handler of others) this.handlers.add(handler);
   }

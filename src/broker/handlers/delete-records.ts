@@ -9,12 +9,13 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteRecordsApi } from '../../kafka-protocol/messages/delete-records.ts';
 import { offset } from '../../std/brands.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import type { Client } from '../security/authorizer.ts';
 import { TOPIC } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { ledPartition, untilReady } from './partition-access.ts';
 
-export function deleteRecordsHandler({ cluster, timers }: HandlerServices): AnyHandler {
-  const deleteUpTo = async (topic: string, wanted: { partitionIndex: number; offset: number }) => {
+export function deleteRecordsHandler({ cluster, timers, audit }: HandlerServices): AnyHandler {
+  const deleteUpTo = async (topic: string, wanted: { partitionIndex: number; offset: number }, client: Client) => {
     const { partitionIndex } = wanted;
     const failed = (errorCode: ErrorCode) => ({ partitionIndex, lowWatermark: -1, errorCode });
     const image = cluster.image.topics.get(topic);
@@ -28,6 +29,7 @@ export function deleteRecordsHandler({ cluster, timers }: HandlerServices): AnyH
     if (to > log.logStartOffset) {
       const errorCode = await new Promise<ErrorCode>((resolve) => log.moveLogStart(offset(to), resolve));
       if (errorCode !== ErrorCode.NONE) return failed(errorCode);
+      audit.changed(client, 'records', { topic, partition: partitionIndex, deletedBefore: to });
     }
     return { partitionIndex, lowWatermark: log.logStartOffset, errorCode: ErrorCode.NONE };
   };
@@ -42,7 +44,10 @@ export function deleteRecordsHandler({ cluster, timers }: HandlerServices): AnyH
             const refused = partitions.map(({ partitionIndex }) => ({ partitionIndex, lowWatermark: -1, errorCode }));
             return { name, partitions: refused };
           }
-          return { name, partitions: await Promise.all(partitions.map((partition) => deleteUpTo(name, partition))) };
+          return {
+            name,
+            partitions: await Promise.all(partitions.map((partition) => deleteUpTo(name, partition, context))),
+          };
         }),
       );
       return { throttleTimeMs: 0, topics };

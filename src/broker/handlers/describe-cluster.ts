@@ -5,10 +5,12 @@ import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import { operationsOnCluster } from './authorized-operations.ts';
 import type { HandlerServices } from './handler-services.ts';
+import { listedBrokers, whenRegistered } from './listed-brokers.ts';
 
 const ENDPOINT_BROKERS = 1;
 
-export function describeClusterHandler({ cluster }: HandlerServices): AnyHandler {
+export function describeClusterHandler(services: HandlerServices): AnyHandler {
+  const { cluster } = services;
   return defineHandler({
     api: describeClusterApi,
     access: [CLUSTER.describe],
@@ -24,19 +26,13 @@ export function describeClusterHandler({ cluster }: HandlerServices): AnyHandler
           brokers: [],
         };
       }
-      const brokers = [];
-      for (const brokerId of cluster.liveBrokers()) {
-        const address = cluster.addressOf(brokerId, listener);
-        if (address !== undefined) brokers.push({ brokerId, ...address });
-      }
-      return {
+      return whenRegistered(services, () => ({
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
         clusterId,
-        controllerId: cluster.controllerId ?? cluster.brokerId,
-        brokers,
+        ...listedBrokers(cluster, listener),
         ...(includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: operationsOnCluster(rights) } : {}),
-      };
+      }));
     },
   });
 }

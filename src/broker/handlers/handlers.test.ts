@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -50,6 +50,11 @@ describe('Features', () => {
   const updateFeatures = async (...featureUpdates: object[]) =>
     (await ask(57, 1, { featureUpdates, validateOnly: false, timeoutMs: 1000 })).results;
 
+  test('are refused one by one, however many a request names', async () => {
+    const featureUpdates = new Array(200_000).fill(update('unknown', 1));
+    expect((await ask(57, 1, { featureUpdates })).results).toHaveLength(200_000);
+  });
+
   test('are what this version supports, and what the cluster has agreed on', async () => {
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
     broker.featureLevel = 1;
@@ -98,6 +103,27 @@ describe('Metadata', () => {
   const wanted = (...names: string[]) => ({
     topics: names.map((name) => ({ name, topicId: ZERO_UUID })),
     allowAutoTopicCreation: true,
+  });
+
+  test('waits for the registration of a new broker instead of naming none', async () => {
+    const { cluster } = broker.services;
+    const registration = broker.brokers.get(cluster.brokerId)!;
+    broker.brokers.delete(cluster.brokerId);
+    const listening = vi.spyOn(cluster, 'onImageChanged').mockReturnValue(() => {});
+    const answer = ask(3, 12, wanted());
+    broker.brokers.set(cluster.brokerId, registration);
+    listening.mock.lastCall![0](cluster.image);
+    expect((await answer).brokers[0]).toMatchObject({ nodeId: 1 });
+  });
+
+  test('names no leader or controller that lacks the listener of the client', async () => {
+    broker.addTopic('t', [2]);
+    const address = { host: 'a', port: 1, rack: null };
+    vi.spyOn(broker.services.cluster, 'addressOf').mockImplementation((id) => (id === 2 ? undefined : address));
+    const partitions = [{ errorCode: ErrorCode.LISTENER_NOT_FOUND, leaderId: -1 }];
+    expect(await ask(3, 6, wanted('t'))).toMatchObject({ controllerId: 1, topics: [{ partitions }] });
+    expect((await ask(3, 5, wanted('t'))).topics[0].partitions[0].errorCode).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
+    expect(await ask(60, 1, { endpointType: 1 })).toMatchObject({ controllerId: 1 });
   });
 
   test('gives brokers, leaders and in-sync replicas from the image and the announcements', async () => {

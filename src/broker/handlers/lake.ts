@@ -3,6 +3,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { lakeApi } from '../../kafka-protocol/messages/lake.ts';
 import type { CommandAnswer } from '../../std/command-answer.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import type { AuditLog } from '../security/audit-log.ts';
 import { CLUSTER, TOPIC } from '../security/rights.ts';
 import { commandResponse, forbiddenCommand } from './command-response.ts';
 
@@ -12,7 +13,7 @@ export interface LakeCommands {
 
 const NO_LAKE = 'Neither iceberg.warehouse nor iceberg.catalog.uri is set, so no topic is exported';
 
-export function lakeHandler(lake: LakeCommands | undefined): AnyHandler {
+export function lakeHandler(lake: LakeCommands | undefined, audit: AuditLog): AnyHandler {
   return defineHandler({
     api: lakeApi,
     access: [CLUSTER.describe, TOPIC.alter],
@@ -20,6 +21,7 @@ export function lakeHandler(lake: LakeCommands | undefined): AnyHandler {
       const right = command === 'status' ? CLUSTER.describe : TOPIC.alter;
       if (!context.isAllowed(right, command === 'status' ? undefined : (topic ?? ''))) return forbiddenCommand(right);
       const answer = await lake?.command(command, topic ?? undefined, Buffer.from(options).toString());
+      if (right === TOPIC.alter && answer?.kind === 'done') audit.commanded(context, 'lake', { command, topic });
       return commandResponse(answer ?? { kind: 'refused', message: NO_LAKE }, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     },
   });

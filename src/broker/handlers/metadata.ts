@@ -4,7 +4,7 @@
  * Behaviour:
  *  - Answered from the local image and from what leaders announced; only an unknown topic makes this broker ask the metadata leader for the newest image and look again.
  *  - A topic that is still unknown is created if request and broker allow it and it was asked for by name; it is answered with its leaders, so that clients that do not retry work at once.
- *  - A leader that is not known is -1 with error 5, never a guess.
+ *  - A leader that is not known is -1 with error 5, never a guess; one without the client's listener with 72.
  *  - Every requested topic has an entry; the list of all topics is without those that are being created.
  *
  * Version notes: 0: no topics = all of them; 1+: null = all, none = none. Before 4 auto-creation is implied. 10+ topic ids; 12: lookup by id.
@@ -21,6 +21,7 @@ import { CLUSTER, TOPIC } from '../security/rights.ts';
 import { operationsOnCluster, operationsOnTopic } from './authorized-operations.ts';
 import { mayCreateTopic } from './create-topics.ts';
 import type { HandlerServices } from './handler-services.ts';
+import { listedBrokers, whenRegistered } from './listed-brokers.ts';
 import { holdBackFor, mutationPayer } from './mutation-payer.ts';
 
 type TopicResponse = MetadataResponse['topics'][number];
@@ -36,34 +37,41 @@ const NOT_YET: ReadonlySet<ErrorCode> = new Set([
   // It comes with a restore, if at all.
   ErrorCode.POLICY_VIOLATION,
 ]);
+const LISTENER_ERROR_FROM_VERSION = 6;
 const NULL_NAME_FROM_VERSION = 12;
 
 export function metadataHandler(services: HandlerServices): AnyHandler {
   return defineHandler({
     api: metadataApi,
     access: [TOPIC.describe, TOPIC.create, CLUSTER.create, CLUSTER.describe],
-    handle(request, context) {
-      const { topics } = request;
-      const describeTopic = topicDescriber(services, request, context);
-      const all = topics === null || (context.apiVersion === 0 && topics.length === 0);
-      if (all) {
-        const { rights } = context;
-        const listed = services.cluster.listedTopics().filter(({ name }) => rights.has(TOPIC.describe, name));
-        return respond(services, request, context, listed.map(describeTopic));
-      }
-      const found = topics.map((topic) => findTopic(services.cluster, topic));
-      const forbidden = new Set(
-        topics.filter((topic, position) => {
-          const name = topic.topicId === ZERO_UUID ? topic.name : found[position]?.name;
-          return name != null && !context.isAllowed(TOPIC.describe, name);
-        }),
-      );
-      if (forbidden.size === 0 && !found.includes(undefined)) {
-        return respond(services, request, context, (found as TopicImage[]).map(describeTopic));
-      }
-      return describeWithUnknown(services, request, context, forbidden);
-    },
+    handle: (request, context) => whenRegistered(services, () => describe(services, request, context)),
   });
+}
+
+function describe(
+  services: HandlerServices,
+  request: MetadataRequest,
+  context: RequestContext,
+): MetadataResponse | Promise<MetadataResponse> {
+  const { topics } = request;
+  const describeTopic = topicDescriber(services, request, context);
+  const all = topics === null || (context.apiVersion === 0 && topics.length === 0);
+  if (all) {
+    const { rights } = context;
+    const listed = services.cluster.listedTopics().filter(({ name }) => rights.has(TOPIC.describe, name));
+    return respond(services, request, context, listed.map(describeTopic));
+  }
+  const found = topics.map((topic) => findTopic(services.cluster, topic));
+  const forbidden = new Set(
+    topics.filter((topic, position) => {
+      const name = topic.topicId === ZERO_UUID ? topic.name : found[position]?.name;
+      return name != null && !context.isAllowed(TOPIC.describe, name);
+    }),
+  );
+  if (forbidden.size === 0 && !found.includes(undefined)) {
+    return respond(services, request, context, (found as TopicImage[]).map(describeTopic));
+  }
+  return describeWithUnknown(services, request, context, forbidden);
 }
 
 async function describeWithUnknown(
@@ -155,17 +163,9 @@ function respond(
   { listener, rights }: RequestContext,
   topics: TopicResponse[],
 ): MetadataResponse {
-  const brokers = [];
-  let controllerId: number = cluster.brokerId;
-  for (const brokerId of cluster.liveBrokers()) {
-    const address = cluster.addressOf(brokerId, listener);
-    if (address === undefined) continue;
-    brokers.push({ nodeId: brokerId, ...address });
-    // Every broker forwards what is the controller's, so this one stands in while there is none.
-    if (brokerId === cluster.controllerId) controllerId = brokerId;
-  }
+  const { brokers, controllerId } = listedBrokers(cluster, listener);
   return {
-    brokers,
+    brokers: brokers.map(({ brokerId, ...address }) => ({ nodeId: brokerId, ...address })),
     clusterId: cluster.image.clusterId,
     controllerId,
     topics,
@@ -176,15 +176,20 @@ function respond(
 function topicDescriber(
   services: HandlerServices,
   { includeTopicAuthorizedOperations }: MetadataRequest,
-  { rights }: RequestContext,
+  { rights, listener, apiVersion }: RequestContext,
 ): (topic: TopicImage) => TopicResponse {
   const live = new Set<number>(services.cluster.liveBrokers());
+  const listed = new Set<number>(listedBrokers(services.cluster, listener).brokers.map(({ brokerId }) => brokerId));
+  const errorCode =
+    apiVersion < LISTENER_ERROR_FROM_VERSION ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.LISTENER_NOT_FOUND;
+  const reachable = (partition: PartitionResponse): PartitionResponse =>
+    partition.leaderId === -1 || listed.has(partition.leaderId) ? partition : { ...partition, errorCode, leaderId: -1 };
   return (topic) => ({
     errorCode: ErrorCode.NONE,
     name: topic.name,
     topicId: topic.topicId,
     isInternal: topic.isInternal,
-    partitions: topic.partitions.map((placement) => describePartition(services, placement, live)),
+    partitions: topic.partitions.map((placement) => reachable(describePartition(services, placement, live))),
     ...(includeTopicAuthorizedOperations ? { topicAuthorizedOperations: operationsOnTopic(rights, topic.name) } : {}),
   });
 }

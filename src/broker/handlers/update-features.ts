@@ -17,7 +17,7 @@ import type { HandlerServices } from './handler-services.ts';
 
 const UPGRADE = 1;
 
-export function updateFeaturesHandler({ cluster }: HandlerServices): AnyHandler {
+export function updateFeaturesHandler({ cluster, audit }: HandlerServices): AnyHandler {
   return defineHandler({
     api: updateFeaturesApi,
     access: [CLUSTER.alter],
@@ -28,9 +28,12 @@ export function updateFeaturesHandler({ cluster }: HandlerServices): AnyHandler 
       const { asker } = context;
       const { featureLevel } = cluster.image;
       const needed = featureUpdates.map((update) => neededLevel(update, featureLevel));
-      const level = Math.max(...needed.map((each) => (typeof each === 'number' ? each : 0)));
+      const level = needed.filter((each) => typeof each === 'number').reduce((a, b) => Math.max(a, b), 0);
       const raised =
         level > featureLevel ? await cluster.raiseFeatureLevel(level, { validateOnly, timeoutMs, asker }) : OK;
+      if (level > featureLevel && !validateOnly && raised.errorCode === ErrorCode.NONE) {
+        audit.changed(context, 'features', { level });
+      }
       const results = needed.map((each, position) => {
         const { errorCode, errorMessage } = typeof each !== 'number' ? each : each > featureLevel ? raised : OK;
         return { feature: featureUpdates[position]!.feature, errorCode, errorMessage };
