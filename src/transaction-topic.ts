@@ -51,6 +51,8 @@ export function createTransactionCoordinator(options: TransactionTopicOptions): 
       settleWaitMs: config['transaction.settle.wait.ms'],
       idExpirationMs: config['transactional.id.expiration.ms'],
     },
+    expiryIntervalMs: config['transaction.remove.expired.transaction.cleanup.interval.ms'],
+    keepsConnectionOrder: config['transaction.connection.order.enable'],
     ensureTopic: () => topic.ensure(),
     stampMs: () => time.stampNowMs(),
     deletionTimeMs: () => deletionTime.next(),

@@ -21,13 +21,3 @@ export function chooseToMerge<T>(items: readonly T[], sizeOf: (item: T) => numbe
   }
   return chosen.length >= limits.countMin ? chosen : [];
 }
-
-export function groupBy<T, K>(items: readonly T[], keyOf: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
-}

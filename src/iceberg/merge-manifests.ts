@@ -1,11 +1,12 @@
 /** Makes few manifests of many: every reader opens all of them, and every commit lists them again. */
 import type { Environment } from '../std/environment.ts';
+import { groupBy } from '../std/group-by.ts';
 import type { LoadedTable } from './catalog.ts';
 import { writeDataManifest } from './data-manifest.ts';
 import { liveEntries, specOf } from './live-entries.ts';
 import { EXISTING, type ManifestEntry } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
-import { chooseToMerge, groupBy } from './merge-choice.ts';
+import { chooseToMerge } from './merge-choice.ts';
 import type { NewManifest } from './snapshot-writer.ts';
 
 const MANIFESTS_MAX = 100;

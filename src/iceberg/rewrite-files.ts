@@ -1,5 +1,6 @@
 /** Makes few data files of many: which ones, and how the table learns that the new one has the rows of the old ones. */
 import type { Environment } from '../std/environment.ts';
+import { groupBy } from '../std/group-by.ts';
 import type { LoadedTable } from './catalog.ts';
 import type { DataFile } from './data-file.ts';
 import { writeDataManifest } from './data-manifest.ts';
@@ -7,7 +8,7 @@ import type { Long } from './exact-json.ts';
 import { liveEntries, specOf } from './live-entries.ts';
 import { ADDED, DELETED, EXISTING, type ManifestEntry, toManifestDataFile } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
-import { chooseToMerge, groupBy } from './merge-choice.ts';
+import { chooseToMerge } from './merge-choice.ts';
 import { ENTRIES_MAX } from './merge-manifests.ts';
 import { avroName, type PartitionSpec } from './partition-spec.ts';
 import type { NewManifest, SnapshotContent } from './snapshot-writer.ts';

@@ -123,7 +123,7 @@ describe('responses', () => {
 
 describe('produceApi', () => {
   it('advertises older versions than it serves', () => {
-    expect(produceApi.advertised).toEqual({ min: 0, max: 11 });
-    expect(produceApi.versions).toEqual({ min: 3, max: 11 });
+    expect(produceApi.advertised).toEqual({ min: 0, max: 12 });
+    expect(produceApi.versions).toEqual({ min: 3, max: 12 });
   });
 });

@@ -1,6 +1,7 @@
 /** The transaction coordinator of a fake broker, whose commands are applied one turn later and whose partitions confirm every end. */
 
 import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
+import { ConnectionOrder } from '../../src/broker/transactions/connection-order.ts';
 import { decodeTransactionCommand } from '../../src/broker/transactions/transaction-command.ts';
 import type { TransactionCoordinator } from '../../src/broker/transactions/transaction-coordinator.ts';
 import { TransactionShard } from '../../src/broker/transactions/transaction-shard.ts';
@@ -42,6 +43,8 @@ export function fakeTransactions({
   const coordinator: Partial<TransactionCoordinator> = {
     config: CONFIG,
     isEnabled: true,
+    connections: new ConnectionOrder(true),
+    groupConnections: new ConnectionOrder(true),
     nowMs: () => 0,
     shardOf: () => shard,
     shards: () => [shard],

@@ -9,8 +9,11 @@ export interface Feature {
   readonly versions: readonly number[];
 }
 
-/** The level by itself, for what Kafka has no feature for. */
-export const FEATURES: readonly Feature[] = [{ name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7, 8] }];
+export const FEATURES: readonly Feature[] = [
+  // The level by itself, for what Kafka has no feature for.
+  { name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7, 8] },
+  { name: 'transaction.version', versions: [0, 0, 0, 0, 0, 0, 0, 2] },
+];
 
 /** Version of a feature at a feature level. */
 export function versionAt({ versions }: Feature, featureLevel: number): number {

@@ -213,11 +213,11 @@ export class GroupShard {
         [...committed].flatMap(([topic, partitions]) =>
           [...partitions.keys()].map((partition) => ({ topic, partition })),
         );
-      const pending = this.#state.pending(groupId);
+      const pending = new Set(this.#state.pending(groupId).map(({ topic, partition }) => `${partition}/${topic}`));
       const found = keys.map((key) => ({
         ...key,
         value: committed.get(key.topic)?.get(key.partition),
-        isUnstable: pending.some(({ topic, partition }) => topic === key.topic && partition === key.partition),
+        isUnstable: pending.has(`${key.partition}/${key.topic}`),
       }));
       const isCurrent = ({ topic, value }: OffsetAnswer): boolean =>
         value === undefined || value.topicId === this.#options.topicIdOf(topic);

@@ -5,9 +5,7 @@ import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { GROUP, TRANSACTIONAL_ID } from '../security/rights.ts';
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
-import { fencedCode } from './fenced-code.ts';
-
-const FENCED_SINCE_VERSION = 2;
+import { joinTransaction } from './join-transaction.ts';
 
 export function addOffsetsToTxnHandler(transactions: TransactionCoordinator, groups: GroupCoordinator): AnyHandler {
   return defineHandler({
@@ -18,15 +16,12 @@ export function addOffsetsToTxnHandler(transactions: TransactionCoordinator, gro
         return { errorCode: TRANSACTIONAL_ID.write.errorCode };
       }
       if (!context.isAllowed(GROUP.read, groupId)) return { errorCode: GROUP.read.errorCode };
-      const shard = transactions.shardOf(transactionalId);
-      if (typeof shard === 'number') return { errorCode: shard };
       const place = await groups.placeOf(groupId);
       if (place === undefined) return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE };
       const identity = { producerId, producerEpoch };
-      const errorCode = await new Promise<ErrorCode>((resolve) => {
-        shard.join({ transactionalId, identity, partitions: [place], isGone: () => context.isClosed }, resolve);
-      });
-      return { errorCode: fencedCode(errorCode, context.apiVersion >= FENCED_SINCE_VERSION) };
+      return {
+        errorCode: await joinTransaction(transactions, { transactionalId, identity, partitions: [place] }, context),
+      };
     },
   });
 }

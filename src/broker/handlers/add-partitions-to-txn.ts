@@ -10,11 +10,9 @@ import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import type { TransactionPartition } from '../transactions/transaction-command.ts';
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
-import { fencedCode } from './fenced-code.ts';
+import { joinTransaction } from './join-transaction.ts';
 
 const REFRESH_TIMEOUT_MS = 2_000;
-/** Clients of earlier versions do not know PRODUCER_FENCED. */
-const FENCED_SINCE_VERSION = 2;
 
 export function addPartitionsToTxnHandler(coordinator: TransactionCoordinator, cluster: Cluster): AnyHandler {
   return defineHandler({
@@ -55,16 +53,12 @@ export function addPartitionsToTxnHandler(coordinator: TransactionCoordinator, c
           return refusal === ErrorCode.NONE ? ErrorCode.OPERATION_NOT_ATTEMPTED : refusal;
         });
       }
-      const shard = coordinator.shardOf(transactionalId);
-      if (typeof shard === 'number') return respond(() => shard);
       const partitions = wanted.map(({ name, partition }): TransactionPartition => {
         return { topicId: cluster.image.topics.get(name)!.topicId, partition };
       });
       const identity = { producerId, producerEpoch };
-      const errorCode = await new Promise<ErrorCode>((resolve) => {
-        shard.join({ transactionalId, identity, partitions, isGone: () => context.isClosed }, resolve);
-      });
-      return respond(() => fencedCode(errorCode, context.apiVersion >= FENCED_SINCE_VERSION));
+      const errorCode = await joinTransaction(coordinator, { transactionalId, identity, partitions }, context);
+      return respond(() => errorCode);
     },
   });
 }

@@ -4,6 +4,7 @@ import {
   type DescribeTransactionsResponse,
   describeTransactionsApi,
 } from '../../kafka-protocol/messages/describe-transactions.ts';
+import { groupBy } from '../../std/group-by.ts';
 import type { MetadataImage } from '../cluster/metadata-image.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
@@ -69,10 +70,8 @@ function failed(transactionalId: string, errorCode: ErrorCode): Described {
 }
 
 function byTopic(places: readonly TransactionPartition[], image: MetadataImage) {
-  const topics = new Map<string, number[]>();
-  for (const { topicId, partition } of places) {
-    const name = image.topicById(topicId)?.name;
-    if (name !== undefined) topics.set(name, [...(topics.get(name) ?? []), partition]);
-  }
-  return [...topics].map(([topic, partitions]) => ({ topic, partitions }));
+  return [...groupBy(places, ({ topicId }) => topicId)].flatMap(([topicId, own]) => {
+    const topic = image.topicById(topicId)?.name;
+    return topic === undefined ? [] : { topic, partitions: own.map(({ partition }) => partition) };
+  });
 }

@@ -26,7 +26,7 @@ describe('ApiVersions', () => {
       0, 1, 2, 3, 17, 18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 35, 36, 37, 43, 44, 45, 46, 48, 49, 50, 51, 57, 60,
       64,
     ]);
-    expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 11 });
+    expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 12 });
     expect(createHandlers(broker.services).find(0, 2)).toBeUndefined();
   });
 
@@ -67,6 +67,11 @@ describe('Features', () => {
     expect(await ask(18, 4, software)).toMatchObject({
       finalizedFeatures: [{ name: 'flotilla.level', maxVersionLevel: 2, minVersionLevel: 2 }],
       finalizedFeaturesEpoch: 2,
+    });
+    broker.featureLevel = 8;
+    expect(await ask(18, 4, software)).toMatchObject({
+      supportedFeatures: [{}, { name: 'transaction.version', minVersion: 0, maxVersion: 2 }],
+      finalizedFeatures: [{}, { name: 'transaction.version', maxVersionLevel: 2 }],
     });
   });
 

@@ -56,9 +56,12 @@ async function initTransactionalId(
   if (typeof shard === 'number') return failed(shard);
   // No transactional id ever gets producer id 0: @platformatic/kafka sends it where it has none.
   const isNewcomer = producerId <= 0;
+  const { connections } = coordinator;
+  const isGone = () => context.isClosed || (isNewcomer && connections.doubtNewcomer(transactionalId, context));
   const { errorCode, identity } = await new Promise<TransactionResult>((resolve) => {
     const known = isNewcomer ? undefined : { producerId, producerEpoch };
-    shard.init({ transactionalId, identity: known, timeoutMs, isGone: () => context.isClosed }, resolve);
+    shard.init({ transactionalId, identity: known, timeoutMs, isGone }, resolve);
   });
+  if (errorCode === ErrorCode.NONE) connections.accept(transactionalId, identity, context);
   return { errorCode: fencedCode(errorCode, context.apiVersion >= FENCED_SINCE_VERSION), ...identity };
 }

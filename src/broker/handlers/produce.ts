@@ -8,8 +8,9 @@
  *  - Never creates a topic.
  *  - A batch of a transaction waits until its partition knows that the transaction is open (partition/transactions/transaction-gate.ts).
  *
- * Version notes: 3 to 11 are served (11 is 10 on the wire), 0 to 2 only advertised. 8+ names the records that a batch was
- * refused for: clients then blame no others. 10+ names the new leader with errors 6 and 74.
+ * Version notes: 3 to 12 are served, 0 to 2 only advertised. 8+ names the records that a batch was
+ * refused for: clients then blame no others. 10+ names the new leader with errors 6 and 74. 12 adds the
+ * partition to the transaction of a batch.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';

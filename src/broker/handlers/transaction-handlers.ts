@@ -22,7 +22,7 @@ export function transactionHandlers({ transactions, groups, cluster }: Transacti
     addPartitionsToTxnHandler(transactions, cluster),
     addOffsetsToTxnHandler(transactions, groups),
     endTxnHandler(transactions),
-    txnOffsetCommitHandler(groups),
+    txnOffsetCommitHandler(groups, transactions.groupConnections),
     describeProducersHandler(cluster),
     describeTransactionsHandler(transactions, cluster),
     listTransactionsHandler(transactions),

@@ -128,6 +128,10 @@ export class PartitionStateMachine implements StateMachine {
     this.#checkpoints = new PartitionCheckpoints(this.log, replicaId);
   }
 
+  get extension(): PartitionExtension | undefined {
+    return this.#extension;
+  }
+
   get producers(): ProducerStates {
     return this.#producers;
   }

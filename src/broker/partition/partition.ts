@@ -352,9 +352,16 @@ export class Partition implements PartitionLog {
     done({ kind: 'refused', errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: 'This broker is not the leader' });
   }
 
+  /** Whether this broker leads, and has applied the end of a transaction. */
+  hasEnded({ producerId, number }: TransactionIdentity): boolean {
+    return this.isReady && number <= this.#machine.producers.transactionsOf(producerId).endedNumber;
+  }
+
   /** See {@link LedTransactions.end}. */
   endTransactions(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void {
     this.#transactions.end(ends, done);
+    // An end is never refused, and has its producer remembered although that wrote no batch here.
+    this.#producerLimits.makeRoom();
   }
 
   /** See {@link LedTransactions.proposeExtension}. */

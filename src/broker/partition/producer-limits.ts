@@ -49,11 +49,17 @@ export class ProducerLimits {
 
   /** False if there is no room for one more. */
   hasRoomFor(producerId: number): boolean {
-    const { group, machine } = this.#options;
-    const { producers } = machine;
+    const { producers } = this.#options.machine;
     if (producerId === -1 || producers.count < PRODUCERS_SOFT_MAX || producers.has(producerId)) return true;
-    if (group.isReady) this.#forget(0, producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
+    this.makeRoom();
     return producers.count < PRODUCERS_MAX;
+  }
+
+  /** Has the longest unused ones forgotten if there are many. */
+  makeRoom(): void {
+    const { group, machine } = this.#options;
+    if (machine.producers.count < PRODUCERS_SOFT_MAX || !group.isReady || this.#isForgetting) return;
+    this.#forget(0, machine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
   }
 
   #forget(beforeMs: number, beforeOffset: number): void {

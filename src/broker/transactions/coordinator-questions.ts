@@ -2,6 +2,7 @@
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
 import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../partition/transaction.ts';
 import { decodeAnswers, encodeQuestions, JOIN_SERVICE } from './transaction-messages.ts';
 
@@ -35,20 +36,13 @@ export class CoordinatorQuestions {
   };
 
   #send(): void {
-    const byBroker = new Map<BrokerId, Asked[]>();
-    const asked = this.#asked;
+    const byBroker = groupBy(this.#asked, ({ question }) => this.#options.coordinatorOf(question.transactionalId));
     this.#asked = [];
-    for (const each of asked) {
-      const coordinator = this.#options.coordinatorOf(each.question.transactionalId);
-      if (coordinator === undefined) {
-        each.done(BUSY);
+    for (const [broker, all] of byBroker) {
+      if (broker === undefined) {
+        for (const { done } of all) done(BUSY);
         continue;
       }
-      const known = byBroker.get(coordinator);
-      if (known === undefined) byBroker.set(coordinator, [each]);
-      else known.push(each);
-    }
-    for (const [broker, all] of byBroker) {
       for (let at = 0; at < all.length; at += QUESTIONS_MAX)
         void this.#request(broker, all.slice(at, at + QUESTIONS_MAX));
     }

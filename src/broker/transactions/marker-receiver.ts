@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Timers } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
 import type { TransactionEnd } from '../partition/transaction.ts';
 import type { TransactionPartition } from './transaction-command.ts';
 import { decodeMarkers, END_SERVICE, encodeOutcomes, type Marker } from './transaction-messages.ts';
@@ -10,6 +11,7 @@ import { decodeMarkers, END_SERVICE, encodeOutcomes, type Marker } from './trans
 const ANSWER_AFTER_MS = 200;
 
 export interface MarkedPartition {
+  hasEnded(transaction: TransactionEnd): boolean;
   endTransactions(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void;
 }
 
@@ -24,39 +26,28 @@ export function receiveMarkers(options: MarkerReceiverOptions): void {
   options.groups.serve(END_SERVICE, async (_, payload) => encodeOutcomes(await apply(decodeMarkers(payload), options)));
 }
 
-function apply(markers: readonly Marker[], { timers, partitionOf }: MarkerReceiverOptions): Promise<ErrorCode[]> {
-  return new Promise((resolve) => {
-    const errorCodes: ErrorCode[] = markers.map(() => ErrorCode.REQUEST_TIMED_OUT);
-    const timer = timers.after(ANSWER_AFTER_MS, () => resolve([...errorCodes]));
-    const byPartition = groupByPartition(markers);
-    let left = byPartition.length;
-    for (const positions of byPartition) {
-      const settle = (errorCode: ErrorCode): void => {
-        for (const at of positions) errorCodes[at] = errorCode;
-        left--;
-        if (left > 0) return;
-        timer.cancel();
-        resolve(errorCodes);
-      };
-      const partition = partitionOf(markers[positions[0]!]!);
-      if (partition === undefined) settle(ErrorCode.NOT_LEADER_OR_FOLLOWER);
-      else
-        partition.endTransactions(
-          positions.map((at) => markers[at]!.end),
-          settle,
-        );
-    }
+async function apply(markers: readonly Marker[], { timers, partitionOf }: MarkerReceiverOptions): Promise<ErrorCode[]> {
+  const outcomes = new Map<Marker, ErrorCode>();
+  const applyToPartition = async (own: readonly Marker[]): Promise<void> => {
+    const partition = partitionOf(own[0]!);
+    // Else a partition that takes longer for an entry than this request waits would never confirm anything.
+    for (const marker of own) if (partition?.hasEnded(marker.end)) outcomes.set(marker, ErrorCode.NONE);
+    const fresh = own.filter((marker) => !outcomes.has(marker));
+    if (fresh.length === 0) return;
+    const errorCode = await new Promise<ErrorCode>((resolve) => {
+      const ends = fresh.map(({ end }) => end);
+      if (partition === undefined) resolve(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      else partition.endTransactions(ends, resolve);
+    });
+    for (const marker of fresh) outcomes.set(marker, errorCode);
+  };
+  const byPartition = groupBy(markers, ({ topicId, partition }) => `${topicId}/${partition}`);
+  await new Promise<void>((resolve) => {
+    const timer = timers.after(ANSWER_AFTER_MS, resolve);
+    void Promise.all([...byPartition.values()].map(applyToPartition)).then(() => {
+      timer.cancel();
+      resolve();
+    });
   });
-}
-
-/** Positions in `markers`, in their order. */
-function groupByPartition(markers: readonly Marker[]): readonly (readonly number[])[] {
-  const groups = new Map<string, number[]>();
-  markers.forEach(({ topicId, partition }, at) => {
-    const key = `${topicId}/${partition}`;
-    const known = groups.get(key);
-    if (known === undefined) groups.set(key, [at]);
-    else known.push(at);
-  });
-  return [...groups.values()];
+  return markers.map((marker) => outcomes.get(marker) ?? ErrorCode.REQUEST_TIMED_OUT);
 }

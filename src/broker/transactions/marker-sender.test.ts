@@ -57,6 +57,7 @@ class Harness {
       groups,
       timers: this.time,
       partitionOf: ({ partition }) => ({
+        hasEnded: () => false,
         endTransactions: (ends, done) => {
           expect(ends).toEqual([END]);
           const outcome = this.outcomes[partition];

@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
 import type { Log } from '../../std/log.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { CoordinatorLocator, type LocatedCoordinator } from '../coordinator/coordinator-locator.ts';
@@ -11,14 +12,14 @@ import {
   type TransactionAnswer,
   type TransactionQuestion,
 } from '../partition/transaction.ts';
+import { ConnectionOrder } from './connection-order.ts';
 import { CoordinatorQuestions } from './coordinator-questions.ts';
 import { MarkerSender } from './marker-sender.ts';
 import { decodeQuestions, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
 import type { TransactionConfig, TransactionShard } from './transaction-shard.ts';
+import type { TransactionalId } from './transactional-id.ts';
 
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
-
-const EXPIRY_INTERVAL_MS = 60 * 60_000;
 
 export interface TransactionCoordinatorOptions {
   readonly cluster: Cluster;
@@ -26,6 +27,10 @@ export interface TransactionCoordinatorOptions {
   readonly timers: Timers;
   readonly log: Log;
   readonly config: TransactionConfig;
+  /** transaction.remove.expired.transaction.cleanup.interval.ms */
+  readonly expiryIntervalMs: number;
+  /** transaction.connection.order.enable */
+  readonly keepsConnectionOrder: boolean;
   /** Creates `__transaction_state` if it does not exist yet; NONE once it does. */
   readonly ensureTopic: () => Promise<ErrorCode>;
   /** What changes are stamped with. */
@@ -37,6 +42,9 @@ export interface TransactionCoordinatorOptions {
 export class TransactionCoordinator {
   readonly config: TransactionConfig;
   readonly markers: MarkerSender;
+  /** Of requests to the coordinators of transactions, and to those of groups: clients keep connections for each. */
+  readonly connections: ConnectionOrder;
+  readonly groupConnections: ConnectionOrder;
   /** For the partitions that this broker leads. */
   readonly ask: AskTransaction;
   readonly #options: TransactionCoordinatorOptions;
@@ -49,15 +57,15 @@ export class TransactionCoordinator {
     this.#options = options;
     this.config = options.config;
     this.#locator = new CoordinatorLocator({ ...options, topic: TRANSACTION_STATE_TOPIC });
+    this.connections = new ConnectionOrder(options.keepsConnectionOrder);
+    this.groupConnections = new ConnectionOrder(options.keepsConnectionOrder);
     this.markers = new MarkerSender(options);
     this.ask = new CoordinatorQuestions({
       groups,
       timers,
       coordinatorOf: (transactionalId) => this.#locator.leaderOf(transactionalId),
     }).ask;
-    groups.serve(JOIN_SERVICE, async (_, payload) =>
-      encodeAnswers(await Promise.all(decodeQuestions(payload).map((question) => this.#answer(question)))),
-    );
+    groups.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeQuestions(payload))));
   }
 
   /** Whether all brokers know transactions. */
@@ -70,7 +78,7 @@ export class TransactionCoordinator {
   }
 
   start(): void {
-    this.#expiryTimer = this.#options.timers.after(EXPIRY_INTERVAL_MS, () => {
+    this.#expiryTimer = this.#options.timers.after(this.#options.expiryIntervalMs, () => {
       const nowMs = this.#options.deletionTimeMs();
       if (nowMs !== undefined) for (const shard of this.#shards.values()) shard.expire(nowMs);
       this.start();
@@ -87,6 +95,7 @@ export class TransactionCoordinator {
   }
 
   removeShard(partition: number): void {
+    this.#shards.get(partition)?.resign();
     this.#shards.delete(partition);
   }
 
@@ -106,9 +115,19 @@ export class TransactionCoordinator {
     return this.#locator.locate(transactionalId, listener);
   }
 
-  #answer(question: TransactionQuestion): Promise<TransactionAnswer> {
-    const shard = this.shardOf(question.transactionalId);
-    if (typeof shard === 'number') return Promise.resolve({ kind: 'busy' });
-    return new Promise((resolve) => shard.answer(question, resolve));
+  /** Transactions that this broker coordinates, and that are open or ending. */
+  unfinished(): TransactionalId[] {
+    return [...this.#shards.values()].flatMap((shard) => shard.unfinished());
+  }
+
+  #answer(questions: readonly TransactionQuestion[]): Promise<TransactionAnswer[]> {
+    const answers = new Map<TransactionQuestion, Promise<TransactionAnswer>>();
+    const byProducer = groupBy(questions, (each) => `${each.producerId} ${each.producerEpoch} ${each.transactionalId}`);
+    for (const own of byProducer.values()) {
+      const shard = this.shardOf(own[0]!.transactionalId);
+      if (typeof shard === 'number') continue;
+      for (const [at, answer] of shard.partitionAnswers.answer(own).entries()) answers.set(own[at]!, answer);
+    }
+    return Promise.all(questions.map((question) => answers.get(question) ?? ({ kind: 'busy' } as const)));
   }
 }

@@ -6,7 +6,7 @@ import type { Timers } from '../../std/environment.ts';
 import type { MarkerSender } from './marker-sender.ts';
 import type { SettlementWaiters } from './settlement-waiters.ts';
 import type { TransactionLog } from './transaction-log.ts';
-import { isCommit, isEnding, type TransactionalId } from './transactional-id.ts';
+import { isCommit, isEnding, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
 /** After a takeover its producers first have to find the new coordinator. */
 const TIME_LEFT_MIN_MS = 10_000;
@@ -42,7 +42,7 @@ export class TransactionEndings {
   follow(known: TransactionalId, isTakenOver = false): void {
     const { transactionalId, number, status } = known;
     let ending = this.#endings.get(transactionalId);
-    if (ending !== undefined && (ending.number !== number || !(status === 'ongoing' || isEnding(known)))) {
+    if (ending !== undefined && (ending.number !== number || !isUnfinished(known))) {
       ending.cancelTimer();
       this.#endings.delete(transactionalId);
       ending = undefined;
@@ -58,6 +58,11 @@ export class TransactionEndings {
       this.#endings.set(transactionalId, sending);
       this.#sendMarkers(known, sending);
     }
+  }
+
+  /** Those whose transactions are open or ending. */
+  transactionalIds(): Iterable<string> {
+    return this.#endings.keys();
   }
 
   /** Another broker coordinates from now on. */
@@ -113,6 +118,9 @@ export class TransactionEndings {
         if (this.#isCurrent(transactionalId, ending)) {
           const timer = timers.after(RETRY_MS, () => this.#settle(transactionalId, ending));
           ending.cancelTimer = () => timer.cancel();
+        } else {
+          // Those whose commands were ahead of this one in the log began to wait after it was proposed.
+          waiters.release(number);
         }
       },
     );

@@ -11,6 +11,8 @@ export interface TransactionReplicatedLog extends ReplicatedLog {
 export type NewProducerId = () => Promise<{ readonly errorCode: ErrorCode; readonly producerId: number }>;
 /** An outcome of apply, or why there is none. */
 export type Proposed = Exclude<TransactionOutcome, { kind: 'needsFreshId' }>;
+/** Asked right before each proposal. Undefined: after a wait it would come too late. */
+export type NextCommand = (freshId: number | undefined) => TransactionCommand | undefined;
 
 export class TransactionLog extends CoordinatorLog {
   readonly #log: TransactionReplicatedLog;
@@ -27,27 +29,24 @@ export class TransactionLog extends CoordinatorLog {
   }
 
   /** `command` is asked again with an id if the first one needed it. */
-  write(command: (freshId: number | undefined) => TransactionCommand, done: (outcome: Proposed) => void): void {
+  write(command: NextCommand, done: (outcome: Proposed) => void): void {
     this.#write(command, undefined, done);
   }
 
   /** For a command that needs an id in most cases. */
-  writeWithId(command: (freshId: number) => TransactionCommand, done: (outcome: Proposed) => void): void {
+  writeWithId(command: NextCommand, done: (outcome: Proposed) => void): void {
     void this.#newProducerId().then(({ errorCode, producerId }) => {
-      if (errorCode !== ErrorCode.NONE) done({ kind: 'refused', errorCode });
+      if (errorCode !== ErrorCode.NONE) done({ kind: 'refused', errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
       // Some clients send 0 where they have none.
       else if (producerId === 0) this.writeWithId(command, done);
-      else this.#write(() => command(producerId), producerId, done);
+      else this.#write(command, producerId, done);
     });
   }
 
-  #write(
-    command: (freshId: number | undefined) => TransactionCommand,
-    freshId: number | undefined,
-    done: (outcome: Proposed) => void,
-  ): void {
-    const bytes = encodeTransactionCommand(command(freshId));
-    this.propose<TransactionOutcome>(bytes, ErrorCode.INVALID_REQUEST, (outcome) => {
+  #write(command: NextCommand, freshId: number | undefined, done: (outcome: Proposed) => void): void {
+    const next = command(freshId);
+    if (next === undefined) return done({ kind: 'refused', errorCode: ErrorCode.CONCURRENT_TRANSACTIONS });
+    this.propose<TransactionOutcome>(encodeTransactionCommand(next), ErrorCode.INVALID_REQUEST, (outcome) => {
       if (typeof outcome === 'number') done({ kind: 'refused', errorCode: outcome });
       else if (outcome.kind === 'needsFreshId') this.writeWithId(command, done);
       else done(outcome);

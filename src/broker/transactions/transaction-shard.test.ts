@@ -93,7 +93,9 @@ class Harness {
 
   async ask(identity: ProducerIdentity, partition: number, isJoining = false): Promise<TransactionAnswer | undefined> {
     const question = { transactionalId: 't', ...identity, topicId: TOPIC_ID, partition, isJoining, isConfirmed: false };
-    const asked = this.#asked<TransactionAnswer>((done) => this.shard.answer(question, done));
+    const asked = this.#asked<TransactionAnswer>(
+      (done) => void this.shard.partitionAnswers.answer([question])[0]!.then(done),
+    );
     await this.time.runFor(0);
     return asked.answer;
   }

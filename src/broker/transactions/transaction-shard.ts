@@ -5,14 +5,21 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
-import type { TransactionAnswer, TransactionQuestion } from '../partition/transaction.ts';
+import { CommitHold } from './commit-hold.ts';
 import type { MarkerSender } from './marker-sender.ts';
+import { PartitionAnswers } from './partition-answers.ts';
 import { SettlementWaiters } from './settlement-waiters.ts';
-import type { ProducerIdentity, TransactionCommand, TransactionPartition } from './transaction-command.ts';
+import type { ProducerIdentity, TransactionPartition } from './transaction-command.ts';
 import { TransactionEndings } from './transaction-endings.ts';
-import { type NewProducerId, type Proposed, TransactionLog, type TransactionReplicatedLog } from './transaction-log.ts';
-import { hasPartitions, identityRefusal, type TransactionState } from './transaction-state.ts';
-import { isEnding, type TransactionalId } from './transactional-id.ts';
+import {
+  type NewProducerId,
+  type NextCommand,
+  type Proposed,
+  TransactionLog,
+  type TransactionReplicatedLog,
+} from './transaction-log.ts';
+import { isIn, type TransactionState } from './transaction-state.ts';
+import { isEnding, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
 /** Above, those that nobody used for an hour make room. */
 const TRANSACTIONAL_IDS_MAX = 20_000;
@@ -43,7 +50,7 @@ export interface TransactionShardOptions {
 
 interface TransactionRequest {
   readonly transactionalId: string;
-  /** Nobody waits for the answer any more. */
+  /** Nobody waits for the answer any more. Asked before each proposal, so that no wait makes a request a late one. */
   isGone(): boolean;
 }
 
@@ -74,13 +81,16 @@ export interface TransactionResult {
 const NO_IDENTITY: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
 
 export class TransactionShard {
+  readonly partitionAnswers: PartitionAnswers;
   readonly #options: TransactionShardOptions;
   readonly #log: TransactionLog;
   readonly #state: TransactionState;
   readonly #waiters: SettlementWaiters;
+  readonly #hold: CommitHold;
   readonly #endings: TransactionEndings;
   /** Refuses the last newcomer that has no answer yet, by transactional id. */
   readonly #newcomers = new Map<string, () => void>();
+  #isForgetting = false;
 
   constructor(options: TransactionShardOptions) {
     const { timers } = options.environment;
@@ -88,6 +98,8 @@ export class TransactionShard {
     this.#log = new TransactionLog(options.log, options.newProducerId);
     this.#state = options.state;
     this.#waiters = new SettlementWaiters(timers);
+    this.#hold = new CommitHold(timers);
+    this.partitionAnswers = new PartitionAnswers(this.#log, options.state, options.stampMs);
     this.#endings = new TransactionEndings({ ...options, timers, log: this.#log, waiters: this.#waiters });
   }
 
@@ -98,11 +110,15 @@ export class TransactionShard {
         for (const known of this.#state.all()) this.#endings.follow(known, true);
         this.#waiters.releaseAll();
       },
-      () => {
-        this.#endings.drop();
-        this.#waiters.releaseAll();
-      },
+      () => this.resign(),
     );
+  }
+
+  /** This broker coordinates no more. */
+  resign(): void {
+    this.#endings.drop();
+    this.#hold.drop();
+    this.#waiters.releaseAll();
   }
 
   /** To be called whenever a command about a transactional id was applied. */
@@ -137,61 +153,43 @@ export class TransactionShard {
       this.#makeRoom();
       return finish(refusedWith(ErrorCode.COORDINATOR_NOT_AVAILABLE));
     }
+    const command: NextCommand = (freshId) => {
+      if (isOver || request.isGone()) return undefined;
+      return { kind: 'init', transactionalId, identity, timeoutMs, freshId, timeMs: this.#options.stampMs() };
+    };
     this.#untilSettled(
-      { transactionalId, isGone: () => isOver || request.isGone() },
-      (written) => {
-        const { stampMs } = this.#options;
-        const command = (freshId: number | undefined): TransactionCommand => ({
-          kind: 'init',
-          transactionalId,
-          identity,
-          timeoutMs,
-          freshId,
-          timeMs: stampMs(),
-        });
-        if (isKnown) this.#log.write(command, written);
-        else this.#log.writeWithId(command, written);
-      },
+      transactionalId,
+      (written) => (isKnown ? this.#log.write(command, written) : this.#log.writeWithId(command, written)),
       (outcome) => finish(resultOf(outcome)),
     );
   }
 
   /** Adds partitions to the transaction of a producer, which begins with the first. */
-  join(request: JoinRequest, done: (errorCode: ErrorCode) => void): void {
-    const { transactionalId, identity, partitions } = request;
+  join({ isGone, ...join }: JoinRequest, done: (errorCode: ErrorCode) => void): void {
+    const { transactionalId, identity, partitions } = join;
     const known = this.#state.get(transactionalId);
     if (partitions.length === 0 || (known !== undefined && isIn(known, identity, partitions))) {
       return this.#log.confirmed(done);
     }
-    const timeMs = this.#options.stampMs();
+    const command: NextCommand = () =>
+      isGone() ? undefined : { kind: 'join', ...join, timeMs: this.#options.stampMs() };
     this.#untilSettled(
-      request,
-      (written) => this.#log.write(() => ({ kind: 'join', transactionalId, identity, partitions, timeMs }), written),
+      transactionalId,
+      (written) => this.#log.write(command, written),
       (outcome) => done(resultOf(outcome).errorCode),
     );
   }
 
-  /** Decides a transaction. Answered when all partitions have the decision, but not later than transaction.settle.wait.ms. */
-  end(request: EndRequest, done: (result: TransactionResult) => void): void {
-    const { transactionalId, identity, isCommitted, isRenewing } = request;
+  /** Decides a transaction. Answered when all partitions have the decision, or after transaction.settle.wait.ms. */
+  end({ isGone, ...end }: EndRequest, done: (result: TransactionResult) => void): void {
     const { stampMs, config } = this.#options;
+    const command: NextCommand = (freshId) =>
+      isGone() ? undefined : { kind: 'end', ...end, freshId, timeMs: stampMs() };
     this.#untilSettled(
-      request,
-      (written) =>
-        this.#log.write(
-          (freshId) => ({
-            kind: 'end',
-            transactionalId,
-            identity,
-            isCommitted,
-            isRenewing,
-            freshId,
-            timeMs: stampMs(),
-          }),
-          written,
-        ),
+      end.transactionalId,
+      (written) => (end.isCommitted ? this.#writeCommit(command, written) : this.#log.write(command, written)),
       (outcome) => {
-        const known = this.#state.get(transactionalId);
+        const known = this.#state.get(end.transactionalId);
         const isUnderWay = outcome.kind === 'done' && known?.number === outcome.number && isEnding(known);
         if (!isUnderWay || this.availability() !== ErrorCode.NONE) return done(resultOf(outcome));
         this.#waiters.wait(known.number, config.settleWaitMs, () => done(resultOf(outcome)));
@@ -199,45 +197,21 @@ export class TransactionShard {
     );
   }
 
-  /**
-   * Answers the leader of a partition. A yes may come from a broker that coordinates no more: its number is old then, which the partition sees if it knows the producer. A no is confirmed by a quorum.
-   */
-  answer(question: TransactionQuestion, done: (answer: TransactionAnswer) => void): void {
-    if (this.availability() !== ErrorCode.NONE) return done({ kind: 'busy' });
-    const answer = this.#judge(question);
-    if (answer === 'absent') return this.#add(question, done);
-    if (answer.kind === 'busy' || (answer.kind === 'open' && !question.isConfirmed)) return done(answer);
-    this.#log.confirmed((unavailable) => {
-      const confirmed = unavailable === ErrorCode.NONE ? this.#judge(question) : 'absent';
-      done(confirmed === 'absent' ? { kind: 'busy' } : confirmed);
-    });
+  /** See {@link CommitHold}. False: this broker does not coordinate. */
+  holdCommits(name: string, limitMs: number, done: (isHeld: boolean) => void): void {
+    if (this.availability() === ErrorCode.NONE) this.#hold.begin(name, limitMs, () => done(true));
+    else done(false);
   }
 
-  /** `absent`: the client relies on the partition being added now. */
-  #judge(question: TransactionQuestion): TransactionAnswer | 'absent' {
-    const known = this.#state.get(question.transactionalId);
-    if (known === undefined) return { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_ID_MAPPING };
-    const errorCode = identityRefusal(known, question);
-    if (errorCode !== ErrorCode.NONE) return { kind: 'refused', errorCode };
-    if (isEnding(known)) return { kind: 'busy' };
-    if (isIn(known, question, [question])) return { kind: 'open', number: known.number };
-    return question.isJoining ? 'absent' : { kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE };
+  /** True if nobody decided a commit since {@link holdCommits} answered, neither this broker nor a successor. */
+  releaseCommits(name: string, done: (wasHeld: boolean) => void): void {
+    if (this.#hold.end(name)) this.#log.confirmed((unavailable) => done(unavailable === ErrorCode.NONE));
+    else done(false);
   }
 
-  #add(question: TransactionQuestion, done: (answer: TransactionAnswer) => void): void {
-    const { transactionalId, producerId, producerEpoch, topicId, partition } = question;
-    const identity = { producerId, producerEpoch };
-    const partitions = [{ topicId, partition }];
-    const timeMs = this.#options.stampMs();
-    this.#log.write(
-      () => ({ kind: 'join', transactionalId, identity, partitions, timeMs }),
-      (outcome) => {
-        if (outcome.kind === 'done') return done({ kind: 'open', number: outcome.number });
-        const isUnavailable = this.availability() !== ErrorCode.NONE;
-        if (outcome.kind === 'unsettled' || isUnavailable) return done({ kind: 'busy' });
-        done(outcome);
-      },
-    );
+  /** Transactions that are open or ending; none unless this broker coordinates. */
+  unfinished(): TransactionalId[] {
+    return [...this.#endings.transactionalIds()].flatMap((transactionalId) => this.#state.get(transactionalId) ?? []);
   }
 
   /** The applied state, confirmed by a quorum not to be old. */
@@ -247,33 +221,45 @@ export class TransactionShard {
 
   /** Proposes the removal of transactional ids that nobody used for transactional.id.expiration.ms. `nowMs`: a time on which the brokers agree. */
   expire(nowMs: number): void {
-    this.#forget(nowMs - this.#options.config.idExpirationMs);
+    this.#forget(nowMs - this.#options.config.idExpirationMs, this.#state.size);
   }
 
   #makeRoom(): void {
     const nowMs = this.#options.agreedMs();
-    if (nowMs !== undefined) this.#forget(nowMs - UNUSED_FOR_ROOM_MS);
+    if (nowMs !== undefined) this.#forget(nowMs - UNUSED_FOR_ROOM_MS, FORGOTTEN_AT_A_TIME_MAX);
   }
 
-  #forget(touchedMaxMs: number): void {
-    if (this.availability() !== ErrorCode.NONE) return;
+  /** The `count` longest unused ones at most. */
+  #forget(touchedMaxMs: number, count: number): void {
+    if (this.#isForgetting || this.availability() !== ErrorCode.NONE) return;
     const unused = [...this.#state.all()]
-      .filter((each) => each.touchedMs <= touchedMaxMs && each.status !== 'ongoing' && !isEnding(each))
+      .filter((each) => each.touchedMs <= touchedMaxMs && !isUnfinished(each))
       .sort((a, b) => a.touchedMs - b.touchedMs)
       .slice(0, FORGOTTEN_AT_A_TIME_MAX)
       .map(({ transactionalId, number }) => ({ transactionalId, number }));
     if (unused.length === 0) return;
+    this.#isForgetting = true;
     this.#log.write(
       () => ({ kind: 'forget', unused, touchedMaxMs }),
-      () => {
-        // Not durable: the next round proposes it again.
+      ({ kind }) => {
+        this.#isForgetting = false;
+        if (kind === 'done' && count > unused.length) this.#forget(touchedMaxMs, count - unused.length);
       },
     );
   }
 
+  #writeCommit(command: NextCommand, written: (outcome: Proposed) => void): void {
+    this.#hold.pass((decided) => {
+      this.#log.write(command, (outcome) => {
+        decided();
+        written(outcome);
+      });
+    });
+  }
+
   /** Writes a command, again after the end of the transaction that is in its way. */
   #untilSettled(
-    { transactionalId, isGone }: TransactionRequest,
+    transactionalId: string,
     write: (written: (outcome: Proposed) => void) => void,
     done: (outcome: Proposed) => void,
   ): void {
@@ -287,7 +273,6 @@ export class TransactionShard {
         return this.#waiters.wait(undefined, leftMs, attempt);
       }
       if (unavailable !== ErrorCode.NONE) return done({ kind: 'refused', errorCode: unavailable });
-      if (isGone()) return done({ kind: 'unsettled' });
       write((outcome) => {
         const known = this.#state.get(transactionalId);
         const leftMs = endMs - clock.monotonicMs();
@@ -298,15 +283,6 @@ export class TransactionShard {
     };
     attempt();
   }
-}
-
-function isIn(
-  known: TransactionalId,
-  identity: ProducerIdentity,
-  partitions: readonly TransactionPartition[],
-): boolean {
-  const isOpen = known.status === 'ongoing' && identityRefusal(known, identity) === ErrorCode.NONE;
-  return isOpen && hasPartitions(known, partitions);
 }
 
 function refusedWith(errorCode: ErrorCode): TransactionResult {

@@ -6,7 +6,7 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProducerIdentity, TransactionCommand, TransactionPartition } from './transaction-command.ts';
-import { isCommit, isEnding, isSameIdentity, type TransactionalId } from './transactional-id.ts';
+import { isCommit, isEnding, isSameIdentity, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
 /** Markers may have one more, so that they fence whoever had the last. */
 export const LAST_EPOCH = 32_766;
@@ -128,7 +128,7 @@ export class TransactionState {
     if (refusal !== ErrorCode.NONE) return refused(refusal);
     if (isEnding(known)) return UNSETTLED;
     const isOpen = known.status === 'ongoing';
-    const partitions = withPartitions(isOpen ? known.partitions : [], command.partitions);
+    const partitions = [...known.partitions, ...missingOf(command.partitions, known.partitions)];
     if (partitions.length > TRANSACTION_PARTITIONS_MAX) return refused(ErrorCode.POLICY_VIOLATION);
     const { timeMs } = command;
     if (isOpen) return this.#set({ ...known, partitions, touchedMs: timeMs });
@@ -185,7 +185,7 @@ export class TransactionState {
   #forget({ unused, touchedMaxMs }: Command<'forget'>): TransactionOutcome {
     for (const { transactionalId, number } of unused) {
       const known = this.#ids.get(transactionalId);
-      const isIdle = known !== undefined && known.status !== 'ongoing' && !isEnding(known);
+      const isIdle = known !== undefined && !isUnfinished(known);
       if (isIdle && known.number === number && known.touchedMs <= touchedMaxMs) this.#ids.delete(transactionalId);
     }
     return { kind: 'done', identity: { producerId: -1, producerEpoch: -1 }, number: 0 };
@@ -209,27 +209,26 @@ export function identityRefusal({ current }: TransactionalId, identity: Producer
   return identity.producerEpoch === current.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
 }
 
-/** Whether the next identity of a transactional id needs a producer id of its own. */
-export function needsFreshId(known: TransactionalId | undefined): boolean {
-  return known === undefined || known.current.producerEpoch >= LAST_EPOCH;
+/** Whether the producer has a transaction open, with all of these partitions. */
+export function isIn(
+  known: TransactionalId,
+  identity: ProducerIdentity,
+  wanted: readonly TransactionPartition[],
+): boolean {
+  const isOpen = known.status === 'ongoing' && isSameIdentity(identity, known.current);
+  return isOpen && missingOf(wanted, known.partitions).length === 0;
 }
 
-export function hasPartitions(known: TransactionalId, wanted: readonly TransactionPartition[]): boolean {
-  return withPartitions(known.partitions, wanted) === known.partitions;
-}
-
-function withPartitions(
+/** Each of them once. */
+function missingOf(
+  wanted: readonly TransactionPartition[],
   joined: readonly TransactionPartition[],
-  added: readonly TransactionPartition[],
-): readonly TransactionPartition[] {
-  const names = new Set(joined.map(nameOf));
-  const fresh = added.filter((each) => {
-    const name = nameOf(each);
-    const isNew = !names.has(name);
-    names.add(name);
-    return isNew;
-  });
-  return fresh.length === 0 ? joined : [...joined, ...fresh];
+): TransactionPartition[] {
+  const missing = new Map(wanted.map((each) => [nameOf(each), each]));
+  // Thousands of partitions may ask one by one: no name is made for those that can not be meant.
+  const numbers = new Set(wanted.map(({ partition }) => partition));
+  for (const each of joined) if (numbers.has(each.partition)) missing.delete(nameOf(each));
+  return [...missing.values()];
 }
 
 function nameOf({ topicId, partition }: TransactionPartition): string {

@@ -43,6 +43,11 @@ export function isEnding({ status }: Pick<TransactionalId, 'status'>): boolean {
   return status === 'committing' || status === 'aborting';
 }
 
+/** Its transaction is open, or some partition may not know yet that it ended. */
+export function isUnfinished(known: Pick<TransactionalId, 'status'>): boolean {
+  return known.status === 'ongoing' || isEnding(known);
+}
+
 export function isCommit({ status }: Pick<TransactionalId, 'status'>): boolean {
   return status === 'committing' || status === 'committed';
 }

@@ -2,7 +2,7 @@
  * EndTxn (key 26): commits or aborts a transaction.
  *
  * Version notes:
- *  - 1, 2 and 4 are the same on the wire.
+ *  - 1, 2 and 4 are the same on the wire; 5 returns the identity for the next transaction.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { bool, int16, int32, int64, string } from '../schema.ts';
@@ -10,7 +10,7 @@ import { bool, int16, int32, int64, string } from '../schema.ts';
 export const endTxnApi = defineApi({
   key: 26,
   name: 'EndTxn',
-  versions: '0-4',
+  versions: '0-5',
   flexible: '3+',
   request: {
     transactionalId: string('0+'),
@@ -21,6 +21,8 @@ export const endTxnApi = defineApi({
   response: {
     throttleTimeMs: int32('0+', { ignorable: true }),
     errorCode: int16('0+'),
+    producerId: int64('5+', { default: -1, ignorable: true }),
+    producerEpoch: int16('5+', { default: -1, ignorable: true }),
   },
 });
 

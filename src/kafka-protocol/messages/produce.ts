@@ -5,7 +5,7 @@
  *  - 0-2 carry older message formats and are not served; they are advertised all the same, as Kafka 4 does, because
  *    older librdkafka asks for version 0 before it compresses.
  *  - 3 requires record batches of format 2; 5 returns the log start offset; 7 allows zstd; 8 reports single records;
- *    10 may name the new leader; 11 is the same on the wire.
+ *    10 may name the new leader; 11 and 12 are the same on the wire.
  *  - A request with acks 0 has no response.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
@@ -14,8 +14,8 @@ import { array, int16, int32, int64, records, string, struct, text } from '../sc
 export const produceApi = defineApi({
   key: 0,
   name: 'Produce',
-  versions: '3-11',
-  advertised: '0-11',
+  versions: '3-12',
+  advertised: '0-12',
   flexible: '9+',
   request: {
     transactionalId: string('3+', { nullable: '3+', default: null }),

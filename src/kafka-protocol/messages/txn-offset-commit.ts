@@ -2,7 +2,7 @@
  * TxnOffsetCommit (key 28): positions of a group that become its own when the transaction commits.
  *
  * Version notes:
- *  - 2 adds leader epochs; 3 says which member of which generation commits; 4 is the same on the wire.
+ *  - 2 adds leader epochs; 3 says which member of which generation commits; 4 and 5 are the same on the wire.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
@@ -10,7 +10,7 @@ import { array, int16, int32, int64, string } from '../schema.ts';
 export const txnOffsetCommitApi = defineApi({
   key: 28,
   name: 'TxnOffsetCommit',
-  versions: '0-4',
+  versions: '0-5',
   flexible: '3+',
   request: {
     transactionalId: string('0+'),

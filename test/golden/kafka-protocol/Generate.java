@@ -51,7 +51,7 @@ public class Generate {
 
     /** API, first and last version. */
     private static final Object[][] APIS = {
-        {"ApiVersions", 0, 4}, {"Metadata", 0, 12}, {"Produce", 3, 11}, {"Fetch", 4, 16}, {"ListOffsets", 1, 9},
+        {"ApiVersions", 0, 4}, {"Metadata", 0, 12}, {"Produce", 3, 12}, {"Fetch", 4, 16}, {"ListOffsets", 1, 9},
         {"FindCoordinator", 0, 6}, {"JoinGroup", 0, 9}, {"SyncGroup", 0, 5}, {"Heartbeat", 0, 4}, {"LeaveGroup", 0, 5},
         {"OffsetCommit", 1, 9}, {"OffsetFetch", 1, 9}, {"ListGroups", 0, 5}, {"DescribeGroups", 0, 5},
         {"DeleteGroups", 0, 2}, {"CreateTopics", 0, 7}, {"DeleteTopics", 0, 6}, {"CreatePartitions", 0, 3},
@@ -63,7 +63,7 @@ public class Generate {
         {"UpdateFeatures", 0, 1}, {"UnregisterBroker", 0, 0},
         {"SaslHandshake", 0, 1}, {"SaslAuthenticate", 0, 2}, {"DescribeUserScramCredentials", 0, 0},
         {"AlterUserScramCredentials", 0, 0},
-        {"AddPartitionsToTxn", 0, 3}, {"AddOffsetsToTxn", 0, 4}, {"EndTxn", 0, 4}, {"TxnOffsetCommit", 0, 4},
+        {"AddPartitionsToTxn", 0, 3}, {"AddOffsetsToTxn", 0, 4}, {"EndTxn", 0, 5}, {"TxnOffsetCommit", 0, 5},
         {"DescribeProducers", 0, 0}, {"DescribeTransactions", 0, 0}, {"ListTransactions", 0, 1},
         {"ElectLeaders", 0, 2}, {"AlterPartitionReassignments", 0, 1}, {"ListPartitionReassignments", 0, 0},
     };

@@ -1,6 +1,7 @@
 /** Every record that a partition ever had, deleted ones too: taken down when the first replica applies it. */
 import { RecordBatch } from '../../../src/kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../src/kafka-protocol/records.ts';
+import { committedBatches } from './transactions/committed-batches.ts';
 
 interface AppliedBatch {
   readonly baseOffset: number;
@@ -25,11 +26,14 @@ export class AppliedRecords {
     return this.#ends.get(groupId) ?? 0;
   }
 
-  /** By offset. */
+  /** The committed ones, by offset. */
   recordsOf(groupId: number): Map<number, LogRecord> {
     const records = new Map<number, LogRecord>();
-    for (const { baseOffset, bytes } of this.#batches.get(groupId) ?? []) {
-      const batch = RecordBatch.at(bytes)!;
+    const offsets = new Map(
+      this.#batches.get(groupId)?.map(({ baseOffset, bytes }) => [RecordBatch.at(bytes)!, baseOffset]),
+    );
+    for (const batch of committedBatches([...offsets.keys()])) {
+      const baseOffset = offsets.get(batch)!;
       for (const record of readRecords(batch)) records.set(baseOffset + record.offset - batch.baseOffset, record);
     }
     return records;

@@ -22,6 +22,8 @@ import { assert } from '../../../src/std/assert.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { RaftOracle, Violation } from '../raft-oracle.ts';
 import type { DurableTail } from './durable-tail.ts';
+import { ageTransactionalIds } from './transactions/aged-ids.ts';
+import { type FirstApplied, TransactionOracle } from './transactions/transaction-oracle.ts';
 
 interface AppliedFact {
   readonly term: number;
@@ -69,6 +71,10 @@ const STAMP_OFF_MAX_MS = 5_000;
 const LOOK_UP_EVERY = 4;
 
 export class ClusterOracle {
+  readonly transactions = new TransactionOracle(
+    (what) => this.#fail(what),
+    () => this.#options.wallMs(),
+  );
   readonly #raft = new RaftOracle();
   readonly #groups = new Map<number, GroupFacts>();
   readonly #options: ClusterOracleOptions;
@@ -102,10 +108,19 @@ export class ClusterOracle {
   watch(brokerId: number, group: RaftGroup, machine: StateMachine): void {
     const { apply, advance, leadershipChanged } = machine;
     const who = `Replica ${group.replicaId} of group ${group.groupId} on broker ${brokerId}`;
+    const partition = machine instanceof PartitionStateMachine ? machine : undefined;
+    if (partition !== undefined) ageTransactionalIds(partition);
     machine.apply = (entry) => {
       const isFirst = this.#saw(group.groupId, who, entry.index, { term: entry.term, checksum: crc32c(entry.payload) });
+      if (partition === undefined) return apply.call(machine, entry);
+      const { endOffset } = partition.log;
       const result = apply.call(machine, entry);
-      if (isFirst) this.#committed(brokerId, group, machine, entry, result);
+      if (isFirst) {
+        const applied = { brokerId, groupId: group.groupId, machine: partition, result };
+        const grownBy = partition.log.endOffset - endOffset;
+        this.#committed(group, entry, { ...applied, grownBy, command: decodePartitionCommand(entry.payload) });
+      }
+      this.transactions.applied(group.groupId, partition);
       return result;
     };
     machine.advance = (index, term) => {
@@ -119,6 +134,7 @@ export class ClusterOracle {
         if (!ledSinceMs.has(group.currentTerm)) ledSinceMs.set(group.currentTerm, this.#options.wallMs());
         this.#guard(() => this.#raft.leads(group.groupId, group.currentTerm, group.replicaId));
       }
+      if (partition !== undefined) this.transactions.leadershipChanged(partition);
       leadershipChanged?.call(machine);
     };
   }
@@ -179,10 +195,10 @@ export class ClusterOracle {
     throw violation;
   }
 
-  #committed(brokerId: number, group: RaftGroup, machine: StateMachine, entry: AppliedEntry, result: unknown): void {
-    if (!(machine instanceof PartitionStateMachine)) return;
+  #committed(group: RaftGroup, entry: AppliedEntry, applied: FirstApplied): void {
+    const { brokerId, machine, command, result } = applied;
+    this.transactions.firstApplied(applied);
     this.onApplied?.(group.groupId, machine);
-    const command = decodePartitionCommand(entry.payload);
     let isGeneration = false;
     this.#isTimely(group, entry.term, command.timeMs);
     if (command.kind === 'batches') {

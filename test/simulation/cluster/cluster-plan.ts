@@ -263,7 +263,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     compaction: lake === undefined && backup === undefined ? compaction : undefined,
     users,
     hasLogins,
-    transactions: operations.includes('upgrade') || users !== undefined ? undefined : transactions,
+    transactions: users?.quota === undefined ? transactions : undefined,
   };
 }
 

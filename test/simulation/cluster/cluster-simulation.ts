@@ -46,7 +46,7 @@ import { SimulatedPeerPorts } from './simulated-peer-network.ts';
 import { Tempo } from './tempo.ts';
 import { TierOracle } from './tier-oracle.ts';
 import { TopicRestorer } from './topic-restorer.ts';
-import { TransactionalTopic } from './transactions/transactional-topic.ts';
+import { OFTEN_COMPACTED, TransactionalTopic } from './transactions/transactional-topic.ts';
 
 export interface ClusterResult {
   readonly hash: number;
@@ -283,7 +283,7 @@ export class ClusterSimulation {
   }
 
   #createTransactional(fail: (error: unknown) => void): TransactionalTopic | undefined {
-    const { transactions, brokers, requestTimeoutMs, replicationFactor } = this.plan;
+    const { transactions, lake, tier, compaction, brokers, requestTimeoutMs, replicationFactor } = this.plan;
     if (transactions === undefined) return undefined;
     return new TransactionalTopic({
       random: new SeededRandom(transactions.seed),
@@ -296,6 +296,8 @@ export class ClusterSimulation {
         broken: fail,
       },
       replicationFactor,
+      configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...(compaction && OFTEN_COMPACTED) },
+      oracle: this.#oracle.transactions,
       log: (line) => this.#log(line),
       fail,
     });

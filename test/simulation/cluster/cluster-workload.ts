@@ -128,6 +128,7 @@ export class ClusterWorkload {
       [2, '*'],
       [3, '*'],
       [4, 'kafka-cluster'],
+      [5, '*'],
     ].map(([resourceType, resourceName]) => ({
       resourceType: resourceType as number,
       resourceName: resourceName as string,

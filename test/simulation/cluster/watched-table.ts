@@ -83,7 +83,7 @@ function advance(from: ExportWatermark | undefined, to: ExportWatermark): number
   for (const [partition, { offset }] of to.next) {
     const moved = offset - (from?.next.get(partition)?.offset ?? to.first.get(partition) ?? 0);
     if (moved < 0) return moved;
-    records += moved;
+    records += moved - (to.withoutRows?.get(partition) ?? 0) + (from?.withoutRows?.get(partition) ?? 0);
   }
   const known = new Set(from?.lost.map((range) => JSON.stringify(range)));
   for (const range of to.lost) if (!known.has(JSON.stringify(range))) records -= range.to - range.from;

@@ -20,6 +20,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { takenOver } from './taken-over.ts';
+import { transactionSteps } from './transaction-steps.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
@@ -41,6 +42,7 @@ export const STORIES = {
   staleCoordinator,
   supersededRows,
   takenOver,
+  transactionSteps,
   wrongClocks,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
 

@@ -3,7 +3,12 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { ProduceResult } from '../partition-log.ts';
-import { TRANSACTIONS_FEATURE_LEVEL, type TransactionEnd, type TransactionIdentity } from '../transaction.ts';
+import {
+  TRANSACTIONS_FEATURE_LEVEL,
+  TRANSACTIONS_NEED_LEVEL,
+  type TransactionEnd,
+  type TransactionIdentity,
+} from '../transaction.ts';
 import { encodeEndTransactions, encodeTransactionalExtensionHeader } from './transaction-command.ts';
 import {
   type FoundTransaction,
@@ -45,7 +50,7 @@ export class LedTransactions {
     if (this.#gate !== undefined && this.#options.featureLevel() >= TRANSACTIONS_FEATURE_LEVEL) {
       return this.#gate.find(request, done);
     }
-    done({ kind: 'refused', errorCode: ErrorCode.INVALID_TXN_STATE, message: 'Transactions are not supported' });
+    done({ kind: 'refused', errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL });
   }
 
   refuseWaiting(errorCode: ErrorCode, message: string): void {

@@ -1,7 +1,11 @@
 /**
  * What transactional clients know of their transactions, and whether what readers of committed records got fits: of each transaction all records or none, and the right ones of the two where its producer was told.
  */
+
+import type { RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
+import { readRecords } from '../../../../src/kafka-protocol/records.ts';
 import { Violation } from '../../raft-oracle.ts';
+import type { TextRecord } from './transactional-producer.ts';
 
 /** `unknown`: it was to be committed, and nobody said whether it was. */
 export type TransactionOutcome = 'open' | 'committed' | 'aborted' | 'unknown';
@@ -19,6 +23,17 @@ export interface LedgerTransaction {
 export interface ReadValue {
   readonly offset: number;
   readonly value: number;
+}
+
+export function ledgerRecord(value: number, key = value, paddingBytes = 0): TextRecord {
+  return { key: `${key}`, value: JSON.stringify({ entry: value, remark: 'x'.repeat(paddingBytes) }) };
+}
+
+export function ledgerValues(batch: RecordBatch): ReadValue[] {
+  return Array.from(readRecords(batch), ({ offset, value }) => ({
+    offset,
+    value: JSON.parse(Buffer.from(value!).toString()).entry,
+  }));
 }
 
 export class TransactionLedger {
@@ -75,8 +90,8 @@ export class TransactionLedger {
     );
   }
 
-  /** `read`: by partition, all that there is in the end. */
-  judge(read: ReadonlyMap<number, readonly ReadValue[]>): void {
+  /** `read`: by partition, all that there is in the end. `isEarlier`: at some earlier moment, as in a backup. */
+  judge(read: ReadonlyMap<number, readonly ReadValue[]>, isEarlier = false): void {
     const found = new Map<number, string>();
     for (const [partition, values] of read) {
       for (const { offset, value } of values) {
@@ -91,10 +106,12 @@ export class TransactionLedger {
       const isRight =
         there.length === writes.length
           ? outcome !== 'aborted' || writes.length === 0
-          : there.length === 0 && outcome !== 'committed';
+          : there.length === 0 && (isEarlier || outcome !== 'committed');
       if (!isRight)
         throw new Violation(`${there.length} of ${writes.length} records are there of ${describe(transaction)}`);
     }
+    // Also those that were never acknowledged.
+    for (const [partition, values] of read) for (const value of values) this.check(partition, value);
   }
 }
 

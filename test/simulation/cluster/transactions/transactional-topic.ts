@@ -1,24 +1,34 @@
 /** A topic that is written in transactions and read by readers of committed records while everything goes wrong. */
+import { isDeepStrictEqual } from 'node:util';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
-import { listOffsetsApi } from '../../../../src/kafka-protocol/messages/list-offsets.ts';
 import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import { Violation } from '../../raft-oracle.ts';
-import { RoutedConnection, VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
-import { CommittedReader } from './committed-reader.ts';
+import { VirtualClient, type VirtualClientOptions } from '../virtual-client.ts';
+import { AGED } from './aged-ids.ts';
+import { LedgerReader } from './ledger-reader.ts';
 import { INPUTS_OF, ProcessedInputs } from './processed-inputs.ts';
-import { TransactionLedger } from './transaction-ledger.ts';
+import { type ReadValue, TransactionLedger } from './transaction-ledger.ts';
+import type { TransactionOracle } from './transaction-oracle.ts';
+import { TransactionalProducer } from './transactional-producer.ts';
 import { TransactionalSender } from './transactional-sender.ts';
 
 export const TRANSACTIONAL = 'ledger';
+export const OFTEN_COMPACTED = {
+  'cleanup.policy': 'compact',
+  'segment.bytes': '3000',
+  'min.cleanable.dirty.ratio': '0.1',
+  'delete.retention.ms': '500',
+};
 const RETRY_MS = 50;
 const READ_PAUSE_MS = 60;
-const LATEST = -1;
 
 export interface TransactionalTopicOptions {
   readonly random: SeededRandom;
   readonly client: Omit<VirtualClientOptions, 'random'>;
   readonly replicationFactor: number;
+  readonly configs: Readonly<Record<string, string>>;
+  readonly oracle: TransactionOracle;
   readonly log: (line: string) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -28,7 +38,7 @@ export class TransactionalTopic {
   readonly #options: TransactionalTopicOptions;
   readonly #partitions: number;
   readonly #senders: TransactionalSender[] = [];
-  readonly #readers: CommittedReader[] = [];
+  readonly #readers: LedgerReader[] = [];
   /** That process inputs. */
   readonly #groups = new Set<string>();
   #isActive = false;
@@ -37,7 +47,7 @@ export class TransactionalTopic {
 
   constructor(options: TransactionalTopicOptions) {
     this.#options = options;
-    this.#partitions = options.random.between(1, 3);
+    this.#partitions = options.random.between(1, 5);
   }
 
   start(): void {
@@ -45,42 +55,49 @@ export class TransactionalTopic {
     this.#ended = this.#run().catch(this.#options.fail);
   }
 
-  /** Resolves when every transaction has an outcome. */
+  /** Resolves when every transaction has ended, those of producers that died, too. */
   async stop(): Promise<void> {
     this.#isActive = false;
     await Promise.all(this.#senders.map((sender) => sender.stop()));
     await this.#ended;
+    const client = this.#newClient();
+    while (this.#options.oracle.unsettled > 0) await client.sleep(RETRY_MS);
   }
 
-  /** When all is healed: everything ends, and each reader got the same. */
+  /** When all is healed: transactions are whole, and each reader got the same. */
   async readLast(): Promise<void> {
     if (!this.#isCreated) return;
-    const read = new Map<number, CommittedReader['values']>();
-    for (let partition = 0; partition < this.#partitions; partition++) {
-      const client = this.#newClient();
-      const reader = new CommittedReader({ client, topic: TRANSACTIONAL, partition, fetchBytes: [500_000] });
-      // A transaction whose producer died holds it up until its time is over, and ends behind what is there now.
-      for (let end = await this.#endOf(partition, client); reader.position < end; ) {
-        while (reader.position < end) await reader.poll();
-        end = await this.#endOf(partition, client);
-      }
-      reader.close();
-      client.close();
-      read.set(partition, reader.values);
+    const client = this.#newClient();
+    const read = await this.#judge(client, false);
+    const hasMarkers = this.#options.configs['cleanup.policy'] === undefined;
+    for (const [partition, values] of read) {
       const early = this.#readers[partition]!;
-      const expected = reader.values.filter(({ offset }) => offset < early.position);
-      if (JSON.stringify(early.values) !== JSON.stringify(expected)) {
+      const expected = values.filter(({ offset }) => offset < early.position);
+      const byMarkers = hasMarkers ? await readPartition(client, partition, true) : values;
+      if (!isDeepStrictEqual(early.values, expected) || !isDeepStrictEqual(byMarkers, values)) {
         throw new Violation(`Two readers of ${TRANSACTIONAL}-${partition} got different records`);
       }
     }
-    this.ledger.judge(read);
+    client.close();
+  }
+
+  /** `client`: of a cluster that was restored from a backup of this one. */
+  async readRestored(client: VirtualClient): Promise<void> {
+    await this.#judge(client, true);
+  }
+
+  async #judge(client: VirtualClient, isEarlier: boolean): Promise<ReadonlyMap<number, readonly ReadValue[]>> {
+    const read = new Map<number, ReadValue[]>();
+    for (let partition = 0; partition < this.#partitions; partition++) {
+      read.set(partition, await readPartition(client, partition));
+    }
+    this.ledger.judge(read, isEarlier);
     for (const group of this.#groups) {
-      const client = this.#newClient();
       const inputs = new ProcessedInputs(client, group, TRANSACTIONAL);
       this.ledger.judgeInputs(read, group, await inputs.next());
       inputs.close();
-      client.close();
     }
+    return read;
   }
 
   async #run(): Promise<void> {
@@ -91,21 +108,26 @@ export class TransactionalTopic {
     if (!this.#isCreated) return;
     const count = random.between(1, 4);
     const isShared = count > 1 && random.chance(0.3);
+    const prefix = random.pick(['writer-', AGED]);
     for (let at = 0; at < count && this.#isActive; at++) {
       const client = this.#newClient();
-      const transactionalId = isShared && at === 1 ? 'writer-0' : `writer-${at}`;
+      const transactionalId = `${prefix}${isShared && at === 1 ? 0 : at}`;
       // Who shares an id does the same work.
       const group = `${INPUTS_OF}${transactionalId}`;
-      if (at === 0 || (transactionalId !== 'writer-0' && random.chance(0.5))) this.#groups.add(group);
-      const sender = new TransactionalSender({
+      if (at === 0 || random.chance(0.5)) this.#groups.add(group);
+      const producer = new TransactionalProducer({
         client,
-        ledger: this.ledger,
         transactionalId,
-        inputs: this.#groups.has(group) ? new ProcessedInputs(client, group, TRANSACTIONAL) : undefined,
-        isShared: isShared && at < 2,
         topic: TRANSACTIONAL,
+        timeoutMs: random.pick([700, 3_000, 15_000]),
+        isRenewing: random.chance(0.5),
+      });
+      const sender = new TransactionalSender({
+        producer,
+        ledger: this.ledger,
+        oracle: this.#options.oracle,
+        inputs: this.#groups.has(group) ? new ProcessedInputs(client, group, TRANSACTIONAL) : undefined,
         partitions: this.#partitions,
-        timeoutMs: random.pick([3_000, 15_000]),
       });
       this.#senders.push(sender);
       sender.start(fail);
@@ -116,7 +138,7 @@ export class TransactionalTopic {
   async #follow(partition: number): Promise<void> {
     const { random } = this.#options;
     const client = this.#newClient();
-    const reader = new CommittedReader({
+    const reader = new LedgerReader({
       client,
       topic: TRANSACTIONAL,
       partition,
@@ -142,7 +164,7 @@ export class TransactionalTopic {
       numPartitions: this.#partitions,
       replicationFactor,
       assignments: [],
-      configs: [],
+      configs: Object.entries(this.#options.configs).map(([name, value]) => ({ name, value })),
     };
     const request = { topics: [topic], timeoutMs: 1_000, validateOnly: false };
     const errorCode = (await client.ask(createTopicsApi, 4, request, 2_000))?.topics[0]?.errorCode;
@@ -151,23 +173,14 @@ export class TransactionalTopic {
     else client.switchBroker();
     return this.#isCreated;
   }
+}
 
-  /** Of all records, committed or not. */
-  async #endOf(partition: number, client: VirtualClient): Promise<number> {
-    const leader = RoutedConnection.toLeader(client, TRANSACTIONAL, partition);
-    const topics = [{ name: TRANSACTIONAL, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }];
-    for (;;) {
-      const connection = await leader.get();
-      const answer = await connection
-        ?.request(listOffsetsApi, 5, { replicaId: -1, isolationLevel: 0, topics }, client.options.requestTimeoutMs)
-        .catch(() => undefined);
-      const found = answer?.topics[0]?.partitions[0];
-      if (found?.errorCode === ErrorCode.NONE) {
-        leader.close();
-        return found.offset;
-      }
-      leader.lose();
-      await client.rest(RETRY_MS);
-    }
-  }
+export function readPartition(client: VirtualClient, partition: number, isUncommitted = false): Promise<ReadValue[]> {
+  return new LedgerReader({
+    client,
+    topic: TRANSACTIONAL,
+    partition,
+    fetchBytes: [500_000],
+    isUncommitted,
+  }).readToEnd();
 }

@@ -1,0 +1,24 @@
+import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
+import { TransactionExtension } from '../../../../src/broker/transactions/transaction-extension.ts';
+import { LAST_EPOCH } from '../../../../src/broker/transactions/transaction-state.ts';
+
+/** Transactional ids that begin like this run out of epochs soon. */
+export const AGED = 'aged-';
+
+/** Has a replica skip most epochs of such ids whenever a newcomer gets one, which no run is long enough to use up. */
+export function ageTransactionalIds({ extension }: PartitionStateMachine): void {
+  if (!(extension instanceof TransactionExtension)) return;
+  const { state } = extension;
+  const apply = state.apply.bind(state);
+  state.apply = (command, index) => {
+    const outcome = apply(command, index);
+    const isMeant =
+      command.kind === 'init' && command.identity === undefined && command.transactionalId.startsWith(AGED);
+    if (!isMeant || outcome.kind !== 'done') return outcome;
+    const current = { ...outcome.identity, producerEpoch: Math.max(outcome.identity.producerEpoch, LAST_EPOCH - 2) };
+    state.restore(
+      state.snapshot().map((each) => (each.transactionalId === command.transactionalId ? { ...each, current } : each)),
+    );
+    return { ...outcome, identity: current };
+  };
+}
