@@ -26,6 +26,10 @@ import { HTTP_LISTENER } from './broker/config/listener.ts';
 import { openListeners } from './broker/config/open-listeners.ts';
 import { replicationFactor } from './broker/config/replication-factor.ts';
 import type { DescriptorShares } from './broker/descriptor-shares.ts';
+import { ClusterObserver } from './broker/events/cluster-observer.ts';
+import { EventLog } from './broker/events/event-log.ts';
+import { eventStream } from './broker/events/event-stream.ts';
+import { raftReport } from './broker/events/raft-report.ts';
 import { serveTopicSources } from './broker/export/topic-source.ts';
 import { findProblems } from './broker/findings/find-problems.ts';
 import type { Finding } from './broker/findings/finding.ts';
@@ -41,6 +45,7 @@ import type {
   ProcessSources,
 } from './broker/metrics/metric-sources.ts';
 import { sumOf } from './broker/metrics/sum-of.ts';
+import { tieredTopics } from './broker/metrics/tiered-topics.ts';
 import type { ClientListener } from './broker/network/client-listener.ts';
 import type { MemoryBudget } from './broker/network/memory-budget.ts';
 import { firstUsersOf } from './broker/network/sasl-servers.ts';
@@ -142,6 +147,7 @@ interface Replicas {
   readonly stateMachine: MetadataStateMachine;
   readonly time: ClusterTime;
   readonly quotas: ClientQuotas;
+  readonly events: EventLog;
 }
 
 export class BrokerInstance {
@@ -384,6 +390,9 @@ export class BrokerInstance {
       },
     });
     this.#driver = driver;
+    const events = new EventLog(store.session, clock);
+    const tell = events.add.bind(events);
+    new ClusterObserver({ groups: driver, image: () => stateMachine.image, clock, tell }).start();
     const time = new ClusterTime({
       brokerId: id,
       groups: driver,
@@ -392,7 +401,7 @@ export class BrokerInstance {
     });
     partitions.useDriver(driver, time);
     driver.diskFull = this.#space.refusesProduce;
-    return { driver, partitions, stateMachine, time, quotas };
+    return { driver, partitions, stateMachine, time, quotas, events };
   }
 
   /** Undefined: this broker reads no backups. */
@@ -617,6 +626,11 @@ export class BrokerInstance {
       lake: this.#lake,
       restores: this.#restores,
       remote: this.#remote,
+      reports: {
+        events: ({ after }) => replicas.events.page(Number.isSafeInteger(after) ? Number(after) : 0),
+        raft: () => raftReport(replicas.driver, services.controller.image),
+        tiers: () => tieredTopics({ tier: this.#remote?.tier, cluster: services.controller }),
+      },
       findProblems: () => this.#findProblems?.(),
       describe: () => ({ ...this.#admin!.status(), brokers: registeredBrokers(services.controller, replicas.driver) }),
     });
@@ -707,7 +721,7 @@ export class BrokerInstance {
     const refusal = refuseHttpRequest(request, ownNamesOf(this.#config)) ?? refuseStranger(request, this.#config);
     if (refusal !== undefined) return refusal;
     const { path } = request;
-    if (this.#admin !== undefined) return this.#admin.answer(path);
+    if (this.#admin !== undefined) return this.#admin.answer(path, request.lastEventId);
     if (path === '/healthz') return { status: 200, contentType: 'text/plain', body: 'ok\n' };
     if (path === '/metrics') {
       const registry = createProcessRegistry(this.#processSources());
@@ -742,7 +756,7 @@ export class BrokerInstance {
 
   #createAdmin(
     services: ClusterServices,
-    { driver, time, quotas }: Replicas,
+    { driver, time, quotas, events }: Replicas,
     coordinator: GroupCoordinator,
   ): AdminHttp {
     const config = this.#config;
@@ -785,6 +799,7 @@ export class BrokerInstance {
       // Whoever restarts brokers one by one waits for this one to be able to lead at once.
       isServing: () => this.#isServing && !driver.isReplaying,
       scrub: () => this.#partitions?.scrubber,
+      events: (lastEventId, closed) => eventStream(events, { timers: this.#machine.timers, lastEventId, closed }),
       metrics: () => registry.metrics(),
       metricsContentType: registry.contentType,
       openListeners: openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : [])),

@@ -5,7 +5,7 @@ import type { DescriptorShares } from './broker/descriptor-shares.ts';
 import type { Finding } from './broker/findings/finding.ts';
 import type { GroupCoordinator } from './broker/groups/group-coordinator.ts';
 import { backupHandler, placementHandler, restoreHandler } from './broker/handlers/controller-commands.ts';
-import { doctorHandler } from './broker/handlers/doctor.ts';
+import { doctorHandler, type Reports } from './broker/handlers/doctor.ts';
 import { groupHandlers } from './broker/handlers/group-handlers.ts';
 import type { RecordCounters } from './broker/handlers/handler-services.ts';
 import { createHandlers } from './broker/handlers/handlers.ts';
@@ -60,6 +60,7 @@ export interface ServedParts {
   findProblems(): readonly Finding[] | undefined;
   /** What `flotilla upgrade` has to know of this broker and the others. */
   describe(): object;
+  readonly reports: Reports;
 }
 
 export class ClientFront {

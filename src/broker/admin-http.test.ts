@@ -20,6 +20,7 @@ beforeEach(() => {
     groups: { all: () => groups, leaderOf: (id: number) => leaders.get(id) } as unknown as RaftGroups,
     session: 4,
     isServing: () => isServing,
+    async *events() {},
     scrub: () => ({
       report: { pass: 0, rows: [] },
       scrubNow: async () => ({ pass: 1, rows: [] }),

@@ -5,6 +5,7 @@
  *     /healthz   200: the process lives and its event loop turns
  *     /readyz    200: it serves: metadata known, registered, every group of its own has a leader that counts it as in sync; else 503 and the reason
  *     /status    JSON: {nodeId, version, session, clusterId, featureLevel, leaders, ready, reason, openListeners}; session counts the starts of its store
+ *     /events    server-sent events: elections, catch-ups, brokers that go and come back
  *     /scrub     JSON: {pass, isRunning, rows}: the last search for damage in partition files, or the one that runs
  *     /scrub/now begins one at full speed; answers when it is complete, as /scrub does. By POST; GET is for scripts only (refuse-http-request.ts)
  */
@@ -29,6 +30,7 @@ export interface AdminHttpOptions {
   readonly session: number;
   /** False before the start is complete and from the begin of a graceful stop. */
   isServing(): boolean;
+  events(lastEventId: string | undefined, closed: AbortSignal): AsyncIterable<string>;
   scrub(): Scrubs | undefined;
   /** Text in Prometheus's exposition format. */
   metrics(): Promise<string>;
@@ -44,7 +46,7 @@ export class AdminHttp {
     this.#options = options;
   }
 
-  async answer(path: string): Promise<HttpReply> {
+  async answer(path: string, lastEventId?: string): Promise<HttpReply> {
     switch (path) {
       case '/metrics':
         return { status: 200, contentType: this.#options.metricsContentType, body: await this.#options.metrics() };
@@ -56,6 +58,10 @@ export class AdminHttp {
       }
       case '/status':
         return json(this.status());
+      case '/events': {
+        const stream = (closed: AbortSignal) => this.#options.events(lastEventId, closed);
+        return { status: 200, contentType: 'text/event-stream', body: ':\n\n', stream };
+      }
       case '/scrub':
       case '/scrub/now': {
         const scrub = this.#options.scrub();
@@ -63,7 +69,7 @@ export class AdminHttp {
         return json(path === '/scrub/now' ? await scrub.scrubNow() : scrub.report);
       }
       default:
-        return plain(404, 'Served are /metrics, /healthz, /readyz, /status and /scrub');
+        return plain(404, 'Served are /metrics, /healthz, /readyz, /status, /events and /scrub');
     }
   }
 

@@ -6,6 +6,7 @@ import type { HttpReply, HttpRequest, HttpServer } from '../std/http.ts';
 import { type Log, SILENT_LOG } from '../std/log.ts';
 import type { Listener, ListenerAddress } from '../std/network.ts';
 import type { TlsSettings } from '../std/tls-settings.ts';
+import { HttpStreams } from './http-streams.ts';
 import { serverOptions } from './tls/server-options.ts';
 import { TlsFiles } from './tls/tls-files.ts';
 
@@ -26,7 +27,9 @@ export class NodeHttpServer implements HttpServer {
   }
 
   async listen({ host, port, tls }: ListenerAddress, answer: Answer): Promise<Listener> {
-    const handle = (request: IncomingMessage, response: ServerResponse): void => void serve(request, response, answer);
+    const streams = new HttpStreams(this.#connectionsMax);
+    const handle = (request: IncomingMessage, response: ServerResponse): void =>
+      void serve(request, response, answer, streams);
     const files = tls === undefined ? undefined : await TlsFiles.open(tls, this.#log);
     this.#files = files;
     const server = files === undefined ? createServer(LIMITS, handle) : createSecureServer(files, handle);
@@ -77,7 +80,12 @@ function createSecureServer(
   return server;
 }
 
-async function serve(request: IncomingMessage, response: ServerResponse, answer: Answer): Promise<void> {
+async function serve(
+  request: IncomingMessage,
+  response: ServerResponse,
+  answer: Answer,
+  streams: HttpStreams,
+): Promise<void> {
   request.resume();
   const method = request.method === 'HEAD' ? 'GET' : request.method;
   let reply: HttpReply;
@@ -89,6 +97,10 @@ async function serve(request: IncomingMessage, response: ServerResponse, answer:
     } catch (error) {
       reply = { status: 500, contentType: 'text/plain', body: `${error instanceof Error ? error.message : error}\n` };
     }
+  }
+  if (reply.stream !== undefined && request.method !== 'HEAD') {
+    if (streams.hasRoom) return streams.send(response, { ...reply, stream: reply.stream });
+    reply = { status: 503, contentType: 'text/plain', body: 'Too many streams are open: close one\n' };
   }
   response.writeHead(reply.status, {
     'content-type': reply.contentType,
@@ -108,6 +120,7 @@ function toHttpRequest({ url = '/', headers, socket }: IncomingMessage, method: 
     fetchSite: headers['sec-fetch-site']?.toString(),
     userAgent: headers['user-agent'],
     authorization: headers.authorization,
+    lastEventId: headers['last-event-id']?.toString(),
     hasCertificate: (socket as TLSSocket).authorized === true,
   };
 }

@@ -14,6 +14,8 @@ export interface HttpRequest {
   readonly fetchSite: string | undefined;
   readonly userAgent: string | undefined;
   readonly authorization: string | undefined;
+  /** Where a reader of server-sent events wants to go on. */
+  readonly lastEventId?: string | undefined;
   /** By TLS: its certificate is one that is trusted. */
   readonly hasCertificate: boolean;
 }
@@ -22,6 +24,8 @@ export interface HttpReply {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
+  /** Follows the body for as long as the client stays, and is read only as fast as the client reads. */
+  readonly stream?: (closed: AbortSignal) => AsyncIterable<string>;
 }
 
 export interface HttpServer {

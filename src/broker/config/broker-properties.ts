@@ -84,7 +84,7 @@ export const BROKER_PROPERTIES = {
   'http.listener': text({
     default: '127.0.0.1:9292',
     allowed: 'host:port',
-    documentation: 'Address of /metrics, /healthz, /readyz, /status and /scrub.',
+    documentation: 'Address of /metrics, /healthz, /readyz, /status, /events and /scrub.',
     parse: parseEndpoint,
   }),
   'http.security.protocol': oneOf({

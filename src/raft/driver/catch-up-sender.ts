@@ -87,6 +87,12 @@ export class CatchUpSender {
     });
   }
 
+  /** Undefined unless a catch-up of this follower is running. */
+  sentBytes(replica: GroupReplica, follower: ReplicaId): number | undefined {
+    return [...this.#running.values()].find((each) => each.replica === replica && each.follower === follower)
+      ?.sentBytes;
+  }
+
   received(peer: Peer, item: CatchUpItem): void {
     const sending = this.#running.get(item.id);
     if (sending?.isTo(peer)) sending.received(item);
@@ -166,6 +172,7 @@ class Sending {
   #opened: (fromIndex: LogIndex) => void = () => undefined;
   #source: CatchUpSource | undefined;
   #credit: number;
+  #sentBytes = 0;
   #piece: Uint8Array | undefined;
   #reading = false;
   #openSent = false;
@@ -195,6 +202,14 @@ class Sending {
 
   get replica(): GroupReplica {
     return this.#replica;
+  }
+
+  get follower(): ReplicaId {
+    return this.#follower;
+  }
+
+  get sentBytes(): number {
+    return this.#sentBytes;
   }
 
   isTo(peer: Peer): boolean {
@@ -257,6 +272,7 @@ class Sending {
         if (this.#credit < Math.min(length, this.#context.config.catchUpWindowBytes)) return;
         if (!this.#send({ kind: 'catchUpPiece', id: this.#id, piece: this.#piece })) return;
         this.#credit -= length;
+        this.#sentBytes += length;
         this.#context.metrics.catchUpBytesSent += length;
         this.#piece = undefined;
         this.#progressed();

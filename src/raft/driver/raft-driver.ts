@@ -42,6 +42,7 @@ import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
 import { Following } from './following.ts';
 import type { GroupReplica } from './group-replica.ts';
+import { type LaggingFollower, laggingFollowers } from './lagging-followers.ts';
 import { LeaderTable } from './leader-table.ts';
 import { LeadershipList } from './leadership-list.ts';
 import { Leading } from './leading.ts';
@@ -708,6 +709,10 @@ export class RaftDriver implements RaftGroups, DriverContext {
   featureLevelOf(broker: BrokerId): number | undefined {
     if (broker === this.brokerId) return this.#options.featureLevel ?? HIGHEST_FEATURE_LEVEL;
     return this.peers.get(broker)?.link?.featureLevel;
+  }
+
+  laggingFollowers(): Iterable<LaggingFollower> {
+    return laggingFollowers(this, this.#catchUpSender);
   }
 
   startsOf(broker: BrokerId, withinMs: number): number {

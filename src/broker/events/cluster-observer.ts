@@ -1,0 +1,118 @@
+/**
+ * Turns changes in what leaders announce into events. Every broker hears every leader, so each sees the whole cluster,
+ * without a message or a timer of its own. The first leader that it hears of for a group is no event.
+ */
+import type { LeaderAnnouncement, RaftGroups } from '../../raft/raft-group.ts';
+import type { BrokerId, GroupId } from '../../std/brands.ts';
+import type { ClusterChange } from '../../std/cluster-event.ts';
+import type { Clock } from '../../std/environment.ts';
+import type { MetadataImage } from '../cluster/metadata-image.ts';
+import { type PlacedGroup, placedGroups } from './placed-groups.ts';
+
+export interface ClusterObserverOptions {
+  readonly groups: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'onBrokerLivenessChanged'>;
+  readonly image: () => MetadataImage;
+  readonly clock: Clock;
+  readonly tell: (change: ClusterChange) => void;
+}
+
+/** While followers learn of a new leader they drop in and out of its list, without being behind. */
+const SETTLING_MS = 2_000;
+
+interface Seen {
+  /** The last one of a leader that was ready. */
+  announced: LeaderAnnouncement;
+  electedAtMs: number;
+  /** Left the in-sync replicas while the group was settling. */
+  awaited?: readonly BrokerId[];
+  leaderlessSinceMs?: number | undefined;
+  behindSinceMs?: Map<BrokerId, number>;
+}
+
+export class ClusterObserver {
+  readonly #options: ClusterObserverOptions;
+  readonly #seen = new Map<GroupId, Seen>();
+  readonly #goneSinceMs = new Map<BrokerId, number>();
+  #placed: { readonly asOf: number; readonly groups: ReadonlyMap<GroupId, PlacedGroup> } | undefined;
+
+  constructor(options: ClusterObserverOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { groups, clock } = this.#options;
+    groups.onBrokerLivenessChanged((broker, isLive) => this.#lookAtBroker(broker, isLive, clock.monotonicMs()));
+    groups.onLeadersChanged((changed) => {
+      const nowMs = clock.monotonicMs();
+      for (const groupId of changed) this.#lookAtGroup(groupId, nowMs);
+    });
+  }
+
+  #lookAtBroker(broker: BrokerId, isLive: boolean, nowMs: number): void {
+    const sinceMs = this.#goneSinceMs.get(broker);
+    if (!isLive && sinceMs === undefined) {
+      this.#goneSinceMs.set(broker, nowMs);
+      this.#options.tell({ kind: 'brokerGone', broker });
+      for (const [groupId, { awaited }] of this.#seen) if (awaited?.includes(broker)) this.#lookAtGroup(groupId, nowMs);
+    } else if (isLive && sinceMs !== undefined) {
+      this.#goneSinceMs.delete(broker);
+      this.#options.tell({ kind: 'brokerBack', broker, goneMs: Math.round(nowMs - sinceMs) });
+    }
+  }
+
+  #lookAtGroup(groupId: GroupId, nowMs: number): void {
+    const announced = this.#options.groups.leaderOf(groupId);
+    const seen = this.#seen.get(groupId);
+    if (seen === undefined) {
+      if (announced?.ready) this.#seen.set(groupId, { announced, electedAtMs: nowMs });
+    } else if (announced?.ready && announced.term >= seen.announced.term) {
+      for (const change of this.#changes(seen, announced, nowMs)) this.#options.tell(change);
+      seen.announced = announced;
+      seen.leaderlessSinceMs = undefined;
+    } else if (this.#placeOf(groupId) === undefined) this.#seen.delete(groupId);
+    else seen.leaderlessSinceMs ??= nowMs;
+  }
+
+  *#changes(
+    seen: Seen,
+    { groupId, leader, term, inSync }: LeaderAnnouncement,
+    nowMs: number,
+  ): Generator<ClusterChange> {
+    const isElection = term > seen.announced.term;
+    if (isElection) seen.electedAtMs = nowMs;
+    const { announced: before, awaited = [] } = seen;
+    const missing = [...before.inSync, ...awaited].filter((broker) => !inSync.includes(broker));
+    const isAwaited = (broker: BrokerId) => nowMs - seen.electedAtMs < SETTLING_MS && !this.#goneSinceMs.has(broker);
+    seen.awaited = missing.filter(isAwaited);
+    const dropped = missing.filter((broker) => !isAwaited(broker));
+    const returned = [...(seen.behindSinceMs ?? [])].filter(([broker]) => inSync.includes(broker));
+    const placed = isElection || dropped.length + returned.length > 0 ? this.#placeOf(groupId) : undefined;
+    if (placed === undefined) return;
+    const { name, replicas } = placed;
+    if (isElection) {
+      const leaderlessMs = Math.round(nowMs - (seen.leaderlessSinceMs ?? nowMs));
+      yield { kind: 'elected', ...name, broker: leader, previous: before.leader, term, leaderlessMs };
+    }
+    for (const broker of dropped) {
+      if (replicas.every(({ brokerId }) => brokerId !== broker)) continue;
+      seen.behindSinceMs = (seen.behindSinceMs ?? new Map()).set(broker, nowMs);
+      yield { kind: 'fellBehind', ...name, broker };
+    }
+    for (const [broker, sinceMs] of returned) {
+      seen.behindSinceMs?.delete(broker);
+      yield { kind: 'caughtUp', ...name, broker, behindMs: Math.round(nowMs - sinceMs) };
+    }
+  }
+
+  /** Also forgets the groups whose leaders went before this broker heard that they were deleted. */
+  #placeOf(groupId: GroupId): PlacedGroup | undefined {
+    const image = this.#options.image();
+    if (this.#placed?.asOf !== image.appliedIndex) {
+      const groups = placedGroups(image);
+      this.#placed = { asOf: image.appliedIndex, groups };
+      for (const [id, seen] of this.#seen)
+        if (seen.leaderlessSinceMs !== undefined && !groups.has(id)) this.#seen.delete(id);
+    }
+    return this.#placed.groups.get(groupId);
+  }
+}

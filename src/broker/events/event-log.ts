@@ -1,0 +1,42 @@
+/** The newest events, in a ring. Readers keep their own positions, so a slow one holds no memory. */
+import type { ClusterChange, ClusterEvent, EventPage } from '../../std/cluster-event.ts';
+import type { Clock } from '../../std/environment.ts';
+
+const EVENTS_MAX = 10_000;
+const PAGE_EVENTS = 500;
+
+export class EventLog {
+  readonly session: number;
+  readonly #clock: Clock;
+  readonly #ring: ClusterEvent[] = [];
+  readonly #listeners = new Set<() => void>();
+  #last = 0;
+  #sinceMs: number;
+
+  constructor(session: number, clock: Clock) {
+    this.session = session;
+    this.#clock = clock;
+    this.#sinceMs = clock.wallMs();
+  }
+
+  add(change: ClusterChange): void {
+    const slot = this.#last % EVENTS_MAX;
+    this.#sinceMs = this.#ring[slot]?.timeMs ?? this.#sinceMs;
+    this.#ring[slot] = { number: ++this.#last, timeMs: this.#clock.wallMs(), ...change };
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** The oldest events that are kept of those after number `after`. */
+  page(after: number): EventPage {
+    const from = Math.max(0, after, this.#last - EVENTS_MAX);
+    const length = Math.min(PAGE_EVENTS, this.#last - from);
+    const events = Array.from({ length }, (_, index) => this.#ring[(from + index) % EVENTS_MAX]!);
+    return { session: this.session, sinceMs: this.#sinceMs, last: this.#last, events };
+  }
+
+  /** Returns what ends the listening. */
+  onAdded(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+}

@@ -1,0 +1,19 @@
+import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import type { NamedGroup } from '../../std/cluster-event.ts';
+import type { MetadataImage } from '../cluster/metadata-image.ts';
+
+export interface PlacedGroup {
+  readonly name: NamedGroup;
+  readonly replicas: readonly { readonly brokerId: BrokerId }[];
+}
+
+/** Raft knows groups by number, people by topic and partition. */
+export function placedGroups({ topics, brokers }: MetadataImage): ReadonlyMap<GroupId, PlacedGroup> {
+  const groups = new Map<GroupId, PlacedGroup>();
+  groups.set(METADATA_GROUP_ID, { name: { topic: null, partition: null }, replicas: [...brokers.values()] });
+  for (const { name: topic, partitions } of topics.values()) {
+    for (const { groupId, partition, replicas } of partitions)
+      groups.set(groupId, { name: { topic, partition }, replicas });
+  }
+  return groups;
+}
