@@ -8,6 +8,7 @@ import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build } from 'esbuild';
+import { build as buildSite } from 'vite';
 import { commandHeader } from '../src/node/allocator-environment.ts';
 import { bytecodePath } from '../src/node/compiled-program.ts';
 
@@ -46,3 +47,18 @@ for (const [source, command] of [
   await build({ ...commandOptions, entryPoints: [source], outfile: command });
   chmodSync(join(root, command), 0o755);
 }
+// Loaded by `flotilla console` alone, which finds its pages beside it.
+await build({ ...options, entryPoints: ['src/serve-console.ts'], outfile: 'dist/src/serve-console.cjs' });
+await buildSite({
+  configFile: false,
+  root: join(root, 'src/console/web'),
+  logLevel: 'warn',
+  build: {
+    outDir: join(root, 'dist/src/console-site'),
+    emptyOutDir: true,
+    modulePreload: false,
+    license: { fileName: 'licenses.md' },
+    // The first that know light-dark() in styles.
+    target: ['chrome123', 'firefox120', 'safari17.5'],
+  },
+});

@@ -20,7 +20,8 @@ const program = new Command('cluster.sh')
     `
 Environment:
   FLOTILLA_DIR   data, logs and pids (default: .flotilla in a clone, else ~/.local/share/flotilla)
-  FLOTILLA_PORT  broker N has Kafka on PORT+N-1, Raft 100 above, HTTP 200 above (default: 9092)`,
+  FLOTILLA_PORT  broker N has Kafka on PORT+N-1, Raft 100 above, HTTP 200 above (default: 9092);
+                 the console has PORT+299, or a free port if that is taken`,
   )
   .showHelpAfterError('(./cluster.sh help shows the commands)')
   .exitOverride();
@@ -34,12 +35,14 @@ program
   .option('--nodes <N>', 'number of brokers, 1 to 100 (default: 3); later starts can add some')
   .option('--keep-level', 'leave the feature level, so that the version from before can still open the data', false)
   .option('--secure', 'clients log in over TLS: makes certificates, an admin and a user, and says how', false)
-  .action((properties: string[], options: { nodes?: string; keepLevel: boolean; secure: boolean }) =>
+  .option('--no-console', 'without the web console')
+  .action((properties: string[], options: { nodes?: string; keepLevel: boolean; secure: boolean; console: boolean }) =>
     start({
       nodes: options.nodes === undefined ? undefined : parseNodes(options.nodes),
       properties: parseProperties(properties),
       keepsLevel: options.keepLevel,
       secure: options.secure,
+      hasConsole: options.console,
     }),
   );
 program

@@ -35,6 +35,7 @@ import { findProblems } from './broker/findings/find-problems.ts';
 import type { Finding } from './broker/findings/finding.ts';
 import { CONSUMER_OFFSETS_TOPIC, GroupCoordinator } from './broker/groups/group-coordinator.ts';
 import { httpAddress, refuseStranger } from './broker/http-access.ts';
+import { brokerLoad } from './broker/metrics/broker-load.ts';
 import { createMetricsRegistry, createProcessRegistry } from './broker/metrics/broker-metrics.ts';
 import { EventLoopMonitor } from './broker/metrics/event-loop-monitor.ts';
 import type {
@@ -632,7 +633,15 @@ export class BrokerInstance {
         tiers: () => tieredTopics({ tier: this.#remote?.tier, cluster: services.controller }),
       },
       findProblems: () => this.#findProblems?.(),
-      describe: () => ({ ...this.#admin!.status(), brokers: registeredBrokers(services.controller, replicas.driver) }),
+      describe: () => ({
+        ...this.#admin!.status(),
+        brokers: registeredBrokers(services.controller, replicas.driver),
+        load: brokerLoad(
+          this.#processSources().process(),
+          this.#wal!.stats.flushDurationMs,
+          this.#config['disk.free.min.bytes'],
+        ),
+      }),
     });
     this.#admin = this.#createAdmin(services, replicas, coordinator);
     await this.#remote?.beforeServing(services.controller.image.ownership.owner);

@@ -19,6 +19,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   iceberg: ['std'],
   lake: ['std', 'kafka-protocol', 'parquet', 'iceberg'],
   backup: ['std', 'kafka-protocol'],
+  console: ['std', 'kafka-protocol', 'client'],
   cli: ['std', 'node', 'kafka-protocol', 'client'],
 };
 /** Room of src/broker → the rooms that it may not import: each is above it, or beside it. */
@@ -32,8 +33,8 @@ const BROKER_ROOMS: Record<string, readonly string[]> = {
   config: ['cluster', 'groups', 'handlers', 'network'],
   security: ['cluster', 'config', 'coordinator', 'groups', 'handlers', 'network', 'partition'],
 };
-/** Implementations of the interfaces to the machine, and whatever wraps a library that touches it. */
-const TOUCHES_THE_MACHINE = [/^src\/node\//, /^src\/raft\/grpc\//, /^src\/main\.ts$/];
+/** Implementations of the interfaces to the machine, whatever wraps a library that touches it, and browsers. */
+const TOUCHES_THE_MACHINE = [/^src\/node\//, /^src\/raft\/grpc\//, /^src\/main\.ts$/, /^src\/console\/web\//];
 const MACHINE = [
   /\bDate\.now\b/,
   /\bnew Date\(\)/,
@@ -59,7 +60,7 @@ function sources(): SourceFile[] {
 
 function walk(directory: string): string[] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts'))
+    .filter((path) => /\.tsx?$/.test(path))
     .map((path) => join(directory, path));
 }
 

@@ -78,7 +78,7 @@ class FlotillaSystem implements System {
   async start(more: readonly string[] = []): Promise<number> {
     const begin = performance.now();
     const properties = existsSync(join(this.dataDirectory, 'cluster.json')) ? [] : [...this.#properties, ...more];
-    await this.#cluster('start', '--nodes', `${this.#nodes}`, ...properties);
+    await this.#cluster('start', '--no-console', '--nodes', `${this.#nodes}`, ...properties);
     return performance.now() - begin;
   }
 

@@ -10,6 +10,7 @@ import { BrokerProcess } from './broker-process.ts';
 import { isInPackage, moveOutOfPackage } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterFiles, REPOSITORY } from './cluster-files.ts';
+import { ConsoleProcess } from './console-process.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 const LEVEL_TIMEOUT_S = 30;
@@ -25,6 +26,7 @@ export async function start(options: {
   keepsLevel: boolean;
   /** Clients log in over TLS; of a new cluster only. */
   secure: boolean;
+  hasConsole: boolean;
 }): Promise<void> {
   const begin = performance.now();
   if (isInPackage(process.env, REPOSITORY)) await leavePackage();
@@ -55,7 +57,12 @@ export async function start(options: {
   }
   const { secure } = files;
   if (secure?.isUserAllowed === false) await withClient(connectionTo(files), (client) => secure.allowUser(client));
-  printCluster(files, missing.length, performance.now() - begin);
+  const durationMs = performance.now() - begin;
+  printCluster(files, {
+    started: missing.length,
+    durationMs,
+    consoleAddress: options.hasConsole ? await new ConsoleProcess(files).start() : undefined,
+  });
   for (const warning of unknownProperties(Object.keys(files.properties))) print(`  ${style('yellow', warning)}\n`);
   if (!options.keepsLevel) await raiseLevel(files);
 }
@@ -170,7 +177,9 @@ export async function stop(ids: readonly number[]): Promise<void> {
     print(`${capital(brokers(ids))} stopped`);
     return;
   }
-  const running = runningBrokers(ClusterFiles.open(process.env));
+  const files = ClusterFiles.open(process.env);
+  const running = runningBrokers(files);
+  new ConsoleProcess(files).stop();
   await stopBrokers(running);
   print(running.length === 0 ? 'No broker was running' : `${capital(brokers(idsOf(running)))} stopped`);
 }
@@ -190,6 +199,7 @@ export async function wipe(): Promise<void> {
   }
   // The locks end with this process.
   await lockAll(files);
+  new ConsoleProcess(files).wipe();
   for (const id of files.ids) rmSync(files.brokerDirectory(id), { recursive: true, force: true });
   if (files.secure !== undefined) rmSync(files.secure.directory, { recursive: true, force: true });
   rmSync(join(files.directory, 'cluster.json'), { force: true });
@@ -269,13 +279,17 @@ function hasQuorum(files: ClusterFiles): boolean {
   return running.length > files.voters.length / 2;
 }
 
-function printCluster(files: ClusterFiles, started: number, durationMs: number): void {
+function printCluster(
+  files: ClusterFiles,
+  { started, durationMs, consoleAddress }: { started: number; durationMs: number; consoleAddress: string | undefined },
+): void {
   const subject = files.nodes === 1 ? 'A cluster of 1 broker' : `A cluster of ${files.nodes} brokers`;
   const news =
     started === 0 ? 'was up already' : started === files.nodes ? 'is up' : `is up again (${started} started)`;
   const directory = relative(process.cwd(), files.directory);
   const rows = [
     ['bootstrap servers', files.bootstrapServers],
+    ...(consoleAddress === undefined ? [] : [['console', consoleAddress] as const]),
     ['metrics', files.ids.map((id) => files.url(id, '/metrics')).join('\n')],
     ['data and logs', directory.startsWith('..') ? files.directory : directory],
     ...(files.secure?.instructions(files.bootstrapServers) ?? []),

@@ -3,6 +3,7 @@
 import { type Column, megabytes, print, style, table } from '../../src/cli/terminal.ts';
 import { BrokerProcess } from './broker-process.ts';
 import { ClusterFiles } from './cluster-files.ts';
+import { ConsoleProcess } from './console-process.ts';
 
 type State = 'ready' | 'starting' | 'paused' | 'stopped' | 'dead';
 
@@ -45,6 +46,8 @@ export async function status(options: { json: boolean }): Promise<void> {
   print(table(COLUMNS, rows));
   print();
   print(style('dim', `${alive} of ${files.nodes} brokers alive, bootstrap servers ${files.bootstrapServers}`));
+  const url = new ConsoleProcess(files).live()?.url;
+  if (url !== undefined) print(style('dim', `console ${url}`));
 }
 
 async function rowOf(files: ClusterFiles, id: number): Promise<BrokerRow> {

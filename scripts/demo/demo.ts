@@ -111,7 +111,7 @@ async function cascade(cluster: ScratchCluster): Promise<void> {
   row('5 kill -9 broker 3: outage', 0);
 
   const outageEndsMs = performance.now();
-  const restarted = cluster.command('start');
+  const restarted = cluster.command('start', '--no-console');
   producer = new RecordingProducer(cluster.brokers, topic, ledger, 'patient');
   let recoveredMs = 0;
   const firstAcknowledged = (async () => {
@@ -196,7 +196,7 @@ async function simultaneous(cluster: ScratchCluster): Promise<void> {
     await Promise.all([1, 2, 3].map((broker) => cluster.command('kill', String(broker))));
     say(`all three killed after ${ledger.acknowledged.length} acknowledged records`);
     restartedAtMs = performance.now();
-    await cluster.command('start');
+    await cluster.command('start', '--no-console');
   });
   const verdict = ledger.verify(await readAll(cluster.brokers, 'simultaneous'));
   const recovery = seconds(gapSinceMs(restartedAtMs));
@@ -232,7 +232,7 @@ const cluster = await ScratchCluster.create(NODES);
 let failed = false;
 try {
   const upMs = performance.now();
-  await cluster.command('start', '--nodes', String(NODES));
+  await cluster.command('start', '--no-console', '--nodes', String(NODES));
   say(`1  3 of 3 brokers up in ${seconds(performance.now() - upMs)}: ${cluster.brokers.join(',')}`);
   say(`producer: kafkajs, idempotent, acks=all, one request in flight`);
   say(`  ${clientLine('patient')}`);

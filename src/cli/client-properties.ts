@@ -13,15 +13,29 @@ export interface ClientSecurity {
   readonly tls?: CheckedTls | undefined;
 }
 
+export interface ListenerSecurity extends Pick<ClientSecurity, 'tls'> {
+  /** Of SASL. Undefined: brokers ask nobody who they are. */
+  readonly mechanism?: string | undefined;
+}
+
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
 
 type Properties = Readonly<Record<string, string | undefined>>;
 
 /** Throws an error for people, which names the property and the file. */
 export function readClientProperties(path: string): ClientSecurity {
+  return readWith(path, parseClientProperties);
+}
+
+/** For a program that asks people who they are: the file needs no user, and one that it has is left alone. */
+export function readListenerSecurity(path: string): ListenerSecurity {
+  return readWith(path, (text) => listenerSecurityOf(parse(text) as Properties));
+}
+
+function readWith<T>(path: string, interpret: (text: string) => T): T {
   const text = readTextFile(path);
   try {
-    return parseClientProperties(text);
+    return interpret(text);
   } catch (error) {
     throw new Error(`${path}: ${(error as Error).message}`);
   }
@@ -29,22 +43,31 @@ export function readClientProperties(path: string): ClientSecurity {
 
 export function parseClientProperties(text: string): ClientSecurity {
   const properties = parse(text) as Properties;
+  const { mechanism, tls } = listenerSecurityOf(properties);
+  return { credentials: mechanism === undefined ? undefined : credentialsOf(properties, mechanism), tls };
+}
+
+function listenerSecurityOf(properties: Properties): ListenerSecurity {
   const protocol = properties['security.protocol']?.trim().toUpperCase() ?? 'PLAINTEXT';
   if (!PROTOCOLS.includes(protocol)) {
     throw new Error(`security.protocol=${protocol} is not known. Allowed: ${PROTOCOLS.join(', ')}`);
   }
   return {
-    credentials: protocol.startsWith('SASL_') ? credentialsOf(properties) : undefined,
+    mechanism: protocol.startsWith('SASL_') ? mechanismOf(properties) : undefined,
     tls: protocol.endsWith('SSL') ? tlsOf(properties) : undefined,
   };
 }
 
-function credentialsOf(properties: Properties): Credentials {
+function mechanismOf(properties: Properties): string {
   const mechanism = properties['sasl.mechanism']?.trim().toUpperCase() ?? '';
   if (!CLIENT_MECHANISMS.includes(mechanism)) {
     const problem = mechanism === '' ? 'is not set' : `${mechanism} is not known here`;
     throw new Error(`sasl.mechanism ${problem}. Allowed: ${CLIENT_MECHANISMS.join(', ')}`);
   }
+  return mechanism;
+}
+
+function credentialsOf(properties: Properties, mechanism: string): Credentials {
   const jaas = properties['sasl.jaas.config'];
   if (jaas === undefined) throw new Error('sasl.jaas.config is not set, and has user and password');
   const options = optionsOf(jaas);

@@ -6,6 +6,7 @@ import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addConfigCommands } from './configs.ts';
+import { addConsoleCommand } from './console.ts';
 import { addConsumeCommand } from './consume.ts';
 import { addDoctorCommand } from './doctor.ts';
 import { addGroupCommands } from './groups.ts';
@@ -29,6 +30,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addGroupCommands(program);
   addConfigCommands(program);
   addClusterCommands(program);
+  addConsoleCommand(program);
   addDoctorCommand(program);
   addUpgradeCommand(program);
   addAclCommands(program);

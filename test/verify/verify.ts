@@ -66,6 +66,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
   },
+  /** Four minutes. Leaves a screenshot of every page in every state in dist/screenshots. */
+  console: {
+    tests: ['test/verify/console/'],
+    programs: { chromium: 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core' },
+  },
   /** Two minutes. */
   restore: {
     tests: ['restore.verify.ts'],

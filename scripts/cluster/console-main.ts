@@ -1,0 +1,15 @@
+/** The process of a cluster's console. It ends by itself when the cluster's directory no longer names it. */
+import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { ConsoleBundle, ConsoleOptions } from '../../src/cli/console.ts';
+
+const CHECK_MS = 5000;
+
+const [pidFile = '', json = ''] = process.argv.slice(2);
+const options = JSON.parse(json) as ConsoleOptions;
+const { serveConsole } = createRequire(import.meta.url)('../../src/serve-console.cjs') as ConsoleBundle;
+const { url } = await serveConsole(options).catch(() => serveConsole({ ...options, port: 0 }));
+process.send?.(url);
+setInterval(() => {
+  if (!existsSync(pidFile) || Number.parseInt(readFileSync(pidFile, 'utf8'), 10) !== process.pid) process.exit();
+}, CHECK_MS);

@@ -1,0 +1,80 @@
+/** Owns the console of a cluster as cluster.sh sees it. Nothing that goes wrong with it fails a command. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CONSOLE_DEFAULTS, type ConsoleOptions } from '../../src/cli/console.ts';
+import { type ClusterFiles, REPOSITORY } from './cluster-files.ts';
+import { inspectProcess } from './process-identity.ts';
+
+const PROGRAM = join(REPOSITORY, 'dist', 'scripts', 'cluster', 'console-main.js');
+/** The last of the 300 ports that a cluster may use, so that it takes none from the next cluster. */
+const PORT_OFFSET = 299;
+const START_TIMEOUT_MS = 15_000;
+const ANSWER_TIMEOUT_S = 15;
+
+export class ConsoleProcess {
+  readonly #files: ClusterFiles;
+  /** The identity of the process, and on a second line its address. */
+  readonly #pidFile: string;
+  readonly #logFile: string;
+
+  constructor(files: ClusterFiles) {
+    this.#files = files;
+    this.#pidFile = join(files.directory, 'console.pid');
+    this.#logFile = join(files.directory, 'console.log');
+  }
+
+  live(): { pid: number; url: string } | undefined {
+    if (!existsSync(this.#pidFile)) return undefined;
+    const [identity = '', url = ''] = readFileSync(this.#pidFile, 'utf8').split('\n');
+    const pid = Number.parseInt(identity, 10);
+    return inspectProcess(pid)?.identity === identity ? { pid, url } : undefined;
+  }
+
+  /** Unless it runs. Gives its address, or says where to look. */
+  async start(): Promise<string> {
+    return this.live()?.url ?? this.#spawn().catch(() => `did not start, see ${this.#logFile}`);
+  }
+
+  /** It keeps nothing that would have to be finished. */
+  stop(): void {
+    const live = this.live();
+    if (live !== undefined) process.kill(live.pid, 'SIGKILL');
+    rmSync(this.#pidFile, { force: true });
+  }
+
+  wipe(): void {
+    this.stop();
+    rmSync(this.#logFile, { force: true });
+  }
+
+  async #spawn(): Promise<string> {
+    const files = this.#files;
+    const options: ConsoleOptions = {
+      ...CONSOLE_DEFAULTS,
+      port: files.port + PORT_OFFSET,
+      bootstrapServer: files.ids.map((id) => files.kafkaEndpoint(id)),
+      timeout: ANSWER_TIMEOUT_S,
+      // For the certificate and the mechanism: the console never uses the password in it.
+      commandConfig: files.secure?.adminConfig,
+    };
+    const log = openSync(this.#logFile, 'a');
+    const child = spawn(process.execPath, [PROGRAM, this.#pidFile, JSON.stringify(options)], {
+      cwd: '/',
+      detached: true,
+      stdio: ['ignore', log, log, 'ipc'],
+    });
+    closeSync(log);
+    try {
+      const signal = AbortSignal.timeout(START_TIMEOUT_MS);
+      const [url] = await Promise.race([once(child, 'message', { signal }), once(child, 'exit')]);
+      if (typeof url !== 'string') throw new Error('The console ended');
+      writeFileSync(this.#pidFile, `${inspectProcess(child.pid!)?.identity}\n${url}`);
+      return url;
+    } finally {
+      if (child.connected) child.disconnect();
+      child.unref();
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import * as v from 'valibot';
+import { question } from './action.ts';
+import { BROKER_ACTIONS } from './broker-actions.ts';
+import { GROUP_ACTIONS } from './group-actions.ts';
+import { RECORD_ACTIONS } from './record-actions.ts';
+import { TOPIC_ACTIONS } from './topic-actions.ts';
+
+/** Each has one answer. */
+export const ACTIONS = {
+  names: question(v.object({}), (_, { watch: { picture } }) => ({
+    topics: [...(picture?.look.topics.keys() ?? [])],
+    groups: [...(picture?.history.groups.keys() ?? [])],
+    brokers: picture?.look.brokers.map(({ id }) => id) ?? [],
+  })),
+  ...BROKER_ACTIONS,
+  ...GROUP_ACTIONS,
+  ...RECORD_ACTIONS,
+  ...TOPIC_ACTIONS,
+};

@@ -1,0 +1,45 @@
+import * as v from 'valibot';
+import { deleteGroup } from '../../client/groups.ts';
+import { applyReset, distanceOf, planReset } from '../../client/reset-plan.ts';
+import { partitionsOf } from '../../client/topic-partition.ts';
+import { counted, MINUTE_MS, whole } from '../format.ts';
+import { change, INDEX, NAME, OFFSET, question } from './action.ts';
+
+const TARGET = v.variant('kind', [
+  v.object({ kind: v.picklist(['earliest', 'latest']) }),
+  v.object({ kind: v.literal('time'), timeMs: OFFSET }),
+  v.object({ kind: v.literal('offset'), offset: OFFSET }),
+]);
+const MOVE = v.object({ topic: NAME, partition: INDEX, from: v.nullable(OFFSET), to: OFFSET });
+/** For members to stop. Browsers give a request up after five minutes. */
+const WAIT_MS = 4 * MINUTE_MS;
+
+export const GROUP_ACTIONS = {
+  planReset: question(
+    v.object({ group: NAME, topic: v.optional(NAME), partition: v.optional(INDEX), target: TARGET }),
+    async ({ group, topic, partition, target }, { client }) => {
+      const partitions =
+        topic === undefined
+          ? undefined
+          : await partitionsOf(client, topic, partition === undefined ? undefined : [partition]);
+      const plan = await planReset(client, group, { target, partitions });
+      return { ...plan, moves: plan.moves.map((move) => ({ ...move, distance: distanceOf(move) })) };
+    },
+  ),
+
+  applyReset: change(
+    v.object({ group: NAME, moves: v.pipe(v.array(MOVE), v.nonEmpty()), waits: v.boolean() }),
+    async ({ group, moves, waits }, { client, signal }) => {
+      await applyReset(client, { group, moves }, { waitMs: waits ? WAIT_MS : 0, signal });
+      const { topic, partition, to } = moves[0]!;
+      return moves.length === 1
+        ? `\`${group}\` goes on at offset ${whole(to)} in \`${topic}\`, partition ${partition}`
+        : `\`${group}\` has new offsets in ${counted(moves.length, 'partition')}`;
+    },
+  ),
+
+  deleteGroup: change(v.object({ group: NAME }), async ({ group }, { client }) => {
+    await deleteGroup(client, group);
+    return `Group \`${group}\` deleted`;
+  }),
+};

@@ -1,0 +1,88 @@
+import * as v from 'valibot';
+import { listOffsets, requireOffsets } from '../../client/list-offsets.ts';
+import { readPartitions } from '../../client/read-partitions.ts';
+import { partitionsOf, type TopicPartition } from '../../client/topic-partition.ts';
+import type { Context } from '../context.ts';
+import { listed } from '../format.ts';
+import { followRecords } from '../records/follow-records.ts';
+import { RecordFilter } from '../records/record-filter.ts';
+import { type SearchReport, type Span, searchRecords } from '../records/search-records.ts';
+import { frames } from '../views/frame.ts';
+import { INDEX, NAME, OFFSET, question } from './action.ts';
+
+const SELECTION = v.object({ topic: NAME, partition: v.optional(INDEX), text: v.pipe(v.string(), v.maxLength(1000)) });
+const SEARCH = v.object({
+  ...SELECTION.entries,
+  from: v.picklist(['newest', 'oldest', 'time', 'offset']),
+  /** The time or the offset. */
+  at: OFFSET,
+  limit: v.pipe(INDEX, v.maxValue(1000)),
+  /** Of an earlier report, to go on from there. */
+  rest: v.optional(v.array(v.object({ partition: INDEX, from: OFFSET, to: OFFSET }))),
+});
+/** `next`: of an earlier report, to go on from there. */
+const LIVE = v.object({ ...SELECTION.entries, next: v.optional(v.record(v.string(), OFFSET)) });
+
+/** Each answers line by line, until it is done or the browser leaves. */
+export const STREAMS = {
+  frames: question(v.object({ href: v.string() }), ({ href }, context) => frames(href, context)),
+
+  search: question(SEARCH, async function* (input, context): AsyncGenerator<SearchReport> {
+    const { topic, text, from, limit, rest } = input;
+    const { client, signal } = context;
+    const { spans, unheard } = rest === undefined ? await spansOf(input, context) : { spans: rest, unheard: [] };
+    if (unheard.length > 0) {
+      yield {
+        rows: [],
+        rest: spans,
+        reachedMs: undefined,
+        problems: [`Not searched, as no leader answered: partition ${listed(unheard, 10)}`],
+      };
+    }
+    const search = { spans, isBackwards: from === 'newest', filter: new RecordFilter(text), limit };
+    yield* searchRecords(search, (windows) =>
+      readPartitions(
+        client,
+        windows.map((each) => ({ ...each, topic })),
+        { signal },
+      ),
+    );
+  }),
+
+  live: question(LIVE, async function* (input, context) {
+    const { client, signal } = context;
+    const partitions = await selected(input, context);
+    const ends = await requireOffsets(client, partitions, 'latest');
+    const ranges = partitions.map((each, i) => ({ ...each, from: input.next?.[each.partition] ?? ends[i]! }));
+    yield* followRecords(readPartitions(client, ranges, { signal }), {
+      ...context,
+      ranges,
+      filter: new RecordFilter(input.text),
+    });
+  }),
+};
+
+function selected(
+  { topic, partition }: v.InferOutput<typeof SELECTION>,
+  { client }: Context,
+): Promise<TopicPartition[]> {
+  return partitionsOf(client, topic, partition === undefined ? undefined : [partition]);
+}
+
+async function spansOf(
+  input: v.InferOutput<typeof SEARCH>,
+  context: Context,
+): Promise<{ spans: Span[]; unheard: number[] }> {
+  const partitions = await selected(input, context);
+  const [starts, ends] = await Promise.all([
+    listOffsets(context.client, partitions, input.from === 'time' ? input.at : 'earliest'),
+    listOffsets(context.client, partitions, 'latest'),
+  ]);
+  const [spans, unheard]: [Span[], number[]] = [[], []];
+  for (const [i, { partition }] of partitions.entries()) {
+    const [start, to] = [starts[i], ends[i]];
+    if (typeof start !== 'number' || typeof to !== 'number') unheard.push(partition);
+    else spans.push({ partition, from: Math.min(to, Math.max(start, input.from === 'offset' ? input.at : 0)), to });
+  }
+  return { spans, unheard };
+}

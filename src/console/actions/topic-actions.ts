@@ -1,0 +1,65 @@
+import * as v from 'valibot';
+import { alterConfigs, describeConfigs } from '../../client/configs.ts';
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { requireOffsets } from '../../client/list-offsets.ts';
+import { partitionsOf } from '../../client/topic-partition.ts';
+import { createTopic, deleteTopics } from '../../client/topics.ts';
+import { sum } from '../sum.ts';
+import { change, INDEX, NAME, question } from './action.ts';
+
+const TOPIC = v.object({ topic: NAME });
+/** A value of null stands for the cluster's. */
+const SETTING = v.object({ topic: NAME, name: NAME, value: v.nullable(v.pipe(v.string(), v.maxBytes(32_767))) });
+
+export const TOPIC_ACTIONS = {
+  createTopic: change(
+    v.object({ topic: NAME, partitions: INDEX, retentionMs: v.optional(v.string()) }),
+    async ({ topic, partitions, retentionMs }, { client }) => {
+      const configs = retentionMs === undefined ? [] : [{ name: 'retention.ms', value: retentionMs }];
+      await createTopic(client, topic, { partitions, configs });
+      return `Topic \`${topic}\` created`;
+    },
+  ),
+
+  /** `ifUnused`: the undoing of a creation, which must not take records with it. */
+  deleteTopic: change(v.object({ topic: NAME, ifUnused: v.boolean() }), async ({ topic, ifUnused }, { client }) => {
+    if (ifUnused && (await offsetsOf(client, topic, 'latest')).some((end) => end > 0)) {
+      throw new Error(`Topic ${topic} has records by now, so it stays`);
+    }
+    await deleteTopics(client, [topic]);
+    return `Topic \`${topic}\` deleted`;
+  }),
+
+  settings: question(TOPIC, ({ topic }, { client }) => describeConfigs(client, { kind: 'topic', name: topic })),
+
+  /** A dry run: whether the brokers take the value, and what a time of retention deletes. */
+  planSetting: question(SETTING, async ({ topic, name, value }, { client, watch: { picture } }) => {
+    await alterConfigs(client, { kind: 'topic', name: topic }, [{ name, value }], { validateOnly: true });
+    if (name !== 'retention.ms' || value === null) return {};
+    const keepsAll = Number(value) < 0 || picture?.storage.retentions.get(topic) === 'compacted';
+    const cutMs = keepsAll ? 0 : Math.max(0, client.clock.wallMs() - Number(value));
+    const [starts, cuts] = await Promise.all([
+      offsetsOf(client, topic, 'earliest'),
+      offsetsOf(client, topic, cutMs || 'earliest'),
+    ]);
+    const unread = [...(picture?.history.groups ?? [])].filter(([, { positions }]) =>
+      positions.some((each) => each.topic === topic && each.next < cuts[each.partition]!),
+    );
+    return {
+      loss: {
+        cutMs,
+        records: sum(cuts.entries(), ([i, cut]) => Math.max(0, cut - starts[i]!)),
+        unreadBy: unread.map(([group]) => group),
+      },
+    };
+  }),
+
+  changeSetting: change(SETTING, async ({ topic, name, value }, { client }) => {
+    await alterConfigs(client, { kind: 'topic', name: topic }, [{ name, value }]);
+    return `\`${name}\` of \`${topic}\` is ${value ?? "the cluster's value"} now`;
+  }),
+};
+
+async function offsetsOf(client: KafkaClient, topic: string, place: 'earliest' | 'latest' | number): Promise<number[]> {
+  return requireOffsets(client, await partitionsOf(client, topic), place);
+}

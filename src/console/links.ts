@@ -1,0 +1,30 @@
+/** Addresses of pages. Names travel in the query, because a group may be called anything, even `..`. */
+export type Query = Readonly<Record<string, string | undefined>>;
+
+interface Place {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export function link(page: string, query: Readonly<Record<string, string | number | undefined>> = {}): string {
+  const search = new URLSearchParams();
+  for (const [key, value] of Object.entries(query))
+    if (value !== undefined && value !== '') search.set(key, `${value}`);
+  return `/${page === 'overview' ? '' : page}${search.size === 0 ? '' : `?${search}`}`;
+}
+
+export function parseLink(href: string): { page: string; query: Query } {
+  const { pathname, searchParams } = new URL(href, 'http://console');
+  return { page: pathname.slice(1) || 'overview', query: Object.fromEntries(searchParams) };
+}
+
+export const topicLink = (name: string): string => link('topic', { name });
+export const groupLink = (name: string): string => link('group', { name });
+
+export function recordLink({ topic, partition }: Place, offset: number): string {
+  return link('messages', { topic, partition, from: 'offset', at: offset });
+}
+
+export function skipLink(name: string, { topic, partition }: Place): string {
+  return `${link('group', { name, topic, partition })}#reset`;
+}

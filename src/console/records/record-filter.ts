@@ -1,0 +1,27 @@
+import type { LogRecord } from '../../kafka-protocol/records.ts';
+
+/** Finds a text, in upper or lower case, in bytes that need not be text themselves. */
+export class RecordFilter {
+  /** Matches UTF-8 that was read as Latin-1, so that positions are those of bytes and nothing has to be decoded. */
+  readonly #pattern: RegExp | undefined;
+
+  constructor(text: string) {
+    const escaped = (letter: string): string => Buffer.from(letter).toString('hex').replace(/../g, '\\x$&');
+    const letters = [...text].map((letter) => {
+      const forms = new Set([letter, letter.toLowerCase(), letter.toUpperCase()]);
+      return `(?:${[...forms].map(escaped).join('|')})`;
+    });
+    this.#pattern = text === '' ? undefined : new RegExp(letters.join(''));
+  }
+
+  readonly accepts = ({ key, value, headers }: LogRecord): boolean =>
+    this.#pattern === undefined ||
+    this.indexIn(value) >= 0 ||
+    this.indexIn(key) >= 0 ||
+    headers.some((header) => this.indexIn(header.value) >= 0 || this.indexIn(Buffer.from(header.key)) >= 0);
+
+  indexIn(bytes: Uint8Array | null): number {
+    if (bytes === null || this.#pattern === undefined) return -1;
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1').search(this.#pattern);
+  }
+}

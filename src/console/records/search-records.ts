@@ -1,0 +1,138 @@
+/**
+ * Searches partitions window by window, forwards or backwards, and merges their matches by time. Every report says what
+ * is left, so a search that was stopped, or has found enough, goes on without leaving out or repeating a record.
+ */
+import type { Piece } from '../../client/read-partitions.ts';
+import { sum } from '../sum.ts';
+import type { RecordFilter } from './record-filter.ts';
+import { type RecordRow, recordRow } from './record-row.ts';
+
+export interface Span {
+  readonly partition: number;
+  readonly from: number;
+  /** Exclusive. */
+  readonly to: number;
+}
+
+export interface Search {
+  readonly spans: readonly Span[];
+  readonly isBackwards: boolean;
+  readonly filter: RecordFilter;
+  readonly limit: number;
+}
+
+export interface SearchReport {
+  /** Since the last report. */
+  readonly rows: readonly RecordRow[];
+  readonly problems: readonly string[];
+  readonly rest: Span[];
+  /** The time up to which all partitions are searched. */
+  readonly reachedMs: number | undefined;
+}
+
+/** What all partitions together read between two reports. */
+const ROUND_BYTES = 48 * 2 ** 20;
+/** What a record costs besides its bytes, so that a round of small ones takes no longer. */
+const RECORD_BYTES = 128;
+const FIRST_WINDOW = 8;
+const GROWTH = 16;
+
+export async function* searchRecords(
+  search: Search,
+  read: (spans: readonly Span[]) => AsyncIterable<Piece>,
+): AsyncGenerator<SearchReport> {
+  const lanes = search.spans.map((span) => new Lane(span, search));
+  const sign = search.isBackwards ? -1 : 1;
+  const rank = ({ nextMs }: Lane): number => (nextMs === undefined ? Number.NEGATIVE_INFINITY : sign * nextMs);
+  const first = () =>
+    lanes.reduce<Lane | undefined>(
+      (best, lane) => (lane.isOpen && (!best || rank(lane) < rank(best)) ? lane : best),
+      undefined,
+    );
+  let problems: string[] = [];
+  for (let wanted = search.limit; ; ) {
+    const rows: RecordRow[] = [];
+    for (let lane = first(); lane?.matches.length && wanted > 0; lane = first(), wanted--)
+      rows.push(lane.matches.shift()!);
+    yield {
+      rows,
+      problems,
+      rest: lanes.map(({ rest }) => rest).filter(({ from, to }) => from < to),
+      reachedMs: first()?.nextMs,
+    };
+    if (wanted === 0 || first() === undefined) return;
+
+    problems = [];
+    const reading = new Map(
+      lanes.filter((lane) => lane.isOpen && lane.matches.length === 0).map((lane) => [lane.partition, lane]),
+    );
+    for await (const piece of read([...reading.values()].map((lane) => lane.beginWindow()))) {
+      reading.get(piece.partition)!.take(piece);
+      if (piece.problem !== undefined) problems.push(piece.problem);
+    }
+    for (const lane of reading.values()) lane.endWindow(ROUND_BYTES / reading.size);
+  }
+}
+
+/** One partition's part of a search. */
+class Lane {
+  readonly partition: number;
+  /** Found and not yet reported, in the direction of the search. */
+  matches: RecordRow[] = [];
+  readonly #search: Search;
+  #unread: Span;
+  #size = FIRST_WINDOW;
+  #window = { from: 0, to: 0, next: 0, bytes: 0 };
+  #reachedMs: number | undefined;
+  #hasFailed = false;
+
+  constructor(span: Span, search: Search) {
+    this.partition = span.partition;
+    this.#unread = span;
+    this.#search = search;
+  }
+
+  get isOpen(): boolean {
+    return this.matches.length > 0 || (!this.#hasFailed && this.#unread.from < this.#unread.to);
+  }
+
+  get nextMs(): number | undefined {
+    return this.matches[0]?.timeMs ?? this.#reachedMs;
+  }
+
+  get rest(): Span {
+    const offset = this.matches[0]?.offset;
+    if (offset === undefined) return this.#unread;
+    return { ...this.#unread, ...(this.#search.isBackwards ? { to: offset + 1 } : { from: offset }) };
+  }
+
+  beginWindow(): Span {
+    const { partition } = this;
+    const size = Math.min(this.#size, this.#unread.to - this.#unread.from);
+    const from = this.#search.isBackwards ? this.#unread.to - size : this.#unread.from;
+    this.#window = { from, to: from + size, next: from, bytes: 0 };
+    return { partition, from, to: from + size };
+  }
+
+  take({ records, next }: Piece): void {
+    const { isBackwards, filter, limit } = this.#search;
+    const edge = isBackwards ? (this.#window.bytes === 0 ? records[0] : undefined) : records.at(-1);
+    this.#reachedMs = edge?.timestamp ?? this.#reachedMs;
+    this.#window.next = next;
+    this.#window.bytes += sum(records, ({ value }) => RECORD_BYTES + (value?.length ?? 0));
+    // One more than can be reported, which marks where the rest begins.
+    const found = records.filter(filter.accepts);
+    const rows = (isBackwards ? found.reverse() : found)
+      .slice(0, limit + 1)
+      .map((record) => recordRow(this.partition, record, filter));
+    this.matches = (isBackwards ? [...rows, ...this.matches] : [...this.matches, ...rows]).slice(0, limit + 1);
+  }
+
+  endWindow(shareBytes: number): void {
+    const { from, to, next, bytes } = this.#window;
+    this.#hasFailed = next < to;
+    if (this.#hasFailed) this.matches = [];
+    else this.#unread = { ...this.#unread, ...(this.#search.isBackwards ? { to: from } : { from: to }) };
+    this.#size = Math.ceil((to - from) * Math.min(GROWTH, shareBytes / bytes));
+  }
+}

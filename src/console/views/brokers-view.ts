@@ -1,0 +1,80 @@
+import { askController } from '../../client/ask-controller.ts';
+import { placementApi } from '../../kafka-protocol/messages/placement.ts';
+import { DISK_WARNING_MS } from '../watch/broker-problems.ts';
+import type { BrokerTrack } from '../watch/broker-track.ts';
+import type { Picture } from '../watch/cluster-watch.ts';
+import type { Partition } from '../watch/look.ts';
+import type { ViewContext } from './view.ts';
+
+export type BrokerRow = ReturnType<typeof brokerRows>[number];
+
+interface Placement {
+  readonly brokers: readonly { readonly broker: number; readonly state: string }[];
+}
+
+export async function brokersView(context: ViewContext) {
+  const { query, client, watch, look, history } = context;
+  const brokers = brokerRows(context);
+  const percentUsed = ({ disk }: BrokerRow): number =>
+    disk ? Math.round((100 * disk.usedBytes) / disk.totalBytes) : -1;
+  const chosen =
+    brokers.find(({ id }) => `${id}` === query.id) ?? brokers.toSorted((a, b) => percentUsed(b) - percentUsed(a))[0];
+  const track = chosen && history.brokers.get(chosen.id);
+  const hasController = !watch.outage && look.brokers.some(({ id, status }) => id === look.controller && status);
+  const placement = hasController
+    ? await askController<Placement>(client, placementApi, { command: 'status', options: {} }).catch(() => undefined)
+    : undefined;
+  return {
+    atMs: look.atMs,
+    isFlotilla: look.isFlotilla,
+    brokers,
+    /** Undefined: this cluster, or this user, cannot drain. */
+    draining: placement?.brokers.filter(({ state }) => state === 'leaving').map(({ broker }) => broker),
+    chosen: chosen &&
+      track && {
+        ...chosen,
+        used: track.usedBytes.curve(context.storage.atMs),
+        largest: [...(track.disk?.bytesByTopic ?? [])]
+          .filter(([name]) => look.topics.has(name))
+          .sort((a, b) => b[1] - a[1])
+          .slice(0, 5),
+      },
+  };
+}
+
+export function brokerRows({ look, history }: Picture) {
+  // Raft needs a majority. Kafka needs one copy in sync, or as many as min.insync.replicas asks for.
+  const needed = ({ replicas }: Partition): number => (look.isFlotilla ? Math.floor(replicas.length / 2) + 1 : 1);
+  const up = new Set(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => id));
+  return look.brokers.map(({ id, state, address, rack, status, findings }) => {
+    const track = history.brokers.get(id);
+    const held = look.partitions.filter(({ replicas }) => replicas.includes(id));
+    const isShort = findings?.some(({ code }) => code.startsWith('disk-') && code.endsWith('full')) ?? false;
+    return {
+      id,
+      state,
+      address,
+      rack,
+      version: status?.version,
+      startedAtMs: status?.load?.startedAtMs,
+      copies: held.length,
+      leads: held.filter(({ leader }) => leader === id).length,
+      /** Partitions that take no writes without it. */
+      dependent: held.filter(
+        (each) => each.inSync.filter((other) => other !== id && up.has(other)).length < needed(each),
+      ).length,
+      /** Partitions of which every other broker has a copy already. */
+      immovable: held.filter(({ replicas }) => [...up].every((other) => replicas.includes(other))).length,
+      cpuShare: track?.cpuShare,
+      flushMs: track?.flushMs,
+      disk: track && diskOf(track, isShort),
+    };
+  });
+}
+
+function diskOf({ disk, limitBytes = 0, growth, fullInMs }: BrokerTrack, isShort: boolean) {
+  if (disk === undefined) return undefined;
+  const { totalBytes, freeBytes } = disk;
+  const isAlarming = isShort || (fullInMs ?? DISK_WARNING_MS) < DISK_WARNING_MS;
+  return { totalBytes, freeBytes, usedBytes: totalBytes - freeBytes, limitBytes, growth, fullInMs, isAlarming };
+}

@@ -1,0 +1,83 @@
+/** A frame is all that a browser shows at one moment: the data of its page, and what surrounds every page. */
+import type { Context, Settings } from '../context.ts';
+import { parseLink } from '../links.ts';
+import { Wakeup } from '../wakeup.ts';
+import { LOOK_MS } from '../watch/look.ts';
+import { viewOf } from './views.ts';
+
+export interface Shell extends Settings {
+  readonly user: string | undefined;
+  /** Beside the names of pages. */
+  readonly counts: Readonly<Record<string, number | undefined>>;
+  readonly outage: { readonly sinceMs: number; readonly retryMs: number; readonly reason: string } | undefined;
+  /** Sentences on what did not answer. */
+  readonly gaps: readonly string[];
+}
+
+export interface Frame {
+  readonly href: string;
+  readonly shell: Shell;
+  readonly data?: object | undefined;
+  readonly error?: string;
+}
+
+/** How long a page that is being loaded waits for its data, before it comes without them. */
+const FIRST_FRAME_MS = 120;
+
+export async function* frames(href: string, context: Context): AsyncGenerator<Frame> {
+  const wakeup = new Wakeup();
+  const leave = context.watch.follow(wakeup.ring);
+  try {
+    while (!context.signal.aborted) {
+      // A view that asks brokers itself takes long to fail.
+      if (context.watch.outage !== undefined) yield { href, shell: shellOf(context) };
+      yield await frameOf(href, context);
+      await wakeup.wait(viewOf(parseLink(href).page)?.everyMs ?? 2 * LOOK_MS, context);
+    }
+  } finally {
+    leave();
+  }
+}
+
+export async function firstFrame(href: string, context: Context): Promise<Frame> {
+  const wakeup = new Wakeup();
+  let frame: Frame | undefined;
+  async function make(): Promise<void> {
+    frame = await frameOf(href, context);
+    wakeup.ring();
+  }
+  const leave = context.watch.follow(make);
+  if (context.watch.picture !== undefined) void make();
+  await wakeup.wait(FIRST_FRAME_MS, context);
+  leave();
+  return frame ?? { href, shell: shellOf(context) };
+}
+
+async function frameOf(href: string, context: Context): Promise<Frame> {
+  const { page, query } = parseLink(href);
+  const { picture } = context.watch;
+  try {
+    const data = picture && (await viewOf(page)?.data({ ...context, ...picture, query }));
+    return { href, shell: shellOf(context), data };
+  } catch (error) {
+    return { href, shell: shellOf(context), error: (error as Error).message };
+  }
+}
+
+function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell {
+  const silent = picture?.look.brokers.filter(({ state }) => state === 'silent') ?? [];
+  return {
+    ...settings,
+    user,
+    counts: {
+      problems: picture?.problems.filter(({ level }) => level === 'act').length,
+      topics: picture?.look.topics.size,
+      groups: picture?.history.groups.size,
+      brokers: picture?.look.brokers.length,
+    },
+    outage: outage && { sinceMs: outage.sinceMs, retryMs: LOOK_MS, reason: outage.error.message },
+    gaps: silent.map(
+      ({ id }) => `Broker ${id} did not answer: the numbers of its partitions and groups are old or missing`,
+    ),
+  };
+}

@@ -1,0 +1,40 @@
+import { describeGroup } from '../../client/groups.ts';
+import { byName, nameOf, type TopicPartition } from '../../client/topic-partition.ts';
+import type { Position } from '../watch/group-track.ts';
+import { along } from '../watch/series.ts';
+import { groupRow } from './groups-view.ts';
+import type { ViewContext } from './view.ts';
+
+/** A partition that a member has but nobody has committed has no position. */
+type Row = TopicPartition & Partial<Position> & { readonly member?: string; readonly host?: string };
+
+export async function groupView({ query: { name = '' }, client, watch, look, history, problems }: ViewContext) {
+  const track = history.groups.get(name);
+  if (track === undefined) throw new Error(`There is no group “${name}”, or you may not see it`);
+  const described =
+    track.group.isRunning && !watch.outage ? await describeGroup(client, name).catch(() => undefined) : undefined;
+  const rows = new Map<string, Row>(track.positions.map((each) => [nameOf(each), each]));
+  for (const { clientId, clientHost, partitions } of described?.members ?? []) {
+    for (const each of partitions) {
+      rows.set(nameOf(each), {
+        ...each,
+        ...rows.get(nameOf(each)),
+        member: clientId,
+        host: clientHost.replace(/^\//, ''),
+      });
+    }
+  }
+  const written = track.written.curve(look.atMs);
+  return {
+    ...groupRow(track),
+    atMs: look.atMs,
+    coordinator: track.group.coordinator,
+    problems: problems.filter(({ group }) => group === name),
+    behind: track.behind.curve(look.atMs),
+    written,
+    read: along(written, track.read),
+    writtenRate: history.rateOf(track.written),
+    readRate: history.rateOf(track.read),
+    partitions: [...rows.values()].sort(byName),
+  };
+}

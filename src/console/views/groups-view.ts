@@ -1,0 +1,46 @@
+import { sum } from '../sum.ts';
+import { LOSS_WARNING_MS } from '../watch/group-problems.ts';
+import { behindOf, type GroupTrack, type Outlook } from '../watch/group-track.ts';
+import type { History } from '../watch/history.ts';
+import type { Problem } from '../watch/problem.ts';
+import type { ViewContext } from './view.ts';
+
+export type GroupRow = ReturnType<typeof groupRow>;
+
+export function groupsView({ history, look }: ViewContext) {
+  const [someTopic = 'first.topic'] = look.topics.keys();
+  return { groups: groupRows(history), someTopic };
+}
+
+/** The worst first. With `topic`, its readers and their lag in it. */
+export function groupRows({ groups }: History, topic?: string): GroupRow[] {
+  const rows = [...groups.values()].flatMap((track) => {
+    const positions = track.positions.filter((each) => topic === undefined || each.topic === topic);
+    return topic !== undefined && positions.length === 0 ? [] : [groupRow(track, positions)];
+  });
+  // Groups that keep up would change places with every look.
+  const lateness = ({ outlook, behindMs = 0 }: GroupRow): number => (outlook.kind === 'keeps-up' ? 0 : behindMs);
+  const isStuck = ({ level }: GroupRow): number => Number(level === 'act');
+  return rows.sort((a, b) => isStuck(b) - isStuck(a) || lateness(b) - lateness(a) || (a.name < b.name ? -1 : 1));
+}
+
+export function groupRow(track: GroupTrack, positions = track.positions) {
+  const { name, members, isRunning } = track.group;
+  const outlook = track.outlook(positions);
+  return {
+    name,
+    members: isRunning && members === 0 ? undefined : members,
+    behindMs: behindOf(positions),
+    lag: sum(positions, ({ lag }) => lag),
+    topics: [...new Set(positions.map(({ topic }) => topic))],
+    spark: track.behind.spark(),
+    outlook,
+    level: levelOf(outlook),
+  };
+}
+
+function levelOf(outlook: Outlook): Problem['level'] {
+  if (outlook.kind === 'stuck') return 'act';
+  const losesSoon = outlook.kind === 'no-members' && (outlook.losesInMs ?? LOSS_WARNING_MS) < LOSS_WARNING_MS;
+  return losesSoon || outlook.kind === 'falls-behind' ? 'watch' : 'fine';
+}

@@ -1,0 +1,24 @@
+import { sum } from '../sum.ts';
+import type { Topic } from '../watch/look.ts';
+import { requireTopic } from './topics-view.ts';
+import type { ViewContext } from './view.ts';
+
+export function messagesView(context: ViewContext) {
+  const { query, look, history } = context;
+  const written = ({ partitions }: Topic): number => sum(partitions, ({ end }) => end);
+  const topic =
+    query.topic === undefined
+      ? [...look.topics.values()].sort((a, b) => written(b) - written(a))[0]
+      : requireTopic(context, query.topic);
+  return {
+    topics: [...look.topics.keys()],
+    topic: topic?.name,
+    partitionCount: topic?.partitions.length ?? 0,
+    /** The records at which groups stand. */
+    stops: [...history.groups].flatMap(([group, track]) =>
+      track.positions
+        .filter((each) => each.topic === topic?.name && each.lag > 0 && (each.isStuck || !track.group.isRunning))
+        .map(({ partition, next, isStuck }) => ({ group, partition, offset: next, isStuck })),
+    ),
+  };
+}

@@ -1,0 +1,58 @@
+import { nameOf } from '../../client/topic-partition.ts';
+import { sum } from '../sum.ts';
+import type { Picture } from '../watch/cluster-watch.ts';
+import { KEEPS_UP_MS } from '../watch/group-track.ts';
+import type { History } from '../watch/history.ts';
+import type { Topic } from '../watch/look.ts';
+import type { ViewContext } from './view.ts';
+
+export interface SlowestReader {
+  readonly group: string;
+  readonly behindMs: number | undefined;
+  readonly isStuck: boolean;
+  readonly keepsUp: boolean;
+}
+
+export function topicsView(context: ViewContext) {
+  const { look, history } = context;
+  const readers = slowestReaders(history, ({ topic }) => topic);
+  const topics = [...look.topics.values()].map((topic) => ({
+    ...topicFacts(topic, context),
+    spark: history.topics.get(topic.name)?.spark() ?? [],
+    reader: readers.get(topic.name),
+  }));
+  return { topics, rate: history.rateOf(history.written) };
+}
+
+export function requireTopic({ look }: Pick<Picture, 'look'>, name = ''): Topic {
+  const topic = look.topics.get(name);
+  if (topic === undefined) throw new Error(`There is no topic “${name}”, or you may not see it`);
+  return topic;
+}
+
+export function topicFacts({ name, partitions }: Topic, { history, storage }: Picture) {
+  return {
+    name,
+    partitionCount: partitions.length,
+    leaderless: partitions.filter(({ leader }) => leader === undefined).length,
+    rate: history.rateOf(history.topics.get(name)),
+    bytes: storage.sizes.size === 0 ? undefined : sum(partitions, (each) => storage.sizes.get(nameOf(each))),
+    retention: storage.retentions.get(name),
+  };
+}
+
+/** For each topic, or each partition, as `keyOf` says. */
+export function slowestReaders({ groups }: History, keyOf: typeof nameOf): Map<string, SlowestReader> {
+  const slowest = new Map<string, SlowestReader>();
+  const rank = ({ isStuck, behindMs = KEEPS_UP_MS }: SlowestReader): number =>
+    isStuck ? Number.POSITIVE_INFINITY : behindMs;
+  for (const [group, { positions }] of groups) {
+    for (const position of positions) {
+      const { behindMs, isStuck } = position;
+      const reader = { group, behindMs, isStuck, keepsUp: !isStuck && (behindMs ?? KEEPS_UP_MS) < KEEPS_UP_MS };
+      const known = slowest.get(keyOf(position));
+      if (known === undefined || rank(reader) > rank(known)) slowest.set(keyOf(position), reader);
+    }
+  }
+  return slowest;
+}

@@ -1,0 +1,28 @@
+import { brokersView } from './brokers-view.ts';
+import { groupView } from './group-view.ts';
+import { groupsView } from './groups-view.ts';
+import { messagesView } from './messages-view.ts';
+import { overviewView } from './overview-view.ts';
+import { problemsView } from './problems-view.ts';
+import { topicView } from './topic-view.ts';
+import { topicsView } from './topics-view.ts';
+import type { View } from './view.ts';
+
+/** By the names of their pages. */
+export const VIEWS = {
+  overview: { data: overviewView },
+  problems: { data: problemsView },
+  topics: { data: topicsView },
+  topic: { data: topicView },
+  messages: { data: messagesView },
+  groups: { data: groupsView },
+  group: { data: groupView },
+  brokers: { data: brokersView },
+} satisfies Record<string, View>;
+
+export type PageName = keyof typeof VIEWS;
+export type DataOf<Name extends PageName> = Awaited<ReturnType<(typeof VIEWS)[Name]['data']>>;
+
+export function viewOf(page: string): View | undefined {
+  return Object.hasOwn(VIEWS, page) ? VIEWS[page as PageName] : undefined;
+}

@@ -1,0 +1,26 @@
+import type { Context } from './context.ts';
+
+/** Lets a stream wait for news. News that come while it is busy end its next wait at once. */
+export class Wakeup {
+  #hasNews = false;
+  #resolve = (): void => {};
+
+  readonly ring = (): void => {
+    this.#hasNews = true;
+    this.#resolve();
+  };
+
+  /** Also ends after `mostMs`, and with the request. */
+  async wait(mostMs: number, { timers, signal }: Pick<Context, 'timers' | 'signal'>): Promise<void> {
+    if (!this.#hasNews && !signal.aborted) {
+      const timer = timers.after(mostMs, this.ring);
+      signal.addEventListener('abort', this.ring);
+      await new Promise<void>((resolve) => {
+        this.#resolve = resolve;
+      });
+      timer.cancel();
+      signal.removeEventListener('abort', this.ring);
+    }
+    this.#hasNews = false;
+  }
+}

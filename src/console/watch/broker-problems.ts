@@ -1,0 +1,110 @@
+/** What `flotilla doctor` finds, what metadata alone shows where brokers have no doctor, and disks that fill up. */
+import type { Problem as Finding } from '../../client/examine-cluster.ts';
+import { nameOf } from '../../client/topic-partition.ts';
+import { bytes, counted, DAY_MS, duration, listed } from '../format.ts';
+import { link, topicLink } from '../links.ts';
+import type { BrokerTrack } from './broker-track.ts';
+import type { History } from './history.ts';
+import type { Look, Partition } from './look.ts';
+import type { Problem } from './problem.ts';
+
+export const DISK_WARNING_MS = DAY_MS;
+const RECOVERING = new Set(['replicas-behind', 'barred-replicas', 'next-failure-stops-writes']);
+const STOPS_WRITES = new Set(['no-leader', 'too-few-replicas', 'taken-over', 'disk-full']);
+const TO_BROKERS = [{ text: 'Look at the brokers', href: link('brokers') }];
+
+export function brokerProblems(look: Look, history: History): Problem[] {
+  const hasDoctor = look.brokers.some(({ findings }) => findings !== undefined);
+  const findings = hasDoctor ? look.brokers.flatMap((broker) => broker.findings ?? []) : findingsInMetadata(look);
+  const problems = [...findings, ...silentBrokers(look)].map(problemOf);
+  return [
+    ...new Map(problems.map((each) => [each.title, each])).values(),
+    ...[...history.brokers].flatMap(fillingDisk),
+  ];
+}
+
+function problemOf({ code, severity, problem, cause, consequence, remedy }: Finding): Problem {
+  return {
+    // Counts and lists change while a problem lasts; the broker that it is about does not.
+    key: `${code} ${/broker (\d+)/i.exec(problem)?.[1]}`,
+    level: RECOVERING.has(code) ? 'watch' : severity === 'notice' ? 'fine' : 'act',
+    stopsWrites: STOPS_WRITES.has(code),
+    title: problem,
+    cause,
+    consequence,
+    remedy,
+    buttons: /broker/i.test(problem) && severity !== 'notice' ? TO_BROKERS : [],
+  };
+}
+
+function silentBrokers({ brokers }: Look): Finding[] {
+  return brokers
+    .filter(({ state }) => state === 'silent')
+    .map(({ id, address }) => ({
+      code: 'no-answer',
+      severity: 'critical',
+      problem: `Broker ${id} (${address}) does not answer`,
+      cause: 'The cluster still counts on it, but the console gets no answer at that address',
+      consequence: 'Clients that need it wait. The others take over what it leads once they miss it too',
+      remedy: 'Look at its log, its machine, and the network from the console to it',
+    }));
+}
+
+function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> {
+  const names = (some: readonly Partition[]): string => listed(some.map((each) => `\`${nameOf(each)}\``));
+  for (const { id } of brokers.filter(({ state }) => state === 'away')) {
+    yield {
+      code: 'broker-away',
+      severity: 'warning',
+      problem: `Broker ${id} is away`,
+      cause: 'It holds copies of partitions, but the cluster does not list it',
+      consequence: 'Its partitions stay a copy short',
+      remedy: 'Start it, or move its partitions to other brokers',
+    };
+  }
+  const leaderless = partitions.filter(({ leader }) => leader === undefined);
+  if (leaderless.length > 0) {
+    yield {
+      code: 'no-leader',
+      severity: 'critical',
+      problem: `${counted(leaderless.length, 'partition has', 'partitions have')} no leader: ${names(leaderless)}`,
+      cause: 'Too few of their brokers run',
+      consequence: 'They take and give no records',
+      remedy: 'Start the brokers that are away',
+    };
+  }
+  const short = partitions.filter(
+    ({ leader, inSync, replicas }) => leader !== undefined && inSync.length < replicas.length,
+  );
+  if (short.length > 0) {
+    yield {
+      code: 'replicas-behind',
+      severity: 'notice',
+      problem: `${counted(short.length, 'partition lacks', 'partitions lack')} a copy in sync: ${names(short)}`,
+      cause: 'A broker is away or catches up',
+      consequence: 'Another failure may stop their writes',
+      remedy: 'Stop no other broker until this is over',
+    };
+  }
+}
+
+function fillingDisk([id, { disk, growth = 0, fullInMs }]: [number, BrokerTrack]): Problem[] {
+  if (disk === undefined || !fullInMs || fullInMs > DISK_WARNING_MS) return [];
+  const [topic, size = 0] = [...disk.bytesByTopic].sort((a, b) => b[1] - a[1])[0] ?? [];
+  const largest = topic === undefined ? '' : `. The largest topic there is \`${topic}\` with ${bytes(size)}`;
+  return [
+    {
+      key: `disk-fills ${id}`,
+      level: 'act',
+      title: `Broker ${id} refuses writes in about ${duration(fullInMs, 1)}`,
+      cause: `Its disk grows by ${bytes(growth)} an hour and has ${bytes(disk.freeBytes)} left${largest}`,
+      consequence: 'Its partitions lose a copy, and take no records where the other disks are full too',
+      buttons: [
+        { text: 'Look at the disk', href: link('brokers', { id }) },
+        ...(topic === undefined
+          ? []
+          : [{ text: 'Keep less of that topic…', href: `${topicLink(topic)}#settings`, changes: true }]),
+      ],
+    },
+  ];
+}

@@ -1,0 +1,67 @@
+import type { BrokerLoad } from '../../std/broker-load.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { sum } from '../sum.ts';
+import { UNWATCHED_MS } from './look.ts';
+import { Series } from './series.ts';
+import { type Disk, STORAGE_MS } from './storage.ts';
+
+/** The longest one that has been watched counts. */
+const TREND_WINDOWS_MS = [6 * HOUR_MS, HOUR_MS, 10 * MINUTE_MS];
+
+/** One broker's load and disk over time. */
+export class BrokerTrack {
+  readonly usedBytes = new Series(STORAGE_MS, DAY_MS);
+  disk: Disk | undefined;
+  /** Bytes an hour. Undefined: not watched for long enough. */
+  growth: number | undefined;
+  #loads: { readonly atMs: number; readonly load: BrokerLoad }[] = [];
+
+  seeLoad(atMs: number, load: BrokerLoad | undefined): void {
+    this.#loads = this.#loads.filter(
+      (each) => each.load.startedAtMs === load?.startedAtMs && each.atMs < atMs && atMs - each.atMs < UNWATCHED_MS,
+    );
+    if (load !== undefined) this.#loads.push({ atMs, load });
+  }
+
+  seeDisk(atMs: number, disk: Disk | undefined): void {
+    [this.disk, this.growth] = [disk, undefined];
+    if (disk === undefined) return;
+    this.usedBytes.add(atMs, disk.totalBytes - disk.freeBytes);
+    for (const windowMs of TREND_WINDOWS_MS) {
+      const [early, middle, now] = [windowMs, windowMs / 2, 0].map((agoMs) => this.usedBytes.at(atMs - agoMs));
+      // The slower half, so that a single burst is no trend.
+      if (early && middle && now)
+        this.growth ??= (Math.max(0, Math.min(middle - early, now - middle)) * HOUR_MS) / (windowMs / 2);
+    }
+  }
+
+  /** The use of the disk at which the broker refuses writes. */
+  get limitBytes(): number | undefined {
+    return this.disk && this.disk.totalBytes - (this.#loads.at(-1)?.load.freeBytesMin ?? 0);
+  }
+
+  get fullInMs(): number | undefined {
+    if (this.disk === undefined || !this.growth) return undefined;
+    return (Math.max(0, this.limitBytes! - (this.disk.totalBytes - this.disk.freeBytes)) * HOUR_MS) / this.growth;
+  }
+
+  /** Of one core, in the last minute. */
+  get cpuShare(): number | undefined {
+    const [first, last] = [this.#loads[0], this.#loads.at(-1)];
+    return first === last ? undefined : (last!.load.cpuMs - first!.load.cpuMs) / (last!.atMs - first!.atMs);
+  }
+
+  /** The bound below which 99 % of the last minute's flushes stayed. */
+  get flushMs(): number | undefined {
+    const [first, last] = [this.#loads[0]?.load.flushes, this.#loads.at(-1)?.load.flushes];
+    if (first === undefined || last === undefined) return undefined;
+    const counts = last.counts.map((count, i) => count - first.counts[i]!);
+    let left = 0.99 * sum(counts, (count) => count);
+    if (left === 0) return undefined;
+    for (const [i, boundMs] of last.boundsMs.entries()) {
+      left -= counts[i]!;
+      if (left <= 0) return boundMs;
+    }
+    return last.boundsMs.at(-1);
+  }
+}

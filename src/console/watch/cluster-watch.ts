@@ -1,0 +1,144 @@
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { brokerProblems } from './broker-problems.ts';
+import { groupProblems } from './group-problems.ts';
+import { History } from './history.ts';
+import { Journal } from './journal.ts';
+import { LOOK_MS, type Look, lookAt } from './look.ts';
+import { byUrgency, type Problem } from './problem.ts';
+import { readHeads } from './read-heads.ts';
+import { lookAtStorage, STORAGE_MS, type Storage } from './storage.ts';
+
+/** All that pages are made of. */
+export interface Picture {
+  readonly look: Look;
+  readonly storage: Storage;
+  readonly history: History;
+  readonly journal: Journal;
+  readonly problems: readonly Problem[];
+}
+
+/** Rates need two looks, so the second one comes early. */
+const SECOND_LOOK_MS = 1000;
+const OUTDATED_MS = 3 * LOOK_MS;
+const HEAD_READS_MAX = 16;
+const HEAD_READS_MS = 1000;
+
+/** Looks at a cluster for all pages of one user, and only while one of them is open. */
+export class ClusterWatch {
+  /** The last one, also during an outage. */
+  picture: Picture | undefined;
+  outage: { readonly sinceMs: number; readonly error: Error } | undefined;
+  readonly journal = new Journal();
+  readonly #history = new History();
+  readonly #client: KafkaClient;
+  readonly #timers: Timers;
+  readonly #stuckAfterMs: number;
+  readonly #listeners = new Set<() => void>();
+  #timer: TimerHandle | undefined;
+  #looking: Promise<void> | undefined;
+  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #isStorageDue = true;
+  #headTurn = 0;
+
+  constructor(client: KafkaClient, { timers, stuckAfterMs }: { timers: Timers; stuckAfterMs: number }) {
+    this.#client = client;
+    this.#timers = timers;
+    this.#stuckAfterMs = stuckAfterMs;
+  }
+
+  /** Calls `looked` after each look until the returned function is called. */
+  follow(looked: () => void): () => void {
+    this.#listeners.add(looked);
+    if (this.#looking === undefined && (this.#timer === undefined || this.outage !== undefined)) {
+      const isOutdated = this.#client.clock.monotonicMs() - this.#lookedAtMs > OUTDATED_MS;
+      if (isOutdated) [this.picture, this.outage] = [undefined, undefined];
+      void this.#look();
+    }
+    return () => this.#listeners.delete(looked);
+  }
+
+  /** After a change. Resolves when a look that began later has ended. */
+  async refresh(): Promise<void> {
+    await this.#looking;
+    this.#isStorageDue = true;
+    await this.#look();
+  }
+
+  close(): void {
+    this.#listeners.clear();
+    this.#timer?.cancel();
+    this.#client.close();
+  }
+
+  #look(): Promise<void> {
+    this.#looking ??= this.#lookOnce();
+    return this.#looking;
+  }
+
+  async #lookOnce(): Promise<void> {
+    const { clock } = this.#client;
+    const [startedMs, isFirst] = [clock.wallMs(), this.picture === undefined];
+    this.#timer?.cancel();
+    try {
+      [this.picture, this.outage] = [await this.#takePicture(), undefined];
+    } catch (error) {
+      this.outage = { sinceMs: this.outage?.sinceMs ?? this.picture?.look.atMs ?? startedMs, error: error as Error };
+    }
+    [this.#looking, this.#lookedAtMs] = [undefined, clock.monotonicMs()];
+    this.#timer = this.#timers.after(isFirst && this.outage === undefined ? SECOND_LOOK_MS : LOOK_MS, () => {
+      this.#timer = undefined;
+      if (this.#listeners.size > 0) void this.#look();
+    });
+    for (const listener of this.#listeners) listener();
+  }
+
+  async #takePicture(): Promise<Picture> {
+    const history = this.#history;
+    const look = await lookAt(this.#client);
+    const storage = await this.#storageFor(look);
+    history.see(look);
+    if (storage !== this.picture?.storage)
+      for (const [id, track] of history.brokers) track.seeDisk(look.atMs, storage.disks.get(id));
+    await this.#readHeads();
+    for (const track of history.groups.values()) track.judge(storage, this.#stuckAfterMs);
+    const problems = [...brokerProblems(look, history), ...[...history.groups.values()].flatMap(groupProblems)].sort(
+      byUrgency,
+    );
+    this.journal.see(look, problems);
+    return { look, storage, history, journal: this.journal, problems };
+  }
+
+  async #storageFor(look: Look): Promise<Storage> {
+    const last = this.picture;
+    const shape = ({ partitions, brokers }: Look): string =>
+      `${partitions.length} ${partitions.filter(({ end }) => end).length} ${brokers.map(({ state }) => state)}`;
+    const isValid =
+      last !== undefined && Math.abs(look.atMs - last.storage.atMs) < STORAGE_MS && shape(last.look) === shape(look);
+    if (isValid && !this.#isStorageDue) return last.storage;
+    this.#isStorageDue = false;
+    return lookAtStorage(this.#client, look);
+  }
+
+  /** A few with each look, taking turns. */
+  async #readHeads(): Promise<void> {
+    const wanted = [...this.#history.groups.values()].flatMap((track) => track.wantedHeads());
+    const first = (this.#headTurn++ * HEAD_READS_MAX) % wanted.length;
+    const chosen = [...wanted.slice(first), ...wanted.slice(0, first)].slice(0, HEAD_READS_MAX);
+    await Promise.all(
+      chosen.map(async (partitions) => {
+        const late = new AbortController();
+        const timer = this.#timers.after(HEAD_READS_MS, () => late.abort());
+        const ranges = partitions.map(({ topic, partition, track }) => ({
+          topic,
+          partition,
+          from: track.next,
+          to: track.end,
+        }));
+        const heads = await readHeads(this.#client, ranges, late.signal);
+        timer.cancel();
+        for (const { partition, track } of partitions) track.learn(heads.get(partition)!);
+      }),
+    );
+  }
+}

@@ -1,0 +1,75 @@
+/** Groups that are stuck, fall behind, or are about to lose records. */
+import { counted, DAY_MS, duration, MINUTE_MS, whole } from '../format.ts';
+import { groupLink, recordLink, skipLink } from '../links.ts';
+import { sum } from '../sum.ts';
+import { behindOf, type GroupTrack, type Position } from './group-track.ts';
+import type { Problem } from './problem.ts';
+
+export const LOSS_WARNING_MS = DAY_MS;
+const FAR_BEHIND_MS = 5 * MINUTE_MS;
+
+export function groupProblems(track: GroupTrack): Problem[] {
+  const { name } = track.group;
+  const outlook = track.outlook();
+  const behindMs = behindOf(track.positions) ?? 0;
+  const waiting = counted(
+    sum(track.positions, ({ lag }) => lag),
+    'record waits',
+    'records wait',
+  );
+  const about = {
+    key: `${outlook.kind} ${name}`,
+    group: name,
+    level: 'watch',
+    buttons: [{ text: 'Look at the group', href: groupLink(name) }],
+  } as const;
+  if (outlook.kind === 'stuck') return [{ ...about, ...stuck(track, outlook.at, outlook.count) }];
+  if (outlook.kind === 'falls-behind' && behindMs > FAR_BEHIND_MS) {
+    return [
+      {
+        ...about,
+        title: `\`${name}\` is ${duration(behindMs)} behind, and growing`,
+        cause: `More is written than its members read: ${waiting}`,
+        consequence: 'It catches up only when less is written',
+        remedy: 'Start more members, up to one for each partition, or make them faster',
+      },
+    ];
+  }
+  if (
+    outlook.kind === 'no-members' &&
+    outlook.losesInMs !== undefined &&
+    outlook.losesInMs < Math.min(LOSS_WARNING_MS, behindMs)
+  ) {
+    return [
+      {
+        ...about,
+        title: `\`${name}\` loses records ${outlook.losesInMs === 0 ? 'now' : `in about ${duration(outlook.losesInMs, 1)}`}`,
+        cause: `It has no members, and ${waiting}, the oldest for ${duration(behindMs)}`,
+        consequence: 'Retention deletes them unread',
+        remedy: 'Start its application, keep the topic for longer, or delete the group if nobody needs it',
+      },
+    ];
+  }
+  return [];
+}
+
+function stuck({ group, positions }: GroupTrack, at: Position, count: number): Omit<Problem, 'key'> {
+  const { topic, partition, next, lag, behindMs = 0, losesInMs } = at;
+  const reader = group.isRunning ? 'Its reader is connected but commits nothing' : 'Its reader has stopped there';
+  const guess =
+    count > 1 && count === positions.length
+      ? 'As no partition moves, the application itself may hang'
+      : 'Most likely it fails on that record';
+  const loss = losesInMs === undefined ? '' : `, and in about ${duration(losesInMs, 1)} the first is deleted unread`;
+  return {
+    level: 'act',
+    title: `\`${group.name}\` has been stuck on ${count === 1 ? 'one partition' : `${count} partitions`} for ${duration(behindMs)}`,
+    cause: `Partition ${partition} of \`${topic}\`, at offset ${whole(next)}. ${reader}. ${guess}`,
+    consequence: `${counted(lag, 'record waits', 'records wait')} there${loss}`,
+    buttons: [
+      { text: 'See the record it is stuck on', href: recordLink(at, next) },
+      { text: 'Skip it…', href: skipLink(group.name, at), changes: true },
+    ],
+    command: ['groups', 'reset', group.name, '--topic', topic, '--partition', partition, '--to-offset', next + 1],
+  };
+}

@@ -1,0 +1,130 @@
+import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
+import { HOUR_MS } from '../format.ts';
+import { sum } from '../sum.ts';
+import { type Group, LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
+import { PositionTrack } from './position-track.ts';
+import { Series } from './series.ts';
+import type { Storage } from './storage.ts';
+
+export interface Position extends TopicPartition {
+  readonly committed: number;
+  /** The offset of the next record. */
+  readonly next: number;
+  readonly lag: number;
+  readonly behindMs: number | undefined;
+  readonly isStuck: boolean;
+  /** Until retention deletes the next record. */
+  readonly losesInMs: number | undefined;
+}
+
+export type Outlook =
+  | { readonly kind: 'stuck'; readonly at: Position; readonly count: number }
+  | { readonly kind: 'no-members'; readonly losesInMs: number | undefined }
+  | { readonly kind: 'catches-up'; readonly inMs: number }
+  | { readonly kind: 'falls-behind' | 'behind' | 'keeps-up' | 'no-offsets' };
+
+export interface TrackedPartition extends TopicPartition {
+  readonly track: PositionTrack;
+}
+
+/** Clients commit every few seconds, so a group that keeps up seems that much behind. */
+export const KEEPS_UP_MS = 15_000;
+const TREND_MS = 60_000;
+/** A consumer that fails on a record often ends and is started again, so its group is empty in between. */
+const RESTART_MS = 5 * 60_000;
+
+/** One group over time. */
+export class GroupTrack {
+  readonly behind = new Series(LOOK_MS, HOUR_MS);
+  readonly written = new Series(LOOK_MS, HOUR_MS);
+  readonly read = new Series(LOOK_MS, HOUR_MS);
+  group: Group;
+  positions: readonly Position[] = [];
+  #partitions = new Map<string, TrackedPartition>();
+  #atMs = 0;
+  #ranAtMs = 0;
+
+  constructor(group: Group) {
+    this.group = group;
+  }
+
+  see(group: Group, { atMs, topics }: Look): void {
+    const before = this.#partitions;
+    this.#partitions = new Map();
+    let [written, read] = [0, 0];
+    for (const { topic, partition, offset: committed } of group.offsets) {
+      const name = nameOf({ topic, partition });
+      const known = before.get(name)?.track;
+      const end = topics.get(topic)?.partitions[partition]?.end ?? known?.end;
+      if (end === undefined || !topics.has(topic)) continue;
+      written += Math.max(0, end - (known?.end ?? end));
+      read += Math.max(0, committed - (known?.committed ?? committed));
+      const track = known ?? new PositionTrack();
+      track.see({ committed, end, atMs });
+      this.#partitions.set(name, { topic, partition, track });
+    }
+    const elapsedMs = atMs - this.#atMs;
+    if (elapsedMs > 0 && elapsedMs < UNWATCHED_MS) {
+      this.written.add(atMs, (1000 * written) / elapsedMs);
+      // Without members, offsets move only by a reset.
+      this.read.add(atMs, group.isRunning || this.group.isRunning ? (1000 * read) / elapsedMs : 0);
+    }
+    [this.group, this.#atMs] = [group, atMs];
+    if (group.isRunning) this.#ranAtMs = atMs;
+  }
+
+  /** The partitions whose next records have to be read, topic by topic. */
+  wantedHeads(): TrackedPartition[][] {
+    const wanted = [...this.#partitions.values()].filter(({ track }) => track.needsHead);
+    return perTopic(wanted, (each) => each).map(({ partitions }) => partitions);
+  }
+
+  /** Ends a look, once the heads are known. */
+  judge({ retentions }: Pick<Storage, 'retentions'>, stuckAfterMs: number): void {
+    const wasStuck = new Map(this.positions.filter(({ isStuck }) => isStuck).map((each) => [nameOf(each), each.next]));
+    const mayRestart = this.#atMs - this.#ranAtMs < RESTART_MS;
+    this.positions = [...this.#partitions].map(([name, { topic, partition, track }]) => {
+      const { committed, next, lag, behindMs } = track;
+      const isTried = this.group.isRunning || (mayRestart && wasStuck.get(name) === next);
+      const retention = retentions.get(topic);
+      const losesInMs = typeof retention === 'number' && behindMs ? Math.max(0, retention - behindMs) : undefined;
+      return {
+        topic,
+        partition,
+        committed,
+        next,
+        lag,
+        behindMs,
+        isStuck: isTried && track.standsFor(stuckAfterMs),
+        losesInMs,
+      };
+    });
+    const behindMs = behindOf(this.positions);
+    if (behindMs !== undefined) this.behind.add(this.#atMs, behindMs);
+  }
+
+  outlook(positions = this.positions): Outlook {
+    const stuck = positions.filter(({ isStuck }) => isStuck).sort((a, b) => b.behindMs! - a.behindMs!);
+    if (stuck[0] !== undefined) return { kind: 'stuck', at: stuck[0], count: stuck.length };
+    if (!this.group.isRunning) {
+      const [losesInMs] = positions.flatMap((each) => each.losesInMs ?? []).sort((a, b) => a - b);
+      return { kind: 'no-members', losesInMs };
+    }
+    if (positions.length === 0) return { kind: 'no-offsets' };
+    if ((behindOf(positions) ?? KEEPS_UP_MS) < KEEPS_UP_MS) return { kind: 'keeps-up' };
+    const [written = 0, read = 0] = [this.written, this.read].map((each) =>
+      each.mean(this.#atMs - TREND_MS, this.#atMs),
+    );
+    if (read > written * 1.02)
+      return { kind: 'catches-up', inMs: (1000 * sum(positions, ({ lag }) => lag)) / (read - written) };
+    return { kind: read < written * 0.98 ? 'falls-behind' : 'behind' };
+  }
+}
+
+/** That of the worst position. Undefined while an unknown one could be the only one that is behind. */
+export function behindOf(positions: readonly Position[]): number | undefined {
+  const worst = positions.reduce((most, { behindMs = 0 }) => Math.max(most, behindMs), 0);
+  const isKnown =
+    positions.length > 0 && (worst >= KEEPS_UP_MS || positions.every(({ behindMs }) => behindMs !== undefined));
+  return isKnown ? worst : undefined;
+}

@@ -1,0 +1,60 @@
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { sum } from '../sum.ts';
+import { BrokerTrack } from './broker-track.ts';
+import { GroupTrack } from './group-track.ts';
+import { LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
+import { Series } from './series.ts';
+
+const RATE_MS = 3 * LOOK_MS;
+
+/** What follows from looks over time, in memory. What is gone from the cluster is forgotten. */
+export class History {
+  /** Records a second. */
+  readonly written = new Series(LOOK_MS, HOUR_MS);
+  readonly writtenSinceYesterday = new Series(MINUTE_MS, DAY_MS + 2 * HOUR_MS);
+  topics: ReadonlyMap<string, Series> = new Map();
+  groups: ReadonlyMap<string, GroupTrack> = new Map();
+  brokers: ReadonlyMap<number, BrokerTrack> = new Map();
+  #last: Look | undefined;
+
+  see(look: Look): void {
+    this.#seeTopics(look);
+    this.#seeGroups(look);
+    this.brokers = new Map(look.brokers.map(({ id }) => [id, this.brokers.get(id) ?? new BrokerTrack()]));
+    for (const { id, status } of look.brokers) this.brokers.get(id)!.seeLoad(look.atMs, status?.load);
+    this.#last = look;
+  }
+
+  /** The present value of a series of rates; undefined until there have been two looks. */
+  rateOf(series: Series | undefined): number | undefined {
+    return this.#last && series?.mean(this.#last.atMs - RATE_MS, this.#last.atMs);
+  }
+
+  #seeTopics({ atMs, topics }: Look): void {
+    this.topics = new Map(
+      [...topics.keys()].map((name) => [name, this.topics.get(name) ?? new Series(LOOK_MS, HOUR_MS)]),
+    );
+    const elapsedMs = atMs - (this.#last?.atMs ?? atMs);
+    if (elapsedMs <= 0 || elapsedMs >= UNWATCHED_MS) return;
+    let total = 0;
+    for (const { name, partitions } of topics.values()) {
+      const before = this.#last!.topics.get(name)?.partitions;
+      const records = sum(partitions, ({ partition, end = 0 }) => Math.max(0, end - (before?.[partition]?.end ?? end)));
+      this.topics.get(name)!.add(atMs, (1000 * records) / elapsedMs);
+      total += records;
+    }
+    for (const series of [this.written, this.writtenSinceYesterday]) series.add(atMs, (1000 * total) / elapsedMs);
+  }
+
+  #seeGroups(look: Look): void {
+    // A group whose coordinator did not answer is not gone.
+    const unheard = new Set(look.brokers.filter(({ state }) => state !== 'up').map(({ id }) => id));
+    const groups = new Map([...this.groups].filter(([, { group }]) => unheard.has(group.coordinator)));
+    for (const group of look.groups) {
+      const track = this.groups.get(group.name) ?? new GroupTrack(group);
+      track.see(group, look);
+      groups.set(group.name, track);
+    }
+    this.groups = groups;
+  }
+}

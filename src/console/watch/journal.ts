@@ -1,0 +1,64 @@
+import { counted, listed } from '../format.ts';
+import { LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
+import type { Problem } from './problem.ts';
+
+const KEPT = 50;
+
+/** What changed between two looks, and the problems that are over. The newest come first. */
+export class Journal {
+  events: readonly { readonly atMs: number; readonly text: string }[] = [];
+  solved: readonly { readonly atMs: number; readonly title: string; readonly seenMs: number }[] = [];
+  #open = new Map<string, { readonly problem: Problem; readonly sinceMs: number }>();
+  #last: Look | undefined;
+
+  note(atMs: number, text: string): void {
+    // A change through the console is noted at once, and seen again by the next look.
+    if (this.events[0]?.text === text && atMs - this.events[0].atMs < LOOK_MS) return;
+    this.events = [{ atMs, text }, ...this.events].slice(0, KEPT);
+  }
+
+  see(look: Look, problems: readonly Problem[]): void {
+    const { atMs } = look;
+    const [last, before] = [this.#last, this.#open];
+    this.#last = look;
+    this.#open = new Map(
+      problems.map((problem) => [problem.key, { problem, sinceMs: before.get(problem.key)?.sinceMs ?? atMs }]),
+    );
+    // Nobody knows when it happened.
+    if (last === undefined || atMs - last.atMs > UNWATCHED_MS) return;
+    for (const text of changes(last, look)) this.note(atMs, text);
+    for (const [key, { problem, sinceMs }] of before) {
+      if (this.#open.has(key) || problem.level === 'fine') continue;
+      this.solved = [{ atMs, title: problem.title, seenMs: atMs - sinceMs }, ...this.solved].slice(0, KEPT);
+    }
+  }
+}
+
+function* changes(before: Look, now: Look): Generator<string> {
+  for (const { id, state, status } of now.brokers) {
+    const was = before.brokers.find((broker) => broker.id === id);
+    const [started, startedBefore] = [status?.load?.startedAtMs, was?.status?.load?.startedAtMs];
+    if (was === undefined) yield `Broker ${id} joined the cluster`;
+    else if (was.state !== state)
+      yield `Broker ${id} ${{ up: 'is back', silent: 'stopped answering', away: 'went away' }[state]}`;
+    else if (started && startedBefore && started !== startedBefore) yield `Broker ${id} restarted`;
+  }
+  const elected = now.partitions.filter(({ topic, partition, leader }) => {
+    const was = before.topics.get(topic)?.partitions[partition];
+    return was !== undefined && leader !== undefined && leader !== was.leader;
+  });
+  if (elected.length > 0) yield counted(elected.length, 'partition has a new leader', 'partitions have new leaders');
+
+  const running = ({ groups }: Look, isRunning: boolean) =>
+    groups.filter((group) => group.isRunning === isRunning).map(({ name }) => name);
+  yield* added('Topic', now.topics.keys(), before.topics.keys(), 'created');
+  yield* added('Topic', before.topics.keys(), now.topics.keys(), 'deleted');
+  yield* added('Group', running(now, true), running(before, true), 'started reading');
+  yield* added('Group', running(now, false), running(before, false), 'stopped reading');
+}
+
+function added(noun: string, names: Iterable<string>, others: Iterable<string>, verb: string): string[] {
+  const known = new Set(others);
+  const fresh = [...names].filter((name) => !known.has(name)).map((name) => `\`${name}\``);
+  return fresh.length === 0 ? [] : [`${noun}${fresh.length === 1 ? '' : 's'} ${listed(fresh)} ${verb}`];
+}

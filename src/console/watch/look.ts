@@ -1,0 +1,151 @@
+/** One look at a cluster through Kafka's protocol: a few requests to each broker, however many topics and groups. */
+import { askDoctor, type Problem as Finding, problemsOf } from '../../client/examine-cluster.ts';
+import { readFeatureLevel } from '../../client/feature-level.ts';
+import { type CommittedOffset, committedOffsetsAt } from '../../client/group-positions.ts';
+import { listGroupsOf } from '../../client/groups.ts';
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { listOffsets } from '../../client/list-offsets.ts';
+import type { TopicPartition } from '../../client/topic-partition.ts';
+import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
+import type { BrokerLoad } from '../../std/broker-load.ts';
+
+export const LOOK_MS = 5000;
+/** Two looks that are further apart say nothing of the time between them. */
+export const UNWATCHED_MS = 60_000;
+
+export interface Partition extends TopicPartition {
+  readonly leader: number | undefined;
+  readonly epoch: number;
+  readonly replicas: readonly number[];
+  readonly inSync: readonly number[];
+  /** Undefined: its leader did not say. */
+  end?: number | undefined;
+}
+
+export interface Topic {
+  readonly name: string;
+  readonly id: string;
+  readonly isInternal: boolean;
+  /** By their numbers. */
+  readonly partitions: readonly Partition[];
+}
+
+export interface Group {
+  readonly name: string;
+  readonly coordinator: number;
+  readonly isRunning: boolean;
+  /** 0 also where a group runs with a protocol whose members DescribeGroups does not list. */
+  readonly members: number;
+  readonly offsets: readonly CommittedOffset[];
+}
+
+interface Status {
+  readonly version: string;
+  readonly load?: BrokerLoad;
+  readonly brokers: readonly { readonly id: number }[];
+}
+
+export interface Broker {
+  readonly id: number;
+  /** away: the cluster misses it. silent: the cluster has it, but it does not answer the console. */
+  readonly state: 'up' | 'silent' | 'away';
+  readonly address?: string;
+  readonly rack?: string | null;
+  /** These two only from Flotilla, and for users who may describe the cluster. */
+  readonly status?: Status | undefined;
+  readonly findings?: readonly Finding[] | undefined;
+}
+
+export interface Look {
+  readonly atMs: number;
+  readonly isFlotilla: boolean;
+  readonly controller: number;
+  readonly brokers: readonly Broker[];
+  readonly topics: ReadonlyMap<string, Topic>;
+  readonly partitions: readonly Partition[];
+  readonly groups: readonly Group[];
+}
+
+/** Rejects only if no broker answers. */
+export async function lookAt(client: KafkaClient): Promise<Look> {
+  const metadata = await client.metadata(null);
+  // Other brokers close the connection on a request that only Flotilla knows.
+  const isFlotilla = (await readFeatureLevel(client)).highest > 1;
+  const topics = metadata.topics.map(topicOf).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const answers = await Promise.all(
+    metadata.brokers.map(async ({ nodeId: id, host, port, rack }) => {
+      const [groups, status, findings] = await Promise.all([
+        groupsOf(client, id).catch(() => undefined),
+        isFlotilla ? askDoctor<Status>(client, id, 'status').catch(() => undefined) : undefined,
+        isFlotilla ? problemsOf(client, id).catch(() => undefined) : undefined,
+      ]);
+      const state = (groups ?? status) === undefined ? 'silent' : 'up';
+      return { groups, broker: { id, state, address: `${host}:${port}`, rack, status, findings } satisfies Broker };
+    }),
+  );
+  const brokers = new Map<number | undefined, Broker>(answers.map(({ broker }) => [broker.id, broker]));
+  const partitions = topics.flatMap((topic) => topic.partitions);
+  const registered = answers.flatMap(({ broker }) => broker.status?.brokers ?? []).map(({ id }) => id);
+  for (const id of [...registered, ...partitions.flatMap(({ replicas }) => replicas)]) {
+    if (!brokers.has(id)) brokers.set(id, { id, state: 'away' });
+  }
+
+  // After the groups, so that no committed offset lies behind an end.
+  const led = topics
+    .flatMap((topic) => (topic.isInternal ? [] : topic.partitions))
+    .filter(({ leader }) => brokers.get(leader)?.state === 'up');
+  for (const [i, end] of (await listOffsets(client, led, 'latest')).entries()) led[i]!.end = end ?? undefined;
+  return {
+    atMs: client.clock.wallMs(),
+    isFlotilla,
+    controller: metadata.controllerId,
+    brokers: [...brokers.values()].sort((a, b) => a.id - b.id),
+    topics: new Map(topics.filter(({ isInternal }) => !isInternal).map((topic) => [topic.name, topic])),
+    partitions,
+    groups: [...new Map(answers.flatMap(({ groups = [] }) => groups).map((group) => [group.name, group])).values()],
+  };
+}
+
+function topicOf({
+  name,
+  topicId,
+  isInternal,
+  partitions,
+}: Awaited<ReturnType<KafkaClient['metadata']>>['topics'][number]): Topic {
+  return {
+    name: name ?? '',
+    id: topicId,
+    isInternal,
+    partitions: partitions
+      .map((each) => ({
+        topic: name ?? '',
+        partition: each.partitionIndex,
+        leader: each.leaderId < 0 ? undefined : each.leaderId,
+        epoch: each.leaderEpoch,
+        replicas: each.replicaNodes,
+        inSync: each.isrNodes,
+      }))
+      .sort((a, b) => a.partition - b.partition),
+  };
+}
+
+async function groupsOf(client: KafkaClient, coordinator: number): Promise<Group[]> {
+  const listed = await listGroupsOf(client, coordinator);
+  if (listed.length === 0) return [];
+  const names = listed.map(({ group }) => group);
+  const [offsets, described] = await Promise.all([
+    committedOffsetsAt(client, coordinator, names),
+    client.askBroker(coordinator, {
+      api: describeGroupsApi,
+      body: { groups: names, includeAuthorizedOperations: false },
+    }),
+  ]);
+  const members = new Map(described.groups.map((each) => [each.groupId, each.members.length]));
+  return listed.map(({ group: name, state }) => ({
+    name,
+    coordinator,
+    isRunning: state !== 'Empty' && state !== 'Dead',
+    members: members.get(name) ?? 0,
+    offsets: offsets.get(name) ?? [],
+  }));
+}

@@ -1,0 +1,92 @@
+import { LOOK_MS, UNWATCHED_MS } from './look.ts';
+
+/** At that time the partition ended at that offset. */
+interface Mark {
+  readonly end: number;
+  readonly atMs: number;
+}
+
+/** What lies at a committed offset: the first record that a consumer gets, or none up to `offset`. */
+export type Head =
+  | { readonly kind: 'record'; readonly offset: number; readonly timeMs: number }
+  | { readonly kind: 'none'; readonly offset: number }
+  | { readonly kind: 'unreadable' };
+
+const MARKS_MAX = 64;
+/** Longer than clients wait between two automatic commits. */
+const FIRST_SIGHT_MS = 1.5 * LOOK_MS;
+
+/**
+ * One group's position in one partition over time. How long its next record has waited follows from when the partition
+ * was seen to pass that offset; only for records from before the first look is their own timestamp believed.
+ */
+export class PositionTrack {
+  committed = -1;
+  /** The next offset that matters: markers of transactions and deleted records are no lag. */
+  next = 0;
+  end = 0;
+  #marks: Mark[] = [];
+  #nowMs = 0;
+  #movedAtMs = 0;
+  #wasSeenMoving = false;
+  #hasHead = false;
+
+  see({ committed, end, atMs }: { committed: number; end: number; atMs: number }): void {
+    const isContinued = atMs >= this.#nowMs && atMs - this.#nowMs < UNWATCHED_MS && end >= this.end;
+    if (!isContinued) [this.#marks, this.#hasHead] = [[], false];
+    if (committed !== this.committed || end < this.end || atMs < this.#movedAtMs) {
+      [this.committed, this.next, this.#movedAtMs] = [committed, committed, atMs];
+      [this.#wasSeenMoving, this.#hasHead] = [isContinued, false];
+    }
+    [this.end, this.#nowMs] = [end, atMs];
+    if (this.#marks.at(-2)?.end === end) this.#marks.pop();
+    this.#marks.push({ end, atMs });
+    if (this.#marks.length > MARKS_MAX) this.#marks = this.#marks.filter((_, i) => i === 1 || i % 2 === 0);
+    this.#forgetRead();
+  }
+
+  get lag(): number {
+    return Math.max(0, this.end - this.next);
+  }
+
+  get needsHead(): boolean {
+    return (
+      this.lag > 0 &&
+      !this.#hasHead &&
+      (this.behindMs === undefined || Math.min(this.#stillMs, this.behindMs) > FIRST_SIGHT_MS)
+    );
+  }
+
+  learn(head: Head): void {
+    this.#hasHead = head.kind !== 'none';
+    if (head.kind !== 'unreadable') this.next = head.offset;
+    this.#forgetRead();
+    const first = this.#marks[0]!;
+    if (head.kind === 'none' || first.end <= this.next) return;
+    const hasTime = head.kind === 'record' && head.timeMs > 0;
+    this.#marks.unshift({ end: this.next, atMs: hasTime ? Math.min(head.timeMs, first.atMs) : first.atMs });
+  }
+
+  /** How long the next record has waited. Undefined: not known before its head is. */
+  get behindMs(): number | undefined {
+    if (this.lag === 0) return 0;
+    const [before, after] = this.#marks;
+    if (before === undefined || after === undefined || before.end > this.next) return undefined;
+    const share = (this.next - before.end) / (after.end - before.end);
+    return this.#nowMs - (before.atMs + share * (after.atMs - before.atMs));
+  }
+
+  /** A record has waited for `limitMs`, and no commit has been seen in that time. */
+  standsFor(limitMs: number): boolean {
+    const watchedMs = this.#wasSeenMoving ? limitMs : FIRST_SIGHT_MS;
+    return this.#hasHead && (this.behindMs ?? 0) >= limitMs && this.#stillMs >= watchedMs;
+  }
+
+  get #stillMs(): number {
+    return this.#nowMs - this.#movedAtMs;
+  }
+
+  #forgetRead(): void {
+    while (this.#marks.length > 1 && this.#marks[1]!.end <= this.next) this.#marks.shift();
+  }
+}

@@ -1,0 +1,85 @@
+/** Values at equal distances; null where nobody was watching. */
+export interface Curve {
+  readonly startMs: number;
+  readonly stepMs: number;
+  readonly values: readonly (number | null)[];
+}
+
+/** A look that comes a little late leaves no hole. */
+const BRIDGED_STEPS = 3;
+const CURVE_STEPS_MIN = 60;
+const SPARK_POINTS = 24;
+
+/** A measurement over time in a fixed amount of memory. Values that fall into the same step are averaged. */
+export class Series {
+  readonly #stepMs: number;
+  readonly #ring: Float32Array;
+  #first = 0;
+  #last = Number.NEGATIVE_INFINITY;
+  #countInLast = 0;
+
+  constructor(stepMs: number, spanMs: number) {
+    this.#stepMs = stepMs;
+    this.#ring = new Float32Array(Math.ceil(spanMs / stepMs));
+  }
+
+  add(atMs: number, value: number): void {
+    const ring = this.#ring;
+    const step = Math.floor(atMs / this.#stepMs);
+    const distance = step - this.#last;
+    if (distance === 0) ring[step % ring.length]! += (value - ring[step % ring.length]!) / ++this.#countInLast;
+    else {
+      // A clock that was set back begins a new history.
+      this.#first = distance < 0 || distance >= ring.length ? step : Math.max(this.#first, step - ring.length + 1);
+      for (let missed = Math.max(this.#first, this.#last + 1); missed < step; missed++) {
+        ring[missed % ring.length] = distance <= BRIDGED_STEPS ? value : Number.NaN;
+      }
+      ring[step % ring.length] = value;
+      [this.#last, this.#countInLast] = [step, 1];
+    }
+  }
+
+  at(ms: number): number | null {
+    const step = Math.floor(ms / this.#stepMs);
+    const value = step < this.#first || step > this.#last ? Number.NaN : this.#ring[step % this.#ring.length]!;
+    return Number.isNaN(value) ? null : Math.round(value * 100) / 100;
+  }
+
+  /** Of the steps from `fromMs` to `toMs` that have a value. */
+  mean(fromMs: number, toMs: number): number | undefined {
+    let [total, count] = [0, 0];
+    for (let ms = toMs; ms > fromMs; ms -= this.#stepMs) {
+      const value = this.at(ms);
+      if (value !== null) [total, count] = [total + value, count + 1];
+    }
+    return count === 0 ? undefined : total / count;
+  }
+
+  /** A young series gives a short curve, so that a chart shows something from its first minute on. */
+  curve(nowMs: number): Curve {
+    const stepMs = this.#stepMs;
+    const length = Math.max(CURVE_STEPS_MIN, this.#length);
+    const startMs = (Math.floor(nowMs / stepMs) - length + 1) * stepMs;
+    return { startMs, stepMs, values: Array.from({ length }, (_, i) => this.at(startMs + i * stepMs)) };
+  }
+
+  /** All that is known, in a few points. */
+  spark(): (number | null)[] {
+    const steps = Math.max(1, Math.ceil(this.#length / SPARK_POINTS));
+    const length = Math.ceil(this.#length / steps);
+    return Array.from({ length }, (_, i) => {
+      const toMs = (this.#last - (length - 1 - i) * steps) * this.#stepMs;
+      const mean = this.mean(toMs - steps * this.#stepMs, toMs);
+      return mean === undefined ? null : Number(mean.toPrecision(2));
+    });
+  }
+
+  get #length(): number {
+    return Math.max(0, this.#last - this.#first + 1);
+  }
+}
+
+/** The values of `series` at the times of `curve`, `earlierMs` before. */
+export function along(curve: Curve, series: Series, earlierMs = 0): Curve['values'] {
+  return curve.values.map((_, i) => series.at(curve.startMs + i * curve.stepMs - earlierMs));
+}

@@ -1,0 +1,72 @@
+/** What changes slowly and costs brokers more: sizes, disks, first offsets, retention. What is refused stays unknown. */
+import type { KafkaClient } from '../../client/kafka-client.ts';
+import { listOffsets } from '../../client/list-offsets.ts';
+import { nameOf } from '../../client/topic-partition.ts';
+import { describeConfigsApi } from '../../kafka-protocol/messages/describe-configs.ts';
+import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
+import { sum } from '../sum.ts';
+import type { Look } from './look.ts';
+
+export const STORAGE_MS = 60_000;
+const TOPIC_RESOURCE = 2;
+
+export type Retention = number | 'forever' | 'compacted';
+
+export interface Disk {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  readonly bytesByTopic: ReadonlyMap<string, number>;
+}
+
+export interface Storage {
+  readonly atMs: number;
+  readonly disks: ReadonlyMap<number, Disk>;
+  /** These two by `nameOf` a partition. A size is that of one copy. */
+  readonly sizes: ReadonlyMap<string, number>;
+  readonly starts: ReadonlyMap<string, number | null>;
+  readonly retentions: ReadonlyMap<string, Retention>;
+}
+
+export async function lookAtStorage(client: KafkaClient, look: Look): Promise<Storage> {
+  const disks = new Map<number, Disk>();
+  const sizes = new Map<string, number>();
+  async function measure(id: number): Promise<void> {
+    const { results } = await client.askBroker(id, { api: describeLogDirsApi, body: { topics: null } });
+    const bytesByTopic = new Map<string, number>();
+    for (const { name: topic, partitions } of results.flatMap(({ topics }) => topics)) {
+      for (const { partitionIndex: partition, partitionSize } of partitions) {
+        const name = nameOf({ topic, partition });
+        sizes.set(name, Math.max(sizes.get(name) ?? 0, partitionSize));
+        bytesByTopic.set(topic, (bytesByTopic.get(topic) ?? 0) + partitionSize);
+      }
+    }
+    const totalBytes = sum(results, (directory) => directory.totalBytes);
+    if (totalBytes > 0)
+      disks.set(id, { totalBytes, freeBytes: sum(results, (each) => each.usableBytes), bytesByTopic });
+  }
+  const led = look.partitions.filter(({ end }) => end !== undefined);
+  const [starts, retentions] = await Promise.all([
+    listOffsets(client, led, 'earliest'),
+    retentionsOf(client, [...look.topics.keys()]).catch(() => new Map()),
+    Promise.allSettled(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => measure(id))),
+  ]);
+  return {
+    atMs: look.atMs,
+    disks,
+    sizes,
+    starts: new Map(led.map((each, i) => [nameOf(each), starts[i] ?? null])),
+    retentions,
+  };
+}
+
+async function retentionsOf(client: KafkaClient, topics: readonly string[]): Promise<Map<string, Retention>> {
+  const configurationKeys = ['retention.ms', 'cleanup.policy'];
+  const resources = topics.map((resourceName) => ({ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys }));
+  const { results } = await client.ask({ api: describeConfigsApi, body: { resources } });
+  const retentions = new Map<string, Retention>();
+  for (const { resourceName, configs } of results) {
+    const [ms, policy] = configurationKeys.map((key) => configs.find(({ name }) => name === key)?.value);
+    if (ms) retentions.set(resourceName, policy === 'compact' ? 'compacted' : Number(ms) < 0 ? 'forever' : Number(ms));
+  }
+  return retentions;
+}

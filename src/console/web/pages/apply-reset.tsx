@@ -1,0 +1,79 @@
+import { useEffect, useState } from 'preact/hooks';
+import { counted } from '../../format.ts';
+import { groupLink } from '../../links.ts';
+import { type AnswerOf, call } from '../api.ts';
+import { Refusal } from '../parts/form.tsx';
+import { Mark } from '../parts/marks.tsx';
+import { toast } from '../parts/toast.tsx';
+import { navigate } from '../shell/navigation.ts';
+
+interface Props {
+  plan: AnswerOf<'planReset'>;
+  isRunning: boolean;
+  /** The offsets stand still, so the plan will hold when the members stop. */
+  canWait: boolean;
+  done(): void;
+}
+
+/** The button of a dry run. Brokers take new offsets only while a group has no members. */
+export function ApplyReset({ plan: { group, moves, members, skipped, repeated }, isRunning, canWait, done }: Props) {
+  const [{ request, error }, setState] = useState<{ request?: AbortController; error?: string }>({});
+  const [waits, setWaits] = useState(false);
+  useEffect(() => () => (waits ? request?.abort() : undefined), [request]);
+
+  async function apply(): Promise<void> {
+    const started = new AbortController();
+    setWaits(isRunning);
+    setState({ request: started });
+    try {
+      toast(`${await call('applyReset', { group, moves, waits: isRunning }, started.signal)}, once its members run`);
+      done();
+      navigate(groupLink(group));
+    } catch (failure) {
+      if (!started.signal.aborted) setState({ error: (failure as Error).message });
+    }
+  }
+
+  if (request !== undefined && waits) {
+    return (
+      <>
+        <p role="status">
+          <Mark level="watch" />
+          <b>Now stop the application, and start it again.</b> The offset moves at the first moment when all of its
+          members are gone. Keep this page open; it waits for 4 min.
+        </p>
+        <div class="row">
+          <button type="button" class="b" onClick={() => setState({})}>
+            Stop waiting
+          </button>
+        </div>
+      </>
+    );
+  }
+  const effects = [
+    skipped > 0 && `Skip ${counted(skipped, 'record')}`,
+    repeated > 0 && `${skipped > 0 ? 'read' : 'Read'} ${counted(repeated, 'record')} again`,
+  ];
+  const obstacle = moves.every(({ from, to }) => from === to)
+    ? 'The group is there already'
+    : isRunning && !canWait && 'Stop its members first. This page notices when they are gone';
+  return (
+    <>
+      {isRunning && (
+        <p>
+          <Mark level="watch" />
+          <b>{members === 0 ? 'Members are' : counted(members, 'member is', 'members are')} connected.</b> Their next
+          commit would undo the reset, so they have to stop for a moment.
+        </p>
+      )}
+      <div class="row">
+        <button type="button" class="b go" disabled={obstacle !== false || request !== undefined} onClick={apply}>
+          {effects.filter(Boolean).join(' and ') || 'Set the offsets'}
+          {isRunning && canWait && ' when they stop'}
+        </button>
+        <span class="sub">{obstacle}</span>
+      </div>
+      <Refusal text={error} />
+    </>
+  );
+}

@@ -1,0 +1,55 @@
+import { useState } from 'preact/hooks';
+import { DAY_MS, duration, HOUR_MS } from '../../format.ts';
+import { call } from '../api.ts';
+import { Command } from '../parts/command.tsx';
+import { Dialog } from '../parts/dialog.tsx';
+import { Choice, Field } from '../parts/form.tsx';
+import { toast } from '../parts/toast.tsx';
+
+export const RETENTIONS = [
+  ...[HOUR_MS, DAY_MS, 2 * DAY_MS, 7 * DAY_MS, 30 * DAY_MS].map((ms) => [`${ms}`, duration(ms)] as const),
+  ['-1', 'Forever'] as const,
+];
+
+export function CreateTopic() {
+  const [topic, setTopic] = useState('');
+  const [partitions, setPartitions] = useState('6');
+  const [retentionMs, setRetentionMs] = useState('');
+  async function submit(): Promise<void> {
+    const done = await call('createTopic', {
+      topic,
+      partitions: Number(partitions),
+      retentionMs: retentionMs || undefined,
+    });
+    toast(done, () => call('deleteTopic', { topic, ifUnused: true }));
+  }
+  return (
+    <Dialog title="Create a topic" confirm="Create" submit={submit}>
+      <div class="fields">
+        <Field label="Name: letters, digits, dots, - and _" value={topic} set={setTopic} />
+        <Field
+          label="Partitions: as many as readers should work at once. More can be added, none taken away"
+          type="number"
+          value={partitions}
+          set={setPartitions}
+        />
+        <Choice
+          label="Kept for"
+          value={retentionMs}
+          set={setRetentionMs}
+          of={[['', "The cluster's default"], ...RETENTIONS]}
+        />
+      </div>
+      <Command
+        words={[
+          'topics',
+          'create',
+          topic || 'NAME',
+          '--partitions',
+          partitions,
+          ...(retentionMs ? ['--config', `retention.ms=${retentionMs}`] : []),
+        ]}
+      />
+    </Dialog>
+  );
+}

@@ -1,0 +1,151 @@
+import { counted, DAY_MS, duration, HOUR_MS, listed, MINUTE_MS, rate, short, whole } from '../../format.ts';
+import { recordLink, topicLink } from '../../links.ts';
+import type { DataOf } from '../../views/views.ts';
+import { call } from '../api.ts';
+import { Chart, Legend } from '../parts/chart.tsx';
+import { roundUp } from '../parts/chart-scales.ts';
+import { DeleteDialog } from '../parts/delete-dialog.tsx';
+import { ChangeButton, Effects } from '../parts/dialog.tsx';
+import { Head, Section } from '../parts/layout.tsx';
+import { Bar, Name } from '../parts/marks.tsx';
+import { Table } from '../parts/table.tsx';
+import { useShell } from '../shell/use-frame.ts';
+import { behind, Outlook } from './group-table.tsx';
+import type { PageProps } from './page-props.ts';
+import { ProblemList } from './problem-list.tsx';
+import { ResetOffsets } from './reset-offsets.tsx';
+
+export function Group({ data, query }: PageProps<'group'>) {
+  const { name, level, behindMs, lag, members, problems, writtenRate, readRate = 0 } = data;
+  const canReset = !useShell().isReadOnly && data.partitions.length > 0;
+  const deletion = (
+    <DeleteDialog
+      name={name}
+      confirm="Delete group and offsets"
+      after="/groups"
+      run={() => call('deleteGroup', { group: name })}
+    >
+      <Effects
+        of={{
+          'Offsets forgotten in': listed(data.topics) || 'no topic',
+          'Records that it has not read': short(lag),
+          'Its next reader begins at': 'its auto.offset.reset',
+        }}
+      />
+    </DeleteDialog>
+  );
+  return (
+    <>
+      <Head
+        above={<a href="/groups">Groups</a>}
+        title={<code>{name}</code>}
+        facts={[
+          <b key="outlook" class={`${level}-t`}>
+            <Outlook {...data} />
+          </b>,
+          `${counted(lag, 'record')} behind`,
+          members && counted(members, 'member'),
+          `led by broker ${data.coordinator}`,
+        ]}
+      >
+        {canReset && (
+          <a class="b" href="#reset">
+            Reset offsets…
+          </a>
+        )}
+        {members === 0 && (
+          <ChangeButton class="b risk" opens={deletion}>
+            Delete…
+          </ChangeButton>
+        )}
+      </Head>
+      {problems.length > 0 && (
+        <Section title="Why">
+          <ProblemList problems={problems} />
+        </Section>
+      )}
+      <div class="cols">
+        <Section title="Behind" aside="how long the oldest unread record has waited">
+          <Chart
+            label="Time behind"
+            curve={data.behind}
+            unit={duration}
+            top={roundUpDuration}
+            now={behindMs}
+            isAlarming={level === 'act'}
+          />
+        </Section>
+        <Section title="Written and read" aside={<Legend solid="written" dashed="read" />}>
+          <Chart
+            label="Records written and read each second"
+            curve={data.written}
+            second={data.read}
+            unit={rate}
+            now={writtenRate === undefined ? undefined : `${short(writtenRate)} written, ${short(readRate)} read`}
+          />
+        </Section>
+      </div>
+      <Section title="Partitions and members">
+        <Partitions {...data} />
+      </Section>
+      {canReset && <ResetOffsets key={`${query.topic} ${query.partition}`} data={data} query={query} />}
+    </>
+  );
+}
+
+function roundUpDuration(ms: number): number {
+  const unit = [DAY_MS, HOUR_MS, MINUTE_MS].find((size) => ms > size);
+  return unit === undefined ? MINUTE_MS : roundUp(ms / unit) * unit;
+}
+
+function Partitions({ partitions, lag: total }: DataOf<'group'>) {
+  if (partitions.length === 0) return <p class="note">It has no partitions and no offsets.</p>;
+  return (
+    <Table
+      rows={partitions}
+      keyOf={({ topic, partition }) => `${topic} ${partition}`}
+      href={(row) => recordLink(row, row.next ?? 0)}
+      columns={[
+        {
+          title: 'Topic',
+          cell: ({ topic }) => <Name text={topic} href={topicLink(topic)} />,
+          sortBy: ({ topic }) => topic,
+        },
+        { title: 'No.', class: 'r', width: 48, cell: ({ partition }) => partition },
+        {
+          title: 'Member',
+          class: 'm',
+          cell: ({ member = '' }) => <Name text={member} />,
+          sortBy: ({ member = '' }) => member,
+        },
+        { title: 'Where', class: 'w sub', width: 120, cell: ({ host }) => host },
+        {
+          title: 'Behind',
+          class: 'r',
+          width: 96,
+          cell: ({ isStuck, behindMs }) => <span class={isStuck ? 'act-t' : ''}>{behind(behindMs)}</span>,
+          sortBy: ({ behindMs = 0 }) => behindMs,
+        },
+        {
+          title: 'Records',
+          class: 'r',
+          width: 80,
+          cell: ({ lag }) => (lag === undefined ? '–' : short(lag)),
+          sortBy: ({ lag = 0 }) => lag,
+        },
+        {
+          title: 'Share of the lag',
+          class: 'm',
+          cell: ({ lag = 0, isStuck }) => <Bar share={lag / total} level={isStuck ? 'act' : 'fine'} />,
+        },
+        {
+          title: 'Offset now',
+          class: 'r m',
+          width: 120,
+          cell: (row) =>
+            row.committed === undefined ? 'none' : <a href={recordLink(row, row.committed)}>{whole(row.committed)}</a>,
+        },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,46 @@
+import { counted } from '../../format.ts';
+import { Code } from '../parts/command.tsx';
+import { Filtered } from '../parts/filtered.tsx';
+import { Empty, Head } from '../parts/layout.tsx';
+import { GroupTable } from './group-table.tsx';
+import type { PageProps } from './page-props.ts';
+
+const FACTS = [
+  [['keeps-up'], 'keeps up', 'keep up'],
+  [['catches-up'], 'catches up', 'catch up'],
+  [['behind', 'falls-behind'], 'is behind', 'are behind'],
+  [['no-offsets'], 'has committed nothing', 'have committed nothing'],
+  [['no-members'], 'has no members', 'have no members'],
+  [['stuck'], 'is stuck', 'are stuck'],
+] as const;
+
+export function Groups({ data: { groups, someTopic } }: PageProps<'groups'>) {
+  const facts = FACTS.map(([kinds, one, many]) => {
+    const count = groups.filter(({ outlook }) => kinds.some((kind) => kind === outlook.kind)).length;
+    return (
+      count > 0 && (
+        <span key={one} class={kinds[0] === 'stuck' ? 'act-t' : ''}>
+          {counted(count, one, many)}
+        </span>
+      )
+    );
+  });
+  const program = `const consumer = kafka.consumer({ groupId: 'my-group' });
+await consumer.connect();
+await consumer.subscribe({ topics: ['${someTopic}'] });
+await consumer.run({ eachMessage: async ({ message }) => console.log(message) });`;
+  return (
+    <>
+      <Head title="Groups" facts={[groups.length === 0 && 'Nobody reads yet', ...facts]} />
+      {groups.length === 0 ? (
+        <Empty title="A group appears here with its first reader">
+          <Code text={program} />
+        </Empty>
+      ) : (
+        <Filtered rows={groups} noun="group">
+          {(shown) => <GroupTable groups={shown} />}
+        </Filtered>
+      )}
+    </>
+  );
+}

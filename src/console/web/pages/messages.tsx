@@ -1,0 +1,137 @@
+import { useState } from 'preact/hooks';
+import { HOUR_MS } from '../../format.ts';
+import { link, type Query } from '../../links.ts';
+import type { DataOf } from '../../views/views.ts';
+import { Command } from '../parts/command.tsx';
+import { Choice, Field } from '../parts/form.tsx';
+import { Empty, Head } from '../parts/layout.tsx';
+import { navigate } from '../shell/navigation.ts';
+import { isTime, localIso } from '../time.ts';
+import { LiveRecords } from './live-records.tsx';
+import type { PageProps } from './page-props.ts';
+import { SearchResults } from './search-results.tsx';
+
+const STARTS = { newest: 'Newest, backwards', time: 'A time…', offset: 'An offset…', oldest: 'Oldest' };
+
+export function Messages({ data, query }: PageProps<'messages'>) {
+  if (data.topic === undefined) {
+    return (
+      <>
+        <Head title="Messages" />
+        <Empty title="There is no topic to read yet">
+          <Command words={['topics', 'create', 'first.topic']} />
+        </Empty>
+      </>
+    );
+  }
+  return <TopicMessages data={data} topic={data.topic} query={query} />;
+}
+
+/** The address holds the whole question, so that it can be passed on. */
+function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic: string; query: Query }) {
+  const { text = '', partition = '' } = query;
+  const from = (query.from ?? '') in STARTS ? (query.from as keyof typeof STARTS) : 'newest';
+  const at = Number(query.at ?? 0);
+  const isLive = query.live !== undefined;
+  const [run, setRun] = useState(0);
+  const [draft, setDraft] = useState<{ of: string; text?: string; at?: string }>();
+  const question = link('messages', { ...query, topic });
+  const typed = draft?.of === question ? draft : { of: question };
+  const typedAt = typed.at && `${from === 'time' ? new Date(typed.at).getTime() : typed.at}`;
+
+  function ask(changes: Query): void {
+    const next = link('messages', { ...query, topic, text: typed.text ?? text, at: typedAt ?? query.at, ...changes });
+    if (next === question) setRun(run + 1);
+    else navigate(next);
+  }
+
+  function submit(event: Event): void {
+    event.preventDefault();
+    ask({});
+  }
+
+  const selection = { topic, text, partition: partition === '' ? undefined : Number(partition) };
+  const numbers = Array.from({ length: data.partitionCount }, (_, i) => [`${i}`, `${i}`] as const);
+  return (
+    <>
+      <Head
+        title={
+          <>
+            Messages in <code>{topic}</code>
+          </>
+        }
+      >
+        <fieldset class="seg" aria-label="Way of reading">
+          <button type="button" aria-pressed={!isLive} onClick={() => ask({ live: undefined })}>
+            Search
+          </button>
+          <button
+            type="button"
+            aria-pressed={isLive}
+            aria-keyshortcuts={isLive ? undefined : 'Space'}
+            onClick={() => ask({ live: '1' })}
+          >
+            Live
+          </button>
+        </fieldset>
+      </Head>
+      <form class="ask" onSubmit={submit}>
+        <Choice
+          label="Topic"
+          value={topic}
+          set={(name) => ask({ topic: name, partition: '', from: '', at: '' })}
+          of={data.topics.map((name) => [name, name])}
+        />
+        <label class="f grow">
+          Text in key, value or headers
+          <input
+            id="filter"
+            type="search"
+            spellcheck={false}
+            autocomplete="off"
+            value={typed.text ?? text}
+            onInput={({ currentTarget }) => setDraft({ ...typed, text: currentTarget.value })}
+          />
+        </label>
+        <Choice
+          label="Partitions"
+          value={partition}
+          set={(number) => ask({ partition: number })}
+          of={[['', `All ${numbers.length}`], ...numbers]}
+        />
+        {!isLive && (
+          <Choice
+            label="From"
+            value={from}
+            set={(start) => ask({ from: start, at: start === 'time' ? `${Date.now() - HOUR_MS}` : '' })}
+            of={Object.entries(STARTS)}
+          />
+        )}
+        {!isLive && from === 'time' && (
+          <Field
+            label="Time"
+            type="datetime-local"
+            value={typed.at ?? (isTime(at) ? localIso(at).slice(0, 19) : '')}
+            set={(time) => setDraft({ ...typed, at: time })}
+          />
+        )}
+        {!isLive && from === 'offset' && (
+          <Field
+            label="Offset"
+            type="number"
+            value={typed.at ?? `${at}`}
+            set={(offset) => setDraft({ ...typed, at: offset })}
+          />
+        )}
+        <button type="submit" class="b">
+          Find
+        </button>
+      </form>
+      {isLive ? (
+        <LiveRecords key={question + run} selection={selection} stops={data.stops} />
+      ) : (
+        <SearchResults key={question + run} search={{ ...selection, from, at }} stops={data.stops} ask={ask} />
+      )}
+    </>
+  );
+}

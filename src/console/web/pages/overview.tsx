@@ -1,0 +1,149 @@
+import { bytes, counted, rate, short, spelled, whole } from '../../format.ts';
+import { link, topicLink } from '../../links.ts';
+import { Chart, Legend } from '../parts/chart.tsx';
+import { Code, Command } from '../parts/command.tsx';
+import { Head, Section } from '../parts/layout.tsx';
+import { Bar, Name, Time, Words } from '../parts/marks.tsx';
+import { Table } from '../parts/table.tsx';
+import { useShell } from '../shell/use-frame.ts';
+import { BROKER_COLUMNS } from './broker-columns.tsx';
+import { GroupTable } from './group-table.tsx';
+import type { PageProps } from './page-props.ts';
+import { needYou, ProblemList } from './problem-list.tsx';
+
+export function Overview({ data }: PageProps<'overview'>) {
+  const { problems, groups, events, written, busiest, brokers, leaderless, lackingCopy } = data;
+  const { counts, outage } = useShell();
+  const up = brokers.filter(({ state }) => state === 'up').length;
+  if (data.isEmpty) return <FirstRecord brokers={up} />;
+  const writes = outage
+    ? 'The cluster does not answer.'
+    : data.stopsWrites
+      ? 'Some writes are refused.'
+      : 'Writes are safe.';
+  const needs = counts.problems ? <em>{needYou(counts.problems)}.</em> : <span class="calm">Nothing needs you.</span>;
+  const { broker, leads, flush, disk } = BROKER_COLUMNS;
+  return (
+    <>
+      <Head
+        isSentence
+        title={
+          <>
+            {writes} {!outage && needs}
+          </>
+        }
+        facts={[
+          `${up} of ${counted(brokers.length, 'broker')} up`,
+          leaderless > 0 ? (
+            <b key="leaderless" class="act-t">
+              {counted(leaderless, 'partition')} without a leader
+            </b>
+          ) : (
+            `${counted(data.partitions, 'partition')}, all with a leader`
+          ),
+          lackingCopy > 0 ? `${whole(lackingCopy)} with a copy behind` : 'all copies in sync',
+        ]}
+      />
+      <div class="cols">
+        <div>
+          {problems.length > 0 && (
+            <Section title="What to do" aside={<a href="/problems">All problems</a>}>
+              <ProblemList problems={problems} />
+            </Section>
+          )}
+          <Section title="Who lags" aside={<a href="/groups">All groups</a>}>
+            {groups.length === 0 ? <p class="note">No group reads yet.</p> : <GroupTable groups={groups} isBrief />}
+            {data.otherGroups > 0 && (
+              <p class="note below">{counted(data.otherGroups, 'other is', 'others are')} no further behind.</p>
+            )}
+          </Section>
+          <Section title="Just happened" class="after">
+            {events.length === 0 && <p class="note">Nothing has changed while the console was open.</p>}
+            <ol class="log">
+              {events.map(({ atMs, text }) => (
+                <li key={atMs + text}>
+                  <Time ms={atMs} />
+                  <span>
+                    <Words text={text} />
+                  </span>
+                </li>
+              ))}
+            </ol>
+          </Section>
+        </div>
+        <div>
+          <Section title="Written" aside={written.yesterday && <Legend solid="today" dashed="yesterday" />}>
+            <Chart
+              label="Records written each second"
+              curve={written.curve}
+              second={written.yesterday}
+              unit={rate}
+              now={written.rate}
+            />
+            {busiest.length > 0 && (
+              <Table
+                rows={busiest}
+                keyOf={({ name }) => name}
+                href={({ name }) => topicLink(name)}
+                columns={[
+                  { title: 'Busiest topics', cell: ({ name }) => <Name text={name} href={topicLink(name)} /> },
+                  { title: 'Records/s', class: 'r', width: 84, cell: (topic) => short(topic.rate) },
+                  {
+                    title: 'Share',
+                    class: 'w',
+                    width: 140,
+                    cell: (topic) => <Bar share={topic.rate / written.rate!} />,
+                  },
+                ]}
+              />
+            )}
+          </Section>
+          <Section title="Brokers" aside={<a href="/brokers">Load and versions</a>}>
+            <Table
+              rows={brokers}
+              keyOf={({ id }) => id}
+              href={({ id }) => link('brokers', { id })}
+              columns={[
+                broker,
+                leads,
+                ...(brokers.some(({ version }) => version) ? [flush] : []),
+                disk,
+                {
+                  title: 'Free',
+                  class: 'r',
+                  width: 72,
+                  cell: (row) =>
+                    row.disk && <span class={row.disk.isAlarming ? 'act-t' : ''}>{bytes(row.disk.freeBytes)}</span>,
+                },
+              ]}
+            />
+          </Section>
+        </div>
+      </div>
+    </>
+  );
+}
+
+function FirstRecord({ brokers }: { brokers: number }) {
+  const { bootstrapServer, user } = useShell();
+  const program = `import { Kafka } from 'kafkajs';
+
+const kafka = new Kafka({ brokers: ['${bootstrapServer}']${user === undefined ? '' : ', ssl, sasl'} });
+const producer = kafka.producer({ idempotent: true });
+await producer.connect();
+await producer.send({ topic: 'first.topic', messages: [{ value: 'hello' }] });`;
+  return (
+    <div class="empty">
+      <h1 class="say">
+        {spelled(brokers)} {brokers === 1 ? 'broker is up and waits' : 'brokers are up and wait'} for a first record.
+      </h1>
+      <p>Any Kafka client works unchanged. With kafkajs:</p>
+      <Code text={program} />
+      <p>
+        Or <a href="/topics">create a topic</a> and type records into a terminal:
+      </p>
+      <Command words={['produce', 'first.topic']} />
+      <p class="note">This page changes by itself when the record is there.</p>
+    </div>
+  );
+}

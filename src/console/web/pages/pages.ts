@@ -1,0 +1,37 @@
+import type { FunctionComponent } from 'preact';
+import type { PageName } from '../../views/views.ts';
+import { Brokers } from './brokers.tsx';
+import { Group } from './group.tsx';
+import { Groups } from './groups.tsx';
+import { Messages } from './messages.tsx';
+import { Overview } from './overview.tsx';
+import type { PageProps } from './page-props.ts';
+import { Problems } from './problems.tsx';
+import { Topic } from './topic.tsx';
+import { Topics } from './topics.tsx';
+
+export interface Page<Name extends PageName> {
+  readonly title: string;
+  readonly View: FunctionComponent<PageProps<Name>>;
+  /** Its place in the list of pages, and the letter that leads to it after `g`. */
+  readonly rail?: { readonly section: number; readonly letter: string };
+  /** The page that is marked in that list instead. */
+  readonly under?: PageName;
+  /** For the bars that stand in while it loads. */
+  readonly hasColumns?: boolean;
+}
+
+export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
+  overview: { title: 'Overview', View: Overview, rail: { section: 1, letter: 'o' }, hasColumns: true },
+  problems: { title: 'Problems', View: Problems, rail: { section: 1, letter: 'p' } },
+  topics: { title: 'Topics', View: Topics, rail: { section: 2, letter: 't' } },
+  topic: { title: 'Topic', View: Topic, under: 'topics', hasColumns: true },
+  messages: { title: 'Messages', View: Messages, rail: { section: 2, letter: 'm' } },
+  groups: { title: 'Groups', View: Groups, rail: { section: 2, letter: 'r' } },
+  group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
+  brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
+};
+
+export const RAIL = Object.entries(PAGES).flatMap(([page, { title, rail }]) =>
+  rail ? [{ page, title, ...rail }] : [],
+);

@@ -1,0 +1,50 @@
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { RecordRow } from '../../records/record-row.ts';
+import type { DataOf } from '../../views/views.ts';
+import { Table } from '../parts/table.tsx';
+import { keyOfRecord, recordColumns } from './record-columns.tsx';
+import { RecordPanel } from './record-panel.tsx';
+
+export type Stops = DataOf<'messages'>['stops'];
+
+interface Props {
+  topic: string;
+  rows: readonly RecordRow[];
+  sought: string;
+  stops: Stops;
+  opensFirst?: boolean;
+  /** Tells whether somebody points at the rows or reads one, so that they should stand still. */
+  hold?(isHeld: boolean): void;
+}
+
+export function RecordList({ topic, rows, sought, stops, opensFirst, hold }: Props) {
+  const [picked, pick] = useState(opensFirst ? rows[0] : undefined);
+  const [isPointed, setPointed] = useState(false);
+  useEffect(() => hold?.(isPointed || picked !== undefined), [isPointed, picked]);
+  const columns = useMemo(() => Object.values(recordColumns(sought)), [sought]);
+  // Rows are keyed by their place: when records stream in, only texts change.
+  return (
+    <div class={picked && 'split'}>
+      <div onPointerEnter={() => setPointed(true)} onPointerLeave={() => setPointed(false)}>
+        <Table
+          class="msgs"
+          columns={columns}
+          rows={rows}
+          keyOf={(_, index) => index}
+          pick={pick}
+          isPicked={(row) => row === picked}
+        />
+      </div>
+      {picked && (
+        <RecordPanel
+          key={keyOfRecord(picked)}
+          topic={topic}
+          row={picked}
+          sought={sought}
+          groups={stops.filter(({ partition, offset }) => partition === picked.partition && offset === picked.offset)}
+          close={() => pick(undefined)}
+        />
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,101 @@
+import { useMemo, useState } from 'preact/hooks';
+import { counted, HOUR_MS, whole } from '../../format.ts';
+import { recordLink } from '../../links.ts';
+import { type AnswerOf, type InputOf, useAnswer } from '../api.ts';
+import { Command } from '../parts/command.tsx';
+import { Choice, Field, Refusal } from '../parts/form.tsx';
+import { Section } from '../parts/layout.tsx';
+import { Name } from '../parts/marks.tsx';
+import { type Column, Table } from '../parts/table.tsx';
+import { localIso } from '../time.ts';
+import { ApplyReset } from './apply-reset.tsx';
+import type { PageProps } from './page-props.ts';
+
+type Reset = InputOf<'planReset'>;
+type Move = AnswerOf<'planReset'>['moves'][number];
+
+const TARGETS = {
+  '': 'Choose…',
+  skip: 'Skip one record',
+  time: 'A time…',
+  offset: 'An offset…',
+  latest: 'Newest: skip all that waits',
+  earliest: 'Oldest: read all again',
+};
+
+const MOVES: readonly Column<Move>[] = [
+  { title: 'Topic', class: 'm', width: 220, cell: ({ topic }) => <Name text={topic} /> },
+  { title: 'Partition', class: 'r', width: 68, cell: ({ partition }) => partition },
+  { title: 'Offset now', class: 'r m', width: 120, cell: ({ from }) => (from === null ? 'none' : whole(from)) },
+  { title: 'New offset', class: 'r', width: 120, cell: ({ to }) => <b>{whole(to)}</b> },
+  { title: 'Effect', cell: effectOf },
+];
+
+export function ResetOffsets({ data: { name: group, partitions, atMs, members }, query }: PageProps<'group'>) {
+  const [scope, setScope] = useState(query.topic === undefined ? '' : `${query.topic}:${query.partition}`);
+  const [to, setTo] = useState(query.topic === undefined ? '' : 'skip');
+  const [time, setTime] = useState(localIso(atMs - HOUR_MS).slice(0, 19));
+  const [offset, setOffset] = useState('0');
+  const topic = scope.split(':')[0] || undefined;
+  const one = partitions.find((each) => `${each.topic}:${each.partition}` === scope);
+  // The record that was chosen stays the one to skip, even if the group moves on meanwhile.
+  const skipped = useMemo(() => one?.next, [scope, to]);
+  const targets: Record<string, Reset['target'] | undefined> = {
+    skip: skipped === undefined ? undefined : { kind: 'offset', offset: skipped + 1 },
+    time: time === '' ? undefined : { kind: 'time', timeMs: new Date(time).getTime() },
+    offset: offset === '' ? undefined : { kind: 'offset', offset: Number(offset) },
+    latest: { kind: 'latest' },
+    earliest: { kind: 'earliest' },
+  };
+  const reset = targets[to] && { group, topic, partition: one?.partition, target: targets[to] };
+  const { answer: plan, error } = useAnswer('planReset', reset, atMs);
+  const isPast = to === 'skip' && plan?.skipped === 0;
+  const scopes = partitions.flatMap((each, i): [string, string][] => {
+    const own: [string, string] = [`${each.topic}:${each.partition}`, `${each.topic}, partition ${each.partition}`];
+    return each.topic === partitions[i - 1]?.topic ? [own] : [[each.topic, `${each.topic}, all partitions`], own];
+  });
+  return (
+    <div id="reset" tabIndex={-1}>
+      <Section title="Reset offsets" aside="Dry run: nothing changes yet" class="steps">
+        <div class="ask">
+          <Choice label="What" value={scope} set={setScope} of={[['', 'All that it reads'], ...scopes]} />
+          <Choice label="To" value={to} set={setTo} of={Object.entries(TARGETS)} />
+          {to === 'time' && <Field label="Time" type="datetime-local" value={time} set={setTime} />}
+          {to === 'offset' && <Field label="Offset" type="number" value={offset} set={setOffset} />}
+        </div>
+        <Refusal text={error} />
+        {to === 'skip' && !reset && <p>Choose one partition in which the group has an offset.</p>}
+        {isPast && <p>There is nothing to skip: no record waits at offset {whole(skipped!)}.</p>}
+        {reset && plan && !isPast && (
+          <>
+            <Table columns={MOVES} rows={plan.moves} keyOf={(_, index) => index} />
+            <ApplyReset
+              key={JSON.stringify(reset)}
+              plan={plan}
+              isRunning={members !== 0 || plan.members > 0}
+              canWait={to === 'skip' || one?.isStuck === true}
+              done={() => setTo('')}
+            />
+            <Command words={commandOf(reset)} />
+          </>
+        )}
+      </Section>
+    </div>
+  );
+}
+
+function effectOf(move: Move) {
+  const { from, to, distance } = move;
+  if (from === null) return 'Begins there';
+  if (distance === 0) return 'None';
+  const records = <a href={recordLink(move, Math.min(from, to))}>{counted(Math.abs(distance), 'record')}</a>;
+  return distance > 0 ? <>This group never processes {records}</> : <>This group processes {records} again</>;
+}
+
+function commandOf({ group, topic, partition, target }: Reset): (string | number)[] {
+  const words: (string | number)[] = ['groups', 'reset', group];
+  if (topic !== undefined) words.push('--topic', topic);
+  if (partition !== undefined) words.push('--partition', partition);
+  if (target.kind === 'time') return [...words, '--to-datetime', new Date(target.timeMs).toISOString()];
+  return target.kind === 'offset' ? [...words, '--to-offset', target.offset] : [...words, '--to', target.kind];
+}

@@ -1,0 +1,27 @@
+import { duration } from '../../format.ts';
+import type { SlowestReader } from '../../views/topics-view.ts';
+import type { Retention } from '../../watch/storage.ts';
+import { Mark, Name } from '../parts/marks.tsx';
+import { behind } from './group-table.tsx';
+
+export function keptFor(retention: Retention | undefined): string | undefined {
+  return typeof retention === 'number' ? duration(retention) : retention;
+}
+
+export function readersCell({ reader }: { readonly reader: SlowestReader | undefined }) {
+  if (reader === undefined || reader.keepsUp) return <span class="calm">{reader ? 'Keep up' : 'None'}</span>;
+  return (
+    <span class="gauge">
+      <Name text={reader.group} />
+      <span class={reader.isStuck ? 'act-t' : ''}>
+        {reader.isStuck && (
+          <>
+            <Mark level="act" />
+            stuck for{' '}
+          </>
+        )}
+        {behind(reader.behindMs)}
+      </span>
+    </span>
+  );
+}

@@ -1,0 +1,163 @@
+import { bytes, counted, listed, rate, short, whole } from '../../format.ts';
+import { link, recordLink } from '../../links.ts';
+import { sum } from '../../sum.ts';
+import type { DataOf } from '../../views/views.ts';
+import { call, useAnswer } from '../api.ts';
+import { Chart } from '../parts/chart.tsx';
+import { Command } from '../parts/command.tsx';
+import { DeleteDialog } from '../parts/delete-dialog.tsx';
+import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
+import { Refusal } from '../parts/form.tsx';
+import { Head, Section } from '../parts/layout.tsx';
+import { Pennant } from '../parts/marks.tsx';
+import { type Column, Table } from '../parts/table.tsx';
+import { toast } from '../parts/toast.tsx';
+import { moment } from '../time.ts';
+import { GroupTable } from './group-table.tsx';
+import type { PageProps } from './page-props.ts';
+import { keyOfRecord, recordColumns } from './record-columns.tsx';
+import { keptFor, readersCell } from './topic-cells.tsx';
+import { TopicSettings } from './topic-settings.tsx';
+
+const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
+  { title: 'No.', class: 'r', width: 48, cell: ({ partition }) => partition },
+  {
+    title: 'Leader',
+    width: 80,
+    cell: ({ leader }) => (leader === undefined ? <span class="act-t">none</span> : <Pennant id={leader} />),
+  },
+  {
+    title: 'Copies',
+    cell: ({ replicas, leader, inSync }) =>
+      replicas
+        .filter((id) => id !== leader)
+        .map((id) => <Pennant key={id} id={id} state={inSync.includes(id) ? 'dim' : 'late'} />),
+  },
+  { title: 'Term', class: 'r w', width: 64, cell: ({ epoch }) => epoch },
+  { title: 'First offset', class: 'r w', cell: ({ start }) => start !== undefined && whole(start) },
+  {
+    title: 'Next offset',
+    class: 'r',
+    cell: ({ end }) => (end === undefined ? 'no answer' : whole(end)),
+    sortBy: ({ end = 0 }) => end,
+  },
+  {
+    title: 'Stored',
+    class: 'r m',
+    cell: (row) => row.bytes !== undefined && bytes(row.bytes),
+    sortBy: (row) => row.bytes ?? 0,
+  },
+  { title: 'Readers', class: 'm wide', cell: readersCell },
+];
+
+export function Topic({ data }: PageProps<'topic'>) {
+  const { name: topic, partitions, readers, retention, written } = data;
+  const records = sum(partitions, ({ start = 0, end = start }) => end - start);
+  const { answer: newest, error } = useAnswer('newestRecords', { topic }, records);
+  const lacking = partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length;
+  const size = data.bytes === undefined ? undefined : bytes(data.bytes);
+  const { time, key, value } = recordColumns('');
+  const deletion = (
+    <DeleteDialog
+      name={topic}
+      confirm="Delete topic and records"
+      after="/topics"
+      run={() => call('deleteTopic', { topic, ifUnused: false })}
+    >
+      <Effects
+        of={{
+          'Records deleted': [short(records), size].filter(Boolean).join(', '),
+          'Groups that read it now':
+            listed(readers.filter(({ members }) => members !== 0).map(({ name }) => name)) || 'none',
+          'Last written': newest?.[0] ? moment(newest[0].timeMs, 'seconds') : 'not known',
+        }}
+      />
+    </DeleteDialog>
+  );
+  return (
+    <>
+      <Head
+        above={<a href="/topics">Topics</a>}
+        title={<code>{topic}</code>}
+        facts={[
+          counted(partitions.length, 'partition'),
+          `on ${counted(partitions[0]?.replicas.length ?? 0, 'broker')} each, ${lacking === 0 ? 'all in sync' : `${lacking} with a copy behind`}`,
+          retention !== undefined && `kept ${keptFor(retention)}`,
+          size,
+        ]}
+      >
+        <a class="b go" href={link('messages', { topic })}>
+          Search or watch messages
+        </a>
+        <ChangeButton class="b" opens={<WriteRecord topic={topic} readers={readers.length} />}>
+          Write a record…
+        </ChangeButton>
+        <ChangeButton class="b risk" opens={deletion}>
+          Delete…
+        </ChangeButton>
+      </Head>
+      <div class="cols">
+        <Section title="Newest records" aside={<a href={link('messages', { topic })}>All, or live</a>}>
+          <Refusal text={error} />
+          {newest?.length === 0 ? (
+            <div class="fields">
+              <p>There is none. Each line typed after this becomes one:</p>
+              <Command words={['produce', topic]} />
+            </div>
+          ) : (
+            <Table
+              class="msgs"
+              columns={[time, key, value]}
+              rows={newest ?? []}
+              keyOf={keyOfRecord}
+              href={({ partition, offset }) => recordLink({ topic, partition }, offset)}
+            />
+          )}
+        </Section>
+        <Section title="Written">
+          {written && (
+            <Chart label="Records written each second" curve={written} unit={rate} now={data.rate} height={160} />
+          )}
+        </Section>
+      </div>
+      <Section title="Readers">
+        {readers.length === 0 ? <p class="note">No group has an offset in it.</p> : <GroupTable groups={readers} />}
+      </Section>
+      <Section title="Partitions">
+        <Table
+          columns={PARTITIONS}
+          rows={partitions}
+          keyOf={({ partition }) => partition}
+          href={({ partition }) => link('messages', { topic, partition })}
+        />
+      </Section>
+      <TopicSettings topic={topic} records={records} sizeBytes={data.bytes} version={data.storageAtMs} />
+    </>
+  );
+}
+
+function WriteRecord({ topic, readers }: { topic: string; readers: number }) {
+  return (
+    <Dialog
+      title={
+        <>
+          Write a record to <code>{topic}</code>
+        </>
+      }
+      confirm="Write"
+      submit={({ key = '', value = '' }) => call('writeRecord', { topic, key, value }).then(toast)}
+    >
+      <p>{readers > 0 && `${counted(readers, 'group')} will read it. `}It cannot be taken back.</p>
+      <div class="fields">
+        <label class="f">
+          Key
+          <input name="key" placeholder="none" spellcheck={false} autocomplete="off" />
+        </label>
+        <label class="f">
+          Value
+          <textarea name="value" rows={5} required spellcheck={false} />
+        </label>
+      </div>
+    </Dialog>
+  );
+}

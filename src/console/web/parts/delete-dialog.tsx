@@ -1,0 +1,47 @@
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { navigate } from '../shell/navigation.ts';
+import { Dialog } from './dialog.tsx';
+import { Field } from './form.tsx';
+import { toast } from './toast.tsx';
+
+interface Props {
+  name: string;
+  confirm: string;
+  run(): Promise<string>;
+  /** The page to go to then. */
+  after: string;
+  /** What is lost. */
+  children: ComponentChildren;
+}
+
+/** For what cannot be undone: the name has to be typed. */
+export function DeleteDialog({ name, confirm, run, after, children }: Props) {
+  const [typed, setTyped] = useState('');
+  const wanted = name.length > 30 ? name.slice(-12) : name;
+  async function submit(): Promise<void> {
+    toast(await run());
+    navigate(after);
+  }
+  return (
+    <Dialog
+      isRisky
+      title={
+        <>
+          Delete <code>{name}</code>?
+        </>
+      }
+      cancel="Keep it"
+      confirm={confirm}
+      submit={typed === wanted || typed === name ? submit : undefined}
+    >
+      <p>This cannot be undone.</p>
+      {children}
+      <Field
+        label={`To delete it, type ${wanted === name ? 'its name' : `the end of its name: ${wanted}`}`}
+        value={typed}
+        set={setTyped}
+      />
+    </Dialog>
+  );
+}

@@ -1,0 +1,86 @@
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+
+export type Submit = (fields: Readonly<Record<string, string>>) => Promise<unknown>;
+
+interface Props {
+  /** Gets the fields that have a name. What it rejects with is shown above the buttons. */
+  submit: Submit;
+  buttons: ComponentChildren;
+  children?: ComponentChildren;
+}
+
+export function Form({ submit, buttons, children }: Props) {
+  const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: string }>({});
+  function send(event: Event): void {
+    event.preventDefault();
+    if (isBusy) return;
+    setState({ isBusy: true });
+    submit(Object.fromEntries(new FormData(event.target as HTMLFormElement)) as Record<string, string>).then(
+      () => setState({}),
+      ({ message }: Error) => setState({ error: message }),
+    );
+  }
+  return (
+    <form onSubmit={send} aria-busy={isBusy}>
+      {children}
+      <Refusal text={error} />
+      {buttons}
+    </form>
+  );
+}
+
+export function Refusal({ text }: { text: string | undefined }) {
+  return text === undefined ? null : (
+    <p class="refusal" role="alert">
+      {text}
+    </p>
+  );
+}
+
+interface FieldProps {
+  label: string;
+  value: string;
+  set(value: string): void;
+}
+
+export function Field({
+  label,
+  value,
+  set,
+  type = 'text',
+}: FieldProps & { type?: 'text' | 'number' | 'datetime-local' }) {
+  return (
+    <label class="f">
+      {label}
+      <input
+        type={type as 'text'}
+        step={1}
+        value={value}
+        spellcheck={false}
+        autocomplete="off"
+        onInput={({ currentTarget }) => set(currentTarget.value)}
+      />
+    </label>
+  );
+}
+
+export function Choice({
+  label,
+  value,
+  set,
+  of,
+}: FieldProps & { of: readonly (readonly [value: string, text: string])[] }) {
+  return (
+    <label class="f">
+      {label}
+      <select aria-label={label} value={value} onChange={({ currentTarget }) => set(currentTarget.value)}>
+        {of.map(([key, text]) => (
+          <option key={key} value={key}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}

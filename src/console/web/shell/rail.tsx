@@ -1,0 +1,61 @@
+import { useEffect } from 'preact/hooks';
+import { whole } from '../../format.ts';
+import { link } from '../../links.ts';
+import { RAIL } from '../pages/pages.ts';
+import { dialog } from '../parts/dialog.tsx';
+import { Brand } from './brand.tsx';
+import { KeysDialog, PALETTE_KEY } from './keys.tsx';
+import { logOut } from './login.tsx';
+import { Palette } from './palette.tsx';
+import { nextTheme, theme } from './theme.ts';
+import { useShell } from './use-frame.ts';
+
+export function Rail({ current }: { current: string }) {
+  const { name, counts, user, isReadOnly } = useShell();
+  useEffect(() => {
+    // On a phone the pages are a row that scrolls.
+    const row = document.querySelector('nav')!;
+    const here = row.querySelector<HTMLElement>('[aria-current]');
+    if (here !== null) row.scrollLeft = here.offsetLeft - (row.clientWidth - here.offsetWidth) / 2;
+  }, [current]);
+  return (
+    <div class="rail">
+      <Brand />
+      <p class="where">
+        {name}
+        {isReadOnly && ', read-only'}
+      </p>
+      <button type="button" class="find" onClick={() => dialog.set(<Palette />)}>
+        Find anything <kbd>{PALETTE_KEY}</kbd>
+      </button>
+      <nav aria-label="Pages">
+        {[...new Set(RAIL.map(({ section }) => section))].map((section) => (
+          <ul key={section}>
+            {RAIL.filter((entry) => entry.section === section).map(({ page, title, letter }) => (
+              <li key={page}>
+                <a href={link(page)} aria-current={page === current ? 'page' : undefined}>
+                  {title}
+                  {counts[page] ? <span class={page === 'problems' ? 'n act' : 'n'}>{whole(counts[page])}</span> : null}
+                  <kbd>{letter}</kbd>
+                </a>
+              </li>
+            ))}
+          </ul>
+        ))}
+      </nav>
+      <footer>
+        <button type="button" onClick={nextTheme}>
+          Theme: {theme.use().name}
+        </button>
+        <button type="button" onClick={() => dialog.set(<KeysDialog />)}>
+          Keys <kbd>?</kbd>
+        </button>
+        {user !== undefined && (
+          <button type="button" onClick={logOut}>
+            Log out {user}
+          </button>
+        )}
+      </footer>
+    </div>
+  );
+}

@@ -1,0 +1,122 @@
+/** A cluster of cluster.sh with its console, and Chromium to look at it. */
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect } from 'vitest';
+import { findFreePort } from '../../../scripts/cluster/free-port.ts';
+import { createClient, parseEndpoints } from '../../../src/cli/connection-options.ts';
+import type { KafkaClient } from '../../../src/client/kafka-client.ts';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const FLOTILLA = join(ROOT, 'dist/src/flotilla.cjs');
+
+export class Stage {
+  /** Of the console that cluster.sh started. */
+  url = '';
+  bootstrap = '';
+  directory = '';
+  /** As the admin, where there are users. */
+  client!: KafkaClient;
+  #environment = process.env;
+  #browser: Browser | undefined;
+  readonly #consoles: ChildProcess[] = [];
+  readonly #mishaps: string[] = [];
+
+  /** For the tests of a file or a `describe`. Each fails on an error in a page, or a request that leaves the console. */
+  constructor(...startArguments: string[]) {
+    beforeAll(() => this.#start(startArguments));
+    afterEach(async () => {
+      for (const context of this.#browser?.contexts() ?? []) await context.close();
+      expect(this.#mishaps.splice(0)).toEqual([]);
+    });
+    afterAll(() => this.#stop());
+  }
+
+  cluster(...words: string[]): Promise<string> {
+    return this.#run(join(ROOT, 'cluster.sh'), words);
+  }
+
+  flotilla(...words: string[]): Promise<string> {
+    return this.#run(FLOTILLA, words);
+  }
+
+  /** Another one, by `flotilla console`. */
+  async startConsole(...flags: string[]): Promise<{ url: string; child: ChildProcess }> {
+    const child = spawn(FLOTILLA, ['console', '--port', '0', ...flags], {
+      env: this.#environment,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    this.#consoles.push(child);
+    return { url: /http\S+/.exec(`${await once(child.stdout, 'data')}`)![0], child };
+  }
+
+  /** In a window of its own, without cookies or cache. */
+  async open(href: string, url = this.url): Promise<Page> {
+    const page = await (
+      await this.#browser!.newContext({ viewport: { width: 1440, height: 900 }, baseURL: url })
+    ).newPage();
+    page.setDefaultTimeout(45_000);
+    page.on('pageerror', (error) => this.#mishaps.push(`${page.url()}: ${error.stack}`));
+    page.on('console', (line) => /Content.Security.Policy/.test(line.text()) && this.#mishaps.push(line.text()));
+    page.on('request', (request) => new URL(request.url()).origin !== url && this.#mishaps.push(request.url()));
+    await page.goto(href);
+    return page;
+  }
+
+  async #start(startArguments: readonly string[]): Promise<void> {
+    this.directory = mkdtempSync(join(tmpdir(), 'flotilla-console-'));
+    const port = process.env.FLOTILLA_PORT ?? `${await findFreePort(4)}`;
+    const commandConfig = startArguments.includes('--secure')
+      ? join(this.directory, 'secure', 'admin.properties')
+      : undefined;
+    this.bootstrap = `127.0.0.1:${port}`;
+    this.#environment = {
+      ...process.env,
+      FLOTILLA_DIR: this.directory,
+      FLOTILLA_PORT: port,
+      FLOTILLA_BOOTSTRAP_SERVER: this.bootstrap,
+      FLOTILLA_COMMAND_CONFIG: commandConfig,
+    };
+    this.url = /console +(http\S+)/.exec(await this.cluster('start', ...startArguments))![1]!;
+    this.client = createClient({ bootstrapServer: parseEndpoints(this.bootstrap), timeout: 60, commandConfig });
+    this.#browser = await chromium.launch({
+      executablePath: `${execFileSync('sh', ['-c', 'command -v chromium'])}`.trim(),
+    });
+  }
+
+  async #stop(): Promise<void> {
+    for (const child of this.#consoles) child.kill();
+    this.client?.close();
+    await this.#browser?.close();
+    await this.cluster('wipe');
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  async #run(program: string, words: readonly string[]): Promise<string> {
+    return (await promisify(execFile)(program, words, { env: this.#environment })).stdout;
+  }
+}
+
+/** Waits until the page shows the text. */
+export async function sees(page: Page, text: string | RegExp): Promise<void> {
+  await expect.poll(() => page.locator('body').innerText(), { timeout: 45_000, interval: 200 }).toMatch(text);
+}
+
+export async function screenshot(page: Page, name: string): Promise<void> {
+  await page.screenshot({ path: join(ROOT, 'dist/screenshots', `${name}.png`), caret: 'initial' });
+}
+
+/** Presses Tab until the control with this text has the focus. */
+export async function tabTo(page: Page, text: string): Promise<void> {
+  await sees(page, text);
+  for (let presses = 0; presses < 100; presses++) {
+    if (await page.evaluate((wanted) => document.activeElement?.textContent === wanted, text)) return;
+    await page.keyboard.press('Tab');
+  }
+  throw new Error(`Tab does not reach "${text}"`);
+}

@@ -1,0 +1,149 @@
+/** Every page in every state. The states are those of a real cluster; nothing in the browser is mocked. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { commitOffsets } from '../../../src/client/group-positions.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { createTopic } from '../../../src/client/topics.ts';
+import { link, type Query } from '../../../src/console/links.ts';
+import type { PageName } from '../../../src/console/views/views.ts';
+import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
+import { lookOver } from './look-over.ts';
+import { ORDERS, Shop } from './shop.ts';
+import { Stage, sees } from './stage.ts';
+
+/** What a page says in each state. */
+interface Expected extends Record<'empty' | 'normal' | 'huge', string | RegExp> {
+  readonly query?: Query;
+  readonly hugeQuery?: Query;
+}
+
+const LONG_TOPIC = `${'north-coast.warehouse-automation.'.repeat(7)}retry.0`;
+const ODD_GROUP = `</script><b>$& ${'a/../'.repeat(30)}`;
+
+const EXPECTED: Record<PageName, Expected> = {
+  overview: { empty: 'wait for a first record', normal: 'One thing needs you', huge: /29\d others/ },
+  problems: { empty: 'Nothing needs you', normal: 'If nothing is done', huge: 'Checked at' },
+  topics: { empty: 'There are no topics yet', normal: 'stuck for', huge: /1,00\d topics/ },
+  topic: {
+    query: { name: ORDERS },
+    hugeQuery: { name: LONG_TOPIC },
+    empty: 'There is no topic',
+    normal: 'orderId',
+    huge: '{"lines"',
+  },
+  messages: {
+    query: { text: 'held' },
+    hugeQuery: { topic: LONG_TOPIC },
+    empty: 'no topic to read',
+    normal: 'of JSON',
+    huge: '1 MB of JSON',
+  },
+  groups: { empty: 'with its first reader', normal: '1 is stuck', huge: /30\d groups/ },
+  group: {
+    query: { name: 'billing-worker' },
+    hugeQuery: { name: ODD_GROUP },
+    empty: 'There is no group',
+    normal: 'Stuck on partition 3',
+    huge: ODD_GROUP,
+  },
+  brokers: { empty: '3 of 3 up', normal: 'Yes, without an outage', huge: '3 of 3 up' },
+};
+const PAGES = Object.entries(EXPECTED);
+
+const stage = new Stage();
+
+function everyPage(state: 'empty' | 'normal' | 'huge'): void {
+  it.each(PAGES)('%s', async (name, expected) => {
+    const page = await stage.open(link(name, state === 'huge' ? expected.hugeQuery : expected.query));
+    await sees(page, expected[state]);
+    await lookOver(page, `${name}-${state}`);
+  });
+}
+
+describe('empty', () => everyPage('empty'));
+
+describe('with a shop', () => {
+  let shop: Shop;
+  beforeAll(async () => {
+    shop = new Shop(stage);
+    await shop.open();
+  });
+  afterAll(() => shop.close());
+
+  describe('normal', () => everyPage('normal'));
+
+  it('error: every page keeps its data while the brokers are frozen, says so, and recovers', async () => {
+    const pages = [];
+    for (const [name, { query, normal }] of PAGES) {
+      const page = await stage.open(link(name, query));
+      await sees(page, normal);
+      pages.push({ name, page, last: await page.locator('h2').allInnerTexts() });
+    }
+    await shop.stopWriting();
+    await stage.cluster('pause', '1', '2', '3');
+    try {
+      for (const { name, page, last } of pages) {
+        await sees(page, /No broker has answered since .*\s+What you see was true then/);
+        expect(await page.locator('h2').allInnerTexts()).toEqual(expect.arrayContaining(last));
+        await lookOver(page, `${name}-error`);
+      }
+    } finally {
+      await stage.cluster('resume', '1', '2', '3');
+    }
+    for (const { page } of pages) await page.locator('.lost').waitFor({ state: 'detached' });
+  });
+});
+
+describe('loading', () => {
+  let url: string;
+  beforeAll(async () => {
+    await stage.cluster('pause', '1', '2', '3');
+    ({ url } = await stage.startConsole('--timeout', '900'));
+  });
+  afterAll(() => stage.cluster('resume', '1', '2', '3'));
+
+  it.each(PAGES)('%s', async (name, { query }) => {
+    const page = await stage.open(link(name, query), url);
+    await page.getByLabel('Loading').evaluate((bars) => bars.getAnimations()[0]?.finished.then(() => true));
+    expect(await page.locator('main').innerText()).toBe('');
+    await lookOver(page, `${name}-loading`);
+  });
+});
+
+describe('huge', () => {
+  beforeAll(async () => {
+    const { client } = stage;
+    const topics = Array.from({ length: 1000 }, (_, i) => ({
+      name: `shop-${1000 + i}.orders`,
+      numPartitions: 1,
+      replicationFactor: 1,
+      assignments: [],
+      configs: [],
+    }));
+    await client.askController({ api: createTopicsApi, body: { topics, timeoutMs: 60_000 } });
+    await createTopic(client, LONG_TOPIC, { partitions: 250, replicationFactor: 1 });
+    const value = Buffer.from(`{"lines":[${'{"sku":"SKU-100007"},'.repeat(47_700)}{}]}`);
+    await (await Producer.open(client, LONG_TOPIC)).send([{ value, timestamp: Date.now() }]);
+    await commitOffsets(
+      client,
+      ODD_GROUP,
+      Array.from({ length: 250 }, (_, partition) => ({ topic: LONG_TOPIC, partition, offset: 0 })),
+    );
+    await Promise.all(
+      topics
+        .slice(0, 300)
+        .map(({ name }) => commitOffsets(client, `${name}-reader`, [{ topic: name, partition: 0, offset: 0 }])),
+    );
+  });
+
+  everyPage('huge');
+
+  it('walks through a table of which only the rows in view exist', async () => {
+    const page = await stage.open('/topics');
+    await sees(page, EXPECTED.topics.huge);
+    for (let row = 0; row < 60; row++) await page.keyboard.press('j', { delay: 20 });
+    expect(await page.locator('tr:focus').getAttribute('aria-rowindex')).toBe('61');
+    await page.keyboard.press('End');
+    await page.getByLabel('shop-1999.orders').waitFor();
+    expect(await page.locator('tr').count()).toBeLessThan(50);
+  });
+});
