@@ -7,11 +7,12 @@
  */
 import { assert } from '../../../std/assert.ts';
 import type { LogSegment } from './log-segment.ts';
+import { PagePool } from './page-pool.ts';
 
 const PAGE_BYTES_MIN = 4 * 1024;
 const PAGE_BYTES_MAX = 256 * 1024;
 /** Memory of pages kept for reuse. */
-const FREE_BYTES_MAX = 8 * 1024 * 1024;
+const FREE_BYTES_MAX = 16 * 1024 * 1024;
 /** Pages that wait for the disk may take so many times the budget. */
 const OVERFULL_FACTOR = 4;
 /** Pages of a busy partition within its share of the budget. */
@@ -99,8 +100,7 @@ export class TailCache {
   /** Ends of the list of all chunks by age. One that is released leaves it at once: most are while much older ones stay. */
   #oldest: TailChunk | undefined;
   #newest: TailChunk | undefined;
-  readonly #free = new Map<number, Uint8Array[]>();
-  #freeBytes = 0;
+  readonly #free = new PagePool(FREE_BYTES_MAX);
   /** Chunks of each owner. */
   readonly #owners = new Map<TailOwner, number>();
   #awaitingRoom: (() => void)[] = [];
@@ -158,10 +158,7 @@ export class TailCache {
     if (count === 1) this.#owners.delete(owner);
     else this.#owners.set(owner, count - 1);
     if (chunk.shared || chunk.writtenBytes < chunk.usedBytes) return;
-    const free = this.#free.get(page.length);
-    if (free === undefined || this.#freeBytes + page.length > FREE_BYTES_MAX) return;
-    free.push(page);
-    this.#freeBytes += page.length;
+    if (page.length <= PAGE_BYTES_MAX) this.#free.giveBack(page);
   }
 
   /** Lets the oldest pages go until the budget holds. Called after a page was added and after pages were written. */
@@ -207,16 +204,7 @@ export class TailCache {
     if (sizeBytes > PAGE_BYTES_MAX) return Buffer.allocUnsafeSlow(sizeBytes);
     const shareBytes = this.budgetBytes / this.#owners.size / PAGES_PER_OWNER;
     const wantedBytes = Math.min(this.#pageBytesMax, previousPageBytes * 2, shareBytes);
-    const pageBytes = pageClassOf(Math.max(PAGE_BYTES_MIN, sizeBytes, wantedBytes));
-    let free = this.#free.get(pageBytes);
-    if (free === undefined) {
-      free = [];
-      this.#free.set(pageBytes, free);
-    }
-    const page = free.pop();
-    if (page === undefined) return Buffer.allocUnsafeSlow(pageBytes);
-    this.#freeBytes -= pageBytes;
-    return page;
+    return this.#free.take(pageClassOf(Math.max(PAGE_BYTES_MIN, sizeBytes, wantedBytes)));
   }
 }
 
