@@ -17,6 +17,11 @@ export const PARTITIONS_DIRECTORY = 'topics';
 const INDEX_ENTRIES_MIN = 64;
 /** A segment with so many unsynced bytes is synced without waiting for a checkpoint. */
 const SYNC_EARLY_BYTES = 2 * 1024 * 1024;
+/**
+ * The same while no other file is being synced. Partitions that fill at the same pace take turns that way, instead of
+ * being due all at once.
+ */
+const SYNC_IDLE_BYTES = 512 * 1024;
 /** Kafka allows 249 characters for a topic; with partition and replica the name of a directory must not exceed 255. */
 const TOPIC_CHARACTERS_MAX = 200;
 
@@ -79,7 +84,9 @@ export class LogFiles {
     await segment.unsynced.file.write(segment.writtenBytes, pieces);
     for (const piece of pieces) segment.unsyncedBytes += piece.length;
     // A checkpoint that found all of its bytes unsynced would keep the disk from everybody else.
-    if (segment.unsyncedBytes >= SYNC_EARLY_BYTES || this.#resources.files.isCrowded) await this.#syncLog(segment);
+    const { syncs, files } = this.#resources;
+    const dueBytes = syncs.isIdle ? SYNC_IDLE_BYTES : SYNC_EARLY_BYTES;
+    if (segment.unsyncedBytes >= dueBytes || files.isCrowded) await this.#syncLog(segment);
   }
 
   /** Writes what peers say that a `.log` file must have at `position`, and makes it durable; a file that is gone is made anew. */

@@ -11,6 +11,10 @@ export class SyncGate {
     this.#bytesMax = bytesMax;
   }
 
+  get isIdle(): boolean {
+    return this.#bytes === 0;
+  }
+
   /** Runs `sync`, which makes `bytes` durable, when there is room; one that is larger than all the room runs alone. In the order of the calls. */
   async run(bytes: number, sync: () => Promise<void>): Promise<void> {
     const taken = Math.min(bytes, this.#bytesMax);
