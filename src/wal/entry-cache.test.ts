@@ -29,6 +29,32 @@ describe('EntryCache', () => {
     expect([cache.firstIndex(1), cache.firstIndex(2)]).toEqual([5, 5]);
   });
 
+  it('evicts what has served although there is room, but nothing unflushed', () => {
+    const cache = new EntryCache(1e9);
+    cache.append(1, makeEntries(1, 4), 1);
+    cache.append(1, makeEntries(5, 4), 2);
+    cache.evict(1, 2, 1);
+    expect(cache.firstIndex(1)).toBe(3);
+    cache.evict(1, 8, 1);
+    expect(cache.firstIndex(1)).toBe(5);
+    cache.evict(1, 8, 2);
+    expect(cache.bytes).toBe(0);
+  });
+
+  it('still finds its oldest entries after thousands of younger ones have served', () => {
+    const cache = new EntryCache(1e9);
+    cache.append(1, makeEntries(1, 1), 1);
+    for (let index = 1; index <= 5000; index++) {
+      cache.append(2, makeEntries(index, 1), index + 1);
+      cache.trim(index);
+      cache.evict(2, index - 1, index);
+    }
+    expect([cache.firstIndex(1), cache.firstIndex(2)]).toEqual([1, 5000]);
+    cache.budgetBytes = 0;
+    cache.trim(5001);
+    expect(cache.bytes).toBe(0);
+  });
+
   it('keeps unflushed entries that stand where older flushed ones were truncated', () => {
     const cache = new EntryCache(0);
     cache.append(1, makeEntries(1, 10), 1);

@@ -2,6 +2,9 @@
  * Owns the recent tail of every replica's log in memory, under one budget for the broker. It holds the very entries that
  * were appended (bytes are immutable from propose on), so it copies nothing, except small payloads that
  * would pin a much larger buffer. What is not flushed yet is never evicted: no other place can answer for it.
+ *
+ * The budget is for followers that lag. Otherwise entries leave as soon as they have served: V8 frees a buffer that
+ * dies young in passing, and one that grew old only by marking the whole heap.
  */
 import type { LogIndex, Term } from '../std/brands.ts';
 import { ENTRY_KIND, type Entry } from './replica-storage.ts';
@@ -12,6 +15,8 @@ const PIN_FACTOR = 64;
 const SLAB_BYTES = 64 * 1024;
 /** Rough cost of an entry object beside its bytes. */
 const ENTRY_BYTES = 250;
+/** So many notes of appends whose entries are gone are not worth a sweep. */
+const STALE_BATCHES_MAX = 1024;
 
 const EVICTED: Entry = { index: 0 as LogIndex, term: 0 as Term, kind: ENTRY_KIND.noop, payload: [], checksum: 0 };
 
@@ -39,8 +44,12 @@ export class EntryCache {
   /** Appends in order, oldest from `#oldest` on. */
   #batches: Batch[] = [];
   #oldest = 0;
-  /** How many held pieces view each buffer: a buffer costs its whole length once. */
-  readonly #buffers = new Map<ArrayBufferLike, number>();
+  #sweepAt = STALE_BATCHES_MAX;
+  /**
+   * How many held pieces view each buffer: a buffer costs its whole length once. Weak, because the tables that a Map
+   * has outgrown keep their keys alive until the whole heap is marked.
+   */
+  readonly #buffers = new WeakMap<ArrayBufferLike, { pieces: number }>();
   /** Where small payloads are copied to. */
   #slab = new Uint8Array(0);
   #slabUsed = 0;
@@ -110,22 +119,24 @@ export class EntryCache {
     this.#tails.delete(replicaId);
   }
 
+  /** Evicts the flushed entries of a replica up to `index`. */
+  evict(replicaId: number, index: number, flushedLsn: number): void {
+    const tail = this.#tails.get(replicaId);
+    if (tail !== undefined) this.#dropFront(tail, index + 1 - tail.first, flushedLsn);
+  }
+
   /** Evicts the oldest flushed entries until the budget holds. */
   trim(flushedLsn: number): void {
     while (this.#bytes > this.budgetBytes && this.#oldest < this.#batches.length) {
       const batch = this.#batches[this.#oldest]!;
       if (batch.lsn > flushedLsn) break;
       this.#oldest++;
-      this.#dropFront(
-        batch.tail,
-        Math.min(batch.lastIndex + 1 - batch.tail.first, batch.tail.entries.length - batch.tail.skip),
-        flushedLsn,
-      );
+      this.#dropFront(batch.tail, batch.lastIndex + 1 - batch.tail.first, flushedLsn);
     }
-    if (this.#oldest > 1024 && this.#oldest * 2 > this.#batches.length) {
-      this.#batches = this.#batches.slice(this.#oldest);
-      this.#oldest = 0;
-    }
+    if (this.#batches.length < this.#sweepAt) return;
+    this.#batches = this.#batches.slice(this.#oldest).filter(mayHoldEntries);
+    this.#oldest = 0;
+    this.#sweepAt = 2 * this.#batches.length + STALE_BATCHES_MAX;
   }
 
   /** Drops the first `count` entries, up to one that is not flushed: behind a truncation, newer entries have the indexes of older ones. */
@@ -167,23 +178,25 @@ export class EntryCache {
   #account(entry: Entry): void {
     this.#bytes += ENTRY_BYTES;
     for (const { buffer } of entry.payload) {
-      const references = this.#buffers.get(buffer) ?? 0;
-      if (references === 0) this.#bytes += buffer.byteLength;
-      this.#buffers.set(buffer, references + 1);
+      let held = this.#buffers.get(buffer);
+      if (held === undefined) {
+        held = { pieces: 0 };
+        this.#buffers.set(buffer, held);
+      }
+      if (held.pieces++ === 0) this.#bytes += buffer.byteLength;
     }
   }
 
   #release(entry: Entry): void {
     this.#bytes -= ENTRY_BYTES;
     for (const { buffer } of entry.payload) {
-      const references = this.#buffers.get(buffer)! - 1;
-      if (references > 0) this.#buffers.set(buffer, references);
-      else {
-        this.#buffers.delete(buffer);
-        this.#bytes -= buffer.byteLength;
-      }
+      if (--this.#buffers.get(buffer)!.pieces === 0) this.#bytes -= buffer.byteLength;
     }
   }
+}
+
+function mayHoldEntries({ tail, lastIndex }: Batch): boolean {
+  return lastIndex >= tail.first && tail.skip < tail.entries.length;
 }
 
 /** Bytes of an entry's payload. */

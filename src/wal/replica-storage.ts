@@ -150,6 +150,8 @@ export interface ReplicaStorage {
     to: LogIndex,
     maxBytes: number,
   ): readonly Entry[] | Promise<readonly Entry[]>;
+  /** Nobody is expected to read the entries up to `index` again: they leave the cache, and stay in the log. */
+  evictEntries(replicaId: ReplicaId, index: LogIndex): void;
 
   /** Keeps entries ≥ `fromIndex` readable until released, whatever the checkpoint (last step of a catch-up). At most one hold per (replica, holder). */
   hold(replicaId: ReplicaId, holder: string, fromIndex: LogIndex): void;

@@ -374,6 +374,10 @@ export class Wal implements ReplicaStorage {
     return this.#reader.read(replica, from, end, maxBytes);
   }
 
+  evictEntries(replicaId: ReplicaId, index: LogIndex): void {
+    this.#cache.evict(replicaId, index, this.flushedLsn);
+  }
+
   /** Resolves when everything that was moved is flushed; undefined if it is. */
   #moveSettled(): Promise<void> | undefined {
     const lsn = this.#movedLsn;

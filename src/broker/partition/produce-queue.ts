@@ -98,7 +98,8 @@ export class ProduceQueue {
   readonly #metrics: ProduceMetrics;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  readonly #proposed = new Set<Proposed>();
+  /** Oldest first, as most of them end. A Set would keep their bytes alive until the whole heap is marked. */
+  readonly #proposed: Proposed[] = [];
   #inFlightBytes = 0;
   #isScheduled = false;
   /** Until there is room, or the time is known. */
@@ -142,7 +143,7 @@ export class ProduceQueue {
     const deadlineMs = nowMs + Math.max(0, timeoutMs);
     const waiting: Waiting = { batch, deadlineMs, isAnswered: false };
     const isParking = !this.#group.isReady;
-    if (this.#waiting.length === 0 && this.#proposed.size === 0) this.#movedMs = nowMs;
+    if (this.#waiting.length === 0 && this.#proposed.length === 0) this.#movedMs = nowMs;
     const waitingMax = nowMs - this.#movedMs > STUCK_MS ? STUCK_WAITING_BYTES_MAX : WAITING_BYTES_MAX;
     const limit = isParking ? PARKED_BYTES_MAX : waitingMax;
     if (this.#waitingBytes + batch.sizeBytes > limit && this.#waiting.length > 0) {
@@ -271,7 +272,7 @@ export class ProduceQueue {
     const proposed: Proposed = { batches, sizeBytes };
     this.#waitingBytes -= sizeBytes;
     this.#inFlightBytes += sizeBytes;
-    this.#proposed.add(proposed);
+    this.#proposed.push(proposed);
     this.#group.propose(payload, (outcome) => this.#ended(proposed, outcome), {
       requiredFlushes,
       isRefusedOnFullDisk: true,
@@ -281,7 +282,9 @@ export class ProduceQueue {
   }
 
   #ended(proposed: Proposed, outcome: ProposalOutcome): void {
-    assert(this.#proposed.delete(proposed), 'A proposal ends exactly once');
+    const position = this.#proposed.indexOf(proposed);
+    assert(position >= 0, 'A proposal ends exactly once');
+    this.#proposed.splice(position, 1);
     this.#inFlightBytes -= proposed.sizeBytes;
     if (outcome.kind === 'applied') this.#applied(proposed, outcome.result as readonly BatchResult[]);
     else {

@@ -165,6 +165,16 @@ export class RaftCore {
     return progress.caughtUpMs(log.lastIndex, nowMs) < sinceMs;
   }
 
+  /** Up to here no follower waits for entries of this replica. */
+  get replicatedIndex(): LogIndex {
+    const { role, log } = this.#replica;
+    let index = log.lastIndex;
+    if (role.kind === 'leader') {
+      for (const { matchIndex } of role.progress.values()) if (matchIndex < index) index = matchIndex;
+    }
+    return index;
+  }
+
   /** Leader only: highest index that at least `count` voters have flushed, itself included; 0 if not leader. */
   flushedBy(count: number): LogIndex {
     const role = this.#replica.role;

@@ -144,7 +144,11 @@ export class ApplyLoop {
     }
     this.#context.metrics.entriesApplied += entries.length;
     this.#context.metrics.bytesApplied += bytes;
-    if (replica.core !== undefined) this.#context.step(replica, { kind: 'applied', index: replica.appliedIndex });
+    const { core, replicaId, appliedIndex } = replica;
+    if (core !== undefined) {
+      this.#context.step(replica, { kind: 'applied', index: appliedIndex });
+      this.#context.storage.evictEntries(replicaId, logIndex(Math.min(appliedIndex, core.replicatedIndex)));
+    }
     this.#applied(replica);
     return bytes;
   }
