@@ -22,6 +22,7 @@ import { type Cell, type Scale, sleep, type Workload } from './workload.ts';
 import { WORKLOADS } from './workloads/index.ts';
 
 const FSYNC_PORT_OFFSET = 200;
+const EARLIER_PORT_OFFSET = 50;
 /** Of each stretch of load that heats a cluster. */
 const HEAT_SECONDS = 5;
 const AGAIN_MAX = 10;
@@ -38,6 +39,7 @@ interface Options {
   readonly heatSeconds?: number;
   readonly again?: number;
   readonly minutes?: number;
+  readonly earlier?: string;
   readonly peerScript?: string;
   readonly peer: 'default' | 'fsync' | 'both' | 'none';
   readonly fsyncProperty: string;
@@ -80,6 +82,7 @@ const options = new Command()
     wholeNumber(0),
   )
   .option('--minutes <N>', 'no run begins after so many minutes; what is left counts as failed', positiveNumber)
+  .option('--earlier <DIRECTORY>', 'work tree of an earlier version of Flotilla to compare with')
   .option('--peer-script <PATH>', 'script of the system to compare with; without it only Flotilla is measured')
   .addOption(
     new Option('--peer <VARIANT>', 'as it comes, with an fsync before each acknowledgement, both, or only its tools')
@@ -256,6 +259,12 @@ async function kindsOf(directory: string, peerScript: string | undefined): Promi
   const kinds: SystemKind[] = [
     new FlotillaKind({ name: 'Flotilla', directory, port: options.port, properties: options.property }),
   ];
+  if (options.earlier !== undefined) {
+    const repository = resolve(options.earlier);
+    await buildFlotilla(repository);
+    const port = options.port + EARLIER_PORT_OFFSET;
+    kinds.push(new FlotillaKind({ name: 'Earlier', directory, port, properties: options.property, repository }));
+  }
   if (peerScript === undefined) return kinds;
   await runPeerTool(peerScript, ['install']);
   const peer = { script: peerScript, directory };

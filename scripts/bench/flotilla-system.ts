@@ -14,32 +14,32 @@ const PORTS_PER_SLOT = 10;
 const SCRIPT_TIMEOUT_MS = 150_000;
 
 /** Builds what is out of date, once, so that no start that is timed does it. */
-export async function buildFlotilla(): Promise<void> {
-  await run(join(REPOSITORY, 'cluster.sh'), ['help']);
+export async function buildFlotilla(repository = REPOSITORY): Promise<void> {
+  await run(join(repository, 'cluster.sh'), ['help']);
+}
+
+interface FlotillaOptions {
+  readonly name: string;
+  readonly directory: string;
+  readonly port: number;
+  readonly properties: readonly string[];
+  /** The work tree of another version; default: this one. */
+  readonly repository?: string;
 }
 
 export class FlotillaKind implements SystemKind {
   readonly name: string;
   readonly managed = true;
-  readonly #directory: string;
-  readonly #port: number;
-  readonly #properties: readonly string[];
+  readonly #options: FlotillaOptions;
 
-  constructor(options: {
-    readonly name: string;
-    readonly directory: string;
-    readonly port: number;
-    readonly properties: readonly string[];
-  }) {
+  constructor(options: FlotillaOptions) {
     this.name = options.name;
-    this.#directory = options.directory;
-    this.#port = options.port;
-    this.#properties = options.properties;
+    this.#options = options;
   }
 
   create({ nodes, slot }: { readonly nodes: number; readonly slot: number }): System {
-    const directory = join(this.#directory, `${this.name}-${slot}`);
-    return new FlotillaSystem(this.name, directory, this.#port + slot * PORTS_PER_SLOT, nodes, this.#properties);
+    const directory = join(this.#options.directory, `${this.name}-${slot}`);
+    return new FlotillaSystem({ ...this.#options, directory, port: this.#options.port + slot * PORTS_PER_SLOT }, nodes);
   }
 }
 
@@ -51,8 +51,10 @@ class FlotillaSystem implements System {
   readonly #port: number;
   readonly #nodes: number;
   readonly #properties: readonly string[];
+  readonly #repository: string;
 
-  constructor(name: string, directory: string, port: number, nodes: number, properties: readonly string[]) {
+  constructor({ name, directory, port, properties, repository = REPOSITORY }: FlotillaOptions, nodes: number) {
+    this.#repository = repository;
     this.name = name;
     this.dataDirectory = directory;
     this.#port = port;
@@ -99,7 +101,7 @@ class FlotillaSystem implements System {
   async #cluster(...args: string[]): Promise<void> {
     const env = { ...process.env, FLOTILLA_DIR: this.dataDirectory, FLOTILLA_PORT: `${this.#port}` };
     try {
-      await run(process.execPath, [join(REPOSITORY, 'dist', 'scripts', 'cluster.js'), ...args], {
+      await run(process.execPath, [join(this.#repository, 'dist', 'scripts', 'cluster.js'), ...args], {
         env,
         timeout: SCRIPT_TIMEOUT_MS,
         killSignal: 'SIGKILL',

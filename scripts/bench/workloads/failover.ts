@@ -8,6 +8,7 @@ import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../../src/kafka-protocol/records.ts';
 import { untilFirstRecord } from '../first-record.ts';
+import { impatientSockets } from '../impatient-sockets.ts';
 import { type CpuUsage, rssMegabytesOf, usageBetween } from '../machine.ts';
 import { openConnection } from '../raw-client.ts';
 import { type Cell, type Context, type Figure, type Outcome, sleep, type Workload } from '../workload.ts';
@@ -32,6 +33,8 @@ interface Faults {
   /** Of kafkajs. */
   readonly requestTimeoutMs: number;
   readonly metadataMaxAgeMs: number;
+  /** A connection on which a request goes unanswered for so long is closed. */
+  readonly silenceMs?: number;
 }
 
 async function runFaults(context: Context, faults: Faults): Promise<Outcome> {
@@ -49,6 +52,7 @@ async function runFaults(context: Context, faults: Faults): Promise<Outcome> {
     connectionTimeout: 500,
     requestTimeout: faults.requestTimeoutMs,
     retry: { initialRetryTime: 20, maxRetryTime: 100, retries: 400, factor: 0, multiplier: 1 },
+    ...(faults.silenceMs === undefined ? {} : { socketFactory: impatientSockets(faults.silenceMs) }),
   });
   const producer = kafka.producer({ idempotent: false, metadataMaxAge: faults.metadataMaxAgeMs });
   await producer.connect();
@@ -274,6 +278,12 @@ export const failover: Workload = {
         count: scale === 'short' ? 2 : 10,
         requestTimeoutMs: 500,
         metadataMaxAgeMs: 500,
+      }),
+      faultCell('pause-sockets', 'leader frozen, kafkajs with sockets that close after 1 s without an answer', {
+        signal: 'SIGSTOP',
+        count: scale === 'short' ? 2 : 20,
+        ...patient,
+        silenceMs: 1000,
       }),
     ];
   },

@@ -157,7 +157,7 @@ export const restart: Workload = {
           restartCell(CURVE_PARTITIONS, 100),
           restartCell(CURVE_PARTITIONS, 400),
           restartCell(CURVE_PARTITIONS, 1700),
-          { ...restartCell(1100, 1700), roundsMax: 2 },
+          restartCell(1100, 1700),
         ],
 };
 
