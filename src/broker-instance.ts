@@ -480,6 +480,7 @@ export class BrokerInstance {
       firstUsers: firstUsersOf(config),
       needsClusterTime: (image) => image.topics.size > 0,
       log,
+      founders: formed.initialVoters.length,
       replaceAfterMs: config['auto.replace.after.ms'],
       rebalances: config['auto.rebalance.enable'],
       isDiskFull: (broker) => isDiskFull(driver, broker),

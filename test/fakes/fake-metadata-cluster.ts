@@ -187,6 +187,7 @@ export class FakeMetadataCluster {
         hasBucket: true,
       },
       ...(this.#options.authorizes === true ? { authorizer: authorizerOf(stateMachine) } : {}),
+      founders: this.#options.brokers ?? 3,
       replaceAfterMs: this.#options.replaceAfterMs ?? 900_000,
       rebalances: this.#options.rebalances ?? false,
       isDiskFull: () => false,

@@ -27,10 +27,15 @@ export class BrokerStandings {
 
   all(): readonly BrokerStanding[] {
     const { brokers } = this.#options.image();
-    return Array.from(brokers.values(), ({ brokerId, rack }) => ({ brokerId, rack, state: this.#stateOf(brokerId) }));
+    return Array.from(brokers.values(), ({ brokerId, rack }) => ({
+      brokerId,
+      rack,
+      state: this.#stateOf(brokerId),
+      isLive: this.#isLive(brokerId),
+    }));
   }
 
-  isLive(broker: BrokerId): boolean {
+  #isLive(broker: BrokerId): boolean {
     return broker === this.#options.brokerId || this.#options.groups.isBrokerLive(broker);
   }
 
@@ -45,7 +50,7 @@ export class BrokerStandings {
   #stateOf(broker: BrokerId): BrokerStanding['state'] {
     const { image, replaceAfterMs, isDiskFull } = this.#options;
     if (image().drained.has(broker)) return 'leaving';
-    if (this.isLive(broker)) return isDiskFull(broker) ? 'busy' : 'active';
+    if (this.#isLive(broker)) return isDiskFull(broker) ? 'busy' : 'active';
     return this.settledMs(broker) < replaceAfterMs ? 'busy' : 'leaving';
   }
 }

@@ -57,6 +57,8 @@ export interface ClusterServicesOptions {
   beforeDeletion?(topicIds: readonly string[], timeoutMs: number): Promise<void>;
   /** See SecurityFounderOptions. */
   readonly firstUsers?: readonly BootstrapUser[] | undefined;
+  /** How many voters formed the cluster. */
+  readonly founders: number;
   /** auto.replace.after.ms */
   readonly replaceAfterMs: number;
   /** auto.rebalance.enable */
@@ -81,7 +83,7 @@ export class ClusterServices {
   readonly #tasks: readonly BackgroundTask[];
 
   constructor(options: ClusterServicesOptions) {
-    const { broker, groups, stateMachine, clock, timers, random, defaults } = options;
+    const { broker, groups, stateMachine, clock, timers, random, defaults, founders } = options;
     const { brokerId, storeId } = broker;
     const fail = (error: unknown): void => options.fail(error);
     this.registry = new PartitionRegistry({
@@ -112,7 +114,7 @@ export class ClusterServices {
     });
     const { changes } = this.controller;
     const removals = new RemovalReporter({ changes, stateMachine, timers, fail });
-    const reassignment = new Reassignment({ registry, stateMachine, changes, timers, fail });
+    const reassignment = new Reassignment({ cluster: this.controller, groups, changes, timers, fail });
     const standings = new BrokerStandings({
       brokerId,
       groups,
@@ -121,12 +123,13 @@ export class ClusterServices {
       replaceAfterMs: options.replaceAfterMs,
       isDiskFull: (broker) => options.isDiskFull(broker),
     });
-    const membership = metadataMembershipTask({ groups, stateMachine, standings, timers, fail });
+    const membership = metadataMembershipTask({ groups, stateMachine, standings, founders, timers, fail });
     this.mover = new ReplicaMover({
       groups,
       stateMachine,
       changes,
       standings,
+      founders,
       timers,
       log: options.log,
       rebalances: options.rebalances,

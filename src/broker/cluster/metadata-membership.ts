@@ -1,9 +1,9 @@
 /**
- * Who shall be in the metadata group: its voters stay, with three exceptions. A voter whose store was lost is followed by the replica on its broker's new store. One whose broker shall hold nothing, or is gone for
- * long, gives its vote to another broker. And a group of a single voter gets three as soon as there are three brokers. Every other registered broker is a learner. The leader compares and changes; if leadership
- * moves, the next leader goes on.
+ * Who shall be in the metadata group. As many brokers vote as formed the cluster, at least three, as far as there are
+ * that many; every other registered broker is a learner. A voter whose store was lost is followed by the replica on its
+ * broker's new store. One whose broker is drained, or gone for long, gives its vote away. The leader compares and
+ * changes; if leadership moves, the next leader goes on.
  */
-
 import type { Member, Membership } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
@@ -18,11 +18,17 @@ const INTERVAL_MS = 1000;
 /** So many survive the loss of one. */
 const VOTERS_MIN = 3;
 
+export interface MembershipFacts {
+  readonly stateMachine: MetadataStateMachine;
+  readonly standings: BrokerStandings;
+  /** How many voters formed the cluster. */
+  readonly founders: number;
+}
+
 /** The membership to move to; undefined if `current` is right. */
 export function desiredMembership(
   current: Membership,
-  image: Pick<MetadataImage, 'brokers'>,
-  standings: readonly BrokerStanding[],
+  { stateMachine: { image }, standings, founders }: MembershipFacts,
 ): Pick<Membership, 'voters' | 'learners'> | undefined {
   const voters = withActiveVoters(
     current.voters.map((voter) => {
@@ -30,7 +36,8 @@ export function desiredMembership(
       return registration === undefined || registration.storeId === voter.storeId ? voter : memberOf(registration);
     }),
     image,
-    standings,
+    standings.all(),
+    founders,
   );
   const votes = new Set(voters.map((voter) => voter.brokerId));
   const learners = [...image.brokers.values()].filter(({ brokerId }) => !votes.has(brokerId)).map(memberOf);
@@ -46,14 +53,20 @@ function withActiveVoters(
   voters: readonly Member[],
   { brokers }: Pick<MetadataImage, 'brokers'>,
   standings: readonly BrokerStanding[],
+  founders: number,
 ): Member[] {
   const leaving = new Set(standings.filter(({ state }) => state === 'leaving').map(({ brokerId }) => brokerId));
   const staying = voters.filter(({ brokerId }) => !leaving.has(brokerId));
   const free = standings.filter(
     ({ brokerId, state }) => state === 'active' && voters.every((voter) => voter.brokerId !== brokerId),
   );
-  const isSmall = voters.length === 1 && staying.length + free.length >= VOTERS_MIN;
-  const missing = (isSmall ? VOTERS_MIN : voters.length) - staying.length;
+  const count = voterCount(voters.length, staying.length + free.length, founders);
+  const missing = count - staying.length;
+  if (missing < 0) {
+    const live = new Set(standings.filter(({ isLive }) => isLive).map(({ brokerId }) => brokerId));
+    const absence = ({ brokerId }: Member): number => (live.has(brokerId) ? 0 : 1);
+    return staying.toSorted((some, other) => absence(some) - absence(other)).slice(0, count);
+  }
   const racks = new Set(
     standings.filter(({ brokerId }) => staying.some((voter) => voter.brokerId === brokerId)).map(({ rack }) => rack),
   );
@@ -70,6 +83,13 @@ function withActiveVoters(
   return [...voters.filter((voter) => staying.includes(voter) || kept.has(voter)), ...added];
 }
 
+/** An odd number, since one voter more than that survives no further loss. */
+function voterCount(present: number, available: number, founders: number): number {
+  if (available < VOTERS_MIN) return present;
+  const most = Math.min(available, Math.max(founders, VOTERS_MIN));
+  return most % 2 === 1 ? most : most - 1;
+}
+
 function memberOf({ metadataReplicaId, brokerId, storeId }: BrokerRegistration): Member {
   return { replicaId: metadataReplicaId, brokerId, storeId };
 }
@@ -79,17 +99,15 @@ export function sameReplicas(some: readonly Member[], others: readonly Member[])
   return some.length === others.length && others.every((member) => ids.has(member.replicaId));
 }
 
-export interface MetadataMembershipOptions {
+export interface MetadataMembershipOptions extends MembershipFacts {
   readonly groups: Pick<RaftGroups, 'get'>;
-  readonly stateMachine: MetadataStateMachine;
-  readonly standings: BrokerStandings;
   readonly timers: Timers;
   fail(error: unknown): void;
 }
 
 /** Keeps the group's membership as it shall be, while this broker leads it. */
 export function metadataMembershipTask(options: MetadataMembershipOptions): BackgroundTask {
-  const { groups, stateMachine, standings, timers, fail } = options;
+  const { groups, timers, fail } = options;
   return new BackgroundTask({
     timers,
     intervalMs: INTERVAL_MS,
@@ -97,8 +115,8 @@ export function metadataMembershipTask(options: MetadataMembershipOptions): Back
     async run() {
       const group = groups.get(METADATA_GROUP_ID);
       if (group === undefined || group.role !== 'leader' || !group.isReady) return;
-      const desired = desiredMembership(group.membership, stateMachine.image, standings.all());
-      // False: leadership was lost or another change is under way; the next run looks again.
+      const desired = desiredMembership(group.membership, options);
+      // False: leadership was lost or the change made no progress; the next run looks again.
       if (desired !== undefined) await group.changeVoters(desired.voters, desired.learners);
     },
   });

@@ -31,6 +31,7 @@ const standing = (id: number, state: BrokerStanding['state'] = 'active', rack: s
   brokerId: brokerId(id),
   rack,
   state,
+  isLive: true,
 });
 
 function plan(
@@ -97,13 +98,13 @@ describe('nextMoves()', () => {
       ],
     });
     const { moves, stuck } = plan(topics, [standing(1, 'leaving'), standing(2), standing(3, 'busy')]);
-    expect({ moves, stuck }).toEqual({ moves: [], stuck: 2 });
+    expect({ moves, stuck: stuck.length }).toEqual({ moves: [], stuck: 2 });
   });
 
   test('leaves alone what moves already, and what has no leader', () => {
     const topics = topicsOf({ orders: [[1], [1], [1]] });
     const [first] = topics.get('orders')!.partitions;
-    const moving = { ...first!, movedFrom: [brokerId(2)] };
+    const moving = { ...placed(0, [2]), removing: first!.replicas, movedFrom: [brokerId(1)] };
     const orders = { ...topics.get('orders')!, partitions: topics.get('orders')!.partitions.with(0, moving) };
     const planned = nextMoves({
       topics: new Map([['orders', orders]]),
@@ -114,6 +115,15 @@ describe('nextMoves()', () => {
     });
     expect(planned.moves.map(({ partition }) => partition)).toEqual([2]);
     expect(planned.moving).toBe(1);
+  });
+
+  test('turns a partition back that is on its way to a broker that is lost or forgotten', () => {
+    const moving = { ...placed(0, [1, 4]), removing: placed(0, [3]).replicas, movedFrom: [1, 3].map(brokerId) };
+    const topics = new Map([['orders', { ...topicsOf({ orders: [] }).get('orders')!, partitions: [moving] }]]);
+    const others = [standing(1), standing(2), standing(3)];
+    for (const brokers of [others, [...others, standing(4, 'leaving')]]) {
+      expect(plan(topics, brokers, { movingMax: 1 }).moves.map((move) => move.brokerIds)).toEqual([[1, 3]]);
+    }
   });
 
   test('ends with no replica on who leaves, as many replicas as before, each on its own broker, and evenly', () => {

@@ -3,6 +3,7 @@
  * only one replica of a partition moves to make brokers even. Pure: whoever leads the metadata comes to the same.
  */
 import type { BrokerId } from '../../std/brands.ts';
+import { isMoving } from './is-moving.ts';
 import type { PartitionPlacement, TopicImage } from './metadata-image.ts';
 import { loadOf, loadOfTopic, type PlacementLoad } from './placement.ts';
 
@@ -11,6 +12,7 @@ export interface BrokerStanding {
   readonly rack: string | null;
   /** active: may get more. busy: keeps what it has. leaving: shall hold nothing. */
   readonly state: 'active' | 'busy' | 'leaving';
+  readonly isLive: boolean;
 }
 
 export interface Move {
@@ -34,10 +36,10 @@ export interface MovesOptions {
 
 export interface NextMoves {
   readonly moves: readonly Move[];
-  /** On their way already. */
+  /** On their way already, with a leader to take them there. */
   readonly moving: number;
   /** Partitions that nobody can take from a broker that is leaving: too few others. */
-  readonly stuck: number;
+  readonly stuck: readonly PartitionPlacement[];
 }
 
 /** Brokers count as even when they differ by no more than this share of the mean. */
@@ -53,10 +55,11 @@ class Planner {
   readonly #topicLoads = new Map<TopicImage, PlacementLoad>();
   readonly #racks: ReadonlyMap<BrokerId, string>;
   readonly #active: readonly BrokerId[];
-  readonly #leaving: ReadonlySet<BrokerId>;
+  /** Without those that are leaving, or were unregistered. */
+  readonly #staying: ReadonlySet<BrokerId>;
   readonly #moves: Move[] = [];
+  readonly #stuck: PartitionPlacement[] = [];
   #moving = 0;
-  #stuck = 0;
 
   constructor(options: MovesOptions) {
     this.#options = options;
@@ -66,19 +69,20 @@ class Planner {
     const inState = (wanted: BrokerStanding['state']) =>
       options.brokers.filter(({ state }) => state === wanted).map(({ brokerId }) => brokerId);
     this.#active = inState('active');
-    this.#leaving = new Set(inState('leaving'));
+    this.#staying = new Set([...this.#active, ...inState('busy')]);
   }
 
   plan(): NextMoves {
     const resting: [TopicImage, PartitionPlacement][] = [];
+    const moving: [TopicImage, PartitionPlacement][] = [];
     for (const topic of this.#options.topics.values()) {
       for (const partition of topic.partitions) {
-        if (partition.movedFrom !== undefined || partition.removing.length > 0) this.#moving++;
-        else if (this.#options.hasLeader(partition)) resting.push([topic, partition]);
+        if (this.#options.hasLeader(partition)) (isMoving(partition) ? moving : resting).push([topic, partition]);
       }
     }
-    if (this.#leaving.size > 0) for (const [topic, partition] of resting) this.#evacuate(topic, partition);
-    if (this.#options.isSpreading && this.#stuck === 0 && this.#moves.length === 0) this.#spread(resting);
+    this.#moving = moving.length;
+    for (const [topic, partition] of [...resting, ...moving]) this.#evacuate(topic, partition);
+    if (this.#options.isSpreading && this.#stuck.length === 0 && this.#moves.length === 0) this.#spread(resting);
     return { moves: this.#moves, moving: this.#moving, stuck: this.#stuck };
   }
 
@@ -88,24 +92,26 @@ class Planner {
 
   #evacuate(topic: TopicImage, partition: PartitionPlacement): void {
     const before = partition.replicas.map(({ brokerId }) => brokerId);
-    const staying = before.filter((id) => !this.#leaving.has(id));
+    const staying = before.filter((id) => this.#staying.has(id));
     if (staying.length === before.length) return;
     const ofTopic = this.#loadOf(topic);
     const after = [...staying];
     while (after.length < before.length) {
-      const next = this.#best(after, ofTopic, before);
+      const next = this.#best(after, ofTopic, partition);
       if (next === undefined) break;
       after.push(next);
     }
-    if (after.length < before.length) this.#stuck++;
-    else if (!this.#isFull) this.#move(topic, partition, this.#withLeader(after, before[0]!));
+    if (after.length < before.length) this.#stuck.push(partition);
+    // One that is on its way to a broker that is lost has its turn already, and would never give it up.
+    else if (!this.#isFull || isMoving(partition)) this.#move(topic, partition, this.#withLeader(after, before[0]!));
   }
 
-  /** The broker to take one more replica beside those of `others`: on another rack, with little of the topic, with little at all. */
-  #best(others: readonly BrokerId[], ofTopic: PlacementLoad, excluded: readonly BrokerId[]): BrokerId | undefined {
-    const candidates = this.#active.filter((id) => !others.includes(id) && !excluded.includes(id));
+  /** Who takes a replica beside `others`: on another rack, still having one, with little of the topic or at all. */
+  #best(others: readonly BrokerId[], ofTopic: PlacementLoad, { removing }: PartitionPlacement): BrokerId | undefined {
+    const candidates = this.#active.filter((id) => !others.includes(id));
     const cost = (id: BrokerId): readonly number[] => [
       others.filter((other) => this.#racks.get(other) === this.#racks.get(id)).length,
+      removing.some(({ brokerId }) => brokerId === id) ? 0 : 1,
       ofTopic.replicas.get(id) ?? 0,
       this.#load.replicas.get(id) ?? 0,
       id,

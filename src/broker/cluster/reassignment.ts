@@ -1,29 +1,34 @@
 /**
- * Moves the groups that this broker leads to their targets: metadata says who shall hold a partition, the group's own configuration who does; the leader drives the one to the other
- * and reports when it is final. Only then do the replicas that left get their tombstones.
+ * Moves the groups that this broker leads to their targets: metadata says who shall hold a partition, the group's own
+ * configuration who does. The leader drives the one to the other and reports when it is final. Only then do the
+ * replicas that left get their tombstones.
+ *
+ * A report deletes data, so the group must never need those replicas again. Two rules see to that. A leader reports
+ * only a configuration that is committed, and only after a quorum confirmed that it still leads. And a leader reads the
+ * newest metadata before it changes anything, so none that comes after a report pursues an older target.
  */
-
 import type { Member } from '../../raft/core/types.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { BackgroundTask } from './background-task.ts';
 import type { ChangeClient } from './change-client.ts';
+import type { PartitionVersion } from './changes/partition-version.ts';
+import type { Cluster } from './cluster.ts';
+import { isMoving } from './is-moving.ts';
 import type { PartitionPlacement } from './metadata-image.ts';
 import { sameReplicas } from './metadata-membership.ts';
-import type { MetadataStateMachine } from './metadata-state-machine.ts';
-import type { PartitionRegistry } from './partition-registry.ts';
 
-/** A run looks at every partition. What changes triggers one; this is for a leader that is new, or whose change was refused. */
+/** A run looks at every partition. What changes triggers one; this is for changes that failed. */
 const INTERVAL_MS = 3_000;
 const TIMEOUT_MS = 10_000;
 /** Groups changed at a time: each new member is sent a whole partition. */
 const CHANGES_MAX = 8;
-const REPORTS_PER_CHANGE_MAX = 1000;
 
 export interface ReassignmentOptions {
-  readonly registry: PartitionRegistry;
-  readonly stateMachine: MetadataStateMachine;
+  readonly cluster: Pick<Cluster, 'image' | 'partitions' | 'partitionByGroup' | 'liveBrokers' | 'refresh'>;
+  readonly groups: Pick<RaftGroups, 'onLeadersChanged'>;
   readonly changes: ChangeClient;
   readonly timers: Timers;
   fail(error: unknown): void;
@@ -32,7 +37,9 @@ export interface ReassignmentOptions {
 export class Reassignment {
   readonly task: BackgroundTask;
   readonly #options: ReassignmentOptions;
-  readonly #changing = new Set<GroupId>();
+  /** The version of the target that each group is being driven to. */
+  readonly #changing = new Map<GroupId, number>();
+  readonly #unreported: PartitionVersion[] = [];
 
   constructor(options: ReassignmentOptions) {
     this.#options = options;
@@ -42,44 +49,65 @@ export class Reassignment {
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
+    options.groups.onLeadersChanged((groupIds) => {
+      const logs = groupIds.flatMap((groupId) => options.cluster.partitionByGroup(groupId) ?? []);
+      if (logs.some((log) => this.#targetOf(log) !== undefined)) this.task.trigger();
+    });
   }
 
   async #run(): Promise<void> {
-    const { registry, stateMachine, changes } = this.#options;
-    const final: { topicId: string; partition: number; version: number }[] = [];
-    for (const log of registry.all()) {
-      if (log.group.role !== 'leader' || !log.group.isReady) continue;
-      const placement = stateMachine.image.topicById(log.topicId)?.partitions[log.partition];
-      if (placement === undefined) continue;
-      const target = placement.replicas;
-      const { voters, votersOutgoing, learners } = log.group.membership;
-      if (votersOutgoing.length > 0 || learners.length > 0 || !sameReplicas(voters, target)) {
-        this.#change(log, placement);
-      } else if (
-        (placement.removing.length > 0 || placement.movedFrom !== undefined) &&
-        final.length < REPORTS_PER_CHANGE_MAX
-      ) {
-        final.push({ topicId: log.topicId, partition: log.partition, version: placement.version });
-      }
+    const { cluster, changes, fail } = this.#options;
+    const partitions = this.#unreported.splice(0);
+    // If a report is lost, or refused because the target changed, the partition is due again.
+    if (partitions.length > 0)
+      await changes.execute<'replicasFinal'>({ kind: 'replicasFinal', partitions }, TIMEOUT_MS);
+    const due = this.#due().map((log) => ({ log, term: log.group.currentTerm }));
+    if (due.length === 0 || !(await cluster.refresh(TIMEOUT_MS))) return;
+    for (const { log, term } of due) {
+      const target = this.#targetOf(log);
+      if (target !== undefined && log.group.currentTerm === term) this.#drive(log, target).catch(fail);
     }
-    if (final.length === 0) return;
-    // A target that changed meanwhile is refused there; the next run looks again.
-    await changes.execute<'replicasFinal'>({ kind: 'replicasFinal', partitions: final }, TIMEOUT_MS);
   }
 
-  #change(log: PartitionLog, placement: PartitionPlacement): void {
-    if (this.#changing.has(log.groupId) || this.#changing.size >= CHANGES_MAX) return;
-    this.#changing.add(log.groupId);
-    const target = placement.replicas.map(
-      ({ replicaId, brokerId, storeId }): Member => ({ replicaId, brokerId, storeId }),
-    );
-    log.group.changeVoters(target).then(
-      (isFinal) => {
-        this.#changing.delete(log.groupId);
-        // Refused or leadership lost: after the pause. Final: there is something to report, and room for the next.
-        if (isFinal) this.task.trigger();
-      },
-      (error) => this.#options.fail(error),
-    );
+  /** Groups whose target changed on the way, then as many others as there is room for. */
+  #due(): PartitionLog[] {
+    const { cluster } = this.#options;
+    const live = new Set(cluster.liveBrokers());
+    const redirected: PartitionLog[] = [];
+    const promising: PartitionLog[] = [];
+    // They may wait for an absent broker for ever, and must not keep the others waiting.
+    const doubtful: PartitionLog[] = [];
+    for (const log of cluster.partitions()) {
+      const target = this.#targetOf(log);
+      if (target === undefined) continue;
+      if (this.#changing.has(log.groupId)) redirected.push(log);
+      else if (target.replicas.every(({ brokerId }) => live.has(brokerId))) promising.push(log);
+      else doubtful.push(log);
+    }
+    return [...redirected, ...[...promising, ...doubtful].slice(0, Math.max(0, CHANGES_MAX - this.#changing.size))];
+  }
+
+  /** Undefined: another broker leads the group, or it is at rest, or on its way there already. */
+  #targetOf({ group, groupId, topicId, partition }: PartitionLog): PartitionPlacement | undefined {
+    if (group.role !== 'leader' || !group.isReady) return undefined;
+    const target = this.#options.cluster.image.topicById(topicId)?.partitions[partition];
+    if (target === undefined || this.#changing.get(groupId) === target.version) return undefined;
+    const { voters, votersOutgoing, learners } = group.membership;
+    const isThere = votersOutgoing.length === 0 && learners.length === 0 && sameReplicas(voters, target.replicas);
+    return isThere && !isMoving(target) ? undefined : target;
+  }
+
+  async #drive({ group, groupId, topicId, partition }: PartitionLog, target: PartitionPlacement): Promise<void> {
+    const { version, replicas } = target;
+    const term = group.currentTerm;
+    const voters = replicas.map(({ replicaId, brokerId, storeId }): Member => ({ replicaId, brokerId, storeId }));
+    this.#changing.set(groupId, version);
+    const isCommitted = await group.changeVoters(voters);
+    // A leader that removed itself leaves the report to the next one.
+    const isFinal = isCommitted && (await new Promise<boolean>((resolve) => group.readBarrier(resolve)));
+    if (this.#changing.get(groupId) === version) this.#changing.delete(groupId);
+    if (isFinal && group.currentTerm === term && isMoving(target))
+      this.#unreported.push({ topicId, partition, version });
+    if (isCommitted) this.task.trigger();
   }
 }

@@ -92,6 +92,47 @@ describe('ReplicaMover', () => {
     expect(voters(cluster)).toEqual([1, 2, 3]);
   });
 
+  test('takes five votes down to three when brokers leave, never further, and up again when they are back', async () => {
+    const cluster = await FakeMetadataCluster.start({ brokers: 5, tasks: true });
+    for (const broker of [5, 4, 3]) {
+      await ask(cluster, 'drain', { broker });
+      await cluster.time.runFor(5_000);
+      expect(voters(cluster)).toEqual([1, 2, 3]);
+    }
+    expect(await ask(cluster, 'status')).toMatchObject({
+      result: { brokers: expect.arrayContaining([expect.objectContaining({ broker: 3, keepsVote: true })]) },
+    });
+    for (const broker of [3, 4, 5]) await ask(cluster, 'undrain', { broker });
+    await cluster.time.runFor(5_000);
+    expect(voters(cluster)).toEqual([1, 2, 3, 4, 5]);
+  });
+
+  test('leaves a broker empty that an operator gave nothing', async () => {
+    const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances: true });
+    await cluster.time.runFor(5_000);
+    await createTopic(cluster, new Array(12).fill([1, 2]));
+    await cluster.time.runFor(120_000);
+    expect(held(cluster)).toEqual([12, 12, 0]);
+  });
+
+  test('gives a new broker all of its share although the metadata gets another leader half-way', async () => {
+    const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances: true });
+    await createTopic(cluster, new Array(60).fill([1, 2, 3]));
+    cluster.join(4);
+    await cluster.time.runUntilTrue(() => held(cluster)[3]! > 23, 120_000);
+    cluster.network.elect(METADATA_GROUP_ID, brokerId(2));
+    await cluster.time.runFor(60_000);
+    expect(held(cluster)[3]).toBeGreaterThan(40);
+  });
+
+  test('refuses options that name no broker', async () => {
+    const cluster = await FakeMetadataCluster.start({ tasks: true });
+    for (const options of ['', 'null', '{"broker":"1"}']) {
+      const answer = await cluster.broker(1).services.mover.command('drain', options);
+      expect(answer).toMatchObject({ kind: 'refused', message: expect.stringContaining('"broker"') });
+    }
+  });
+
   test('has an answer on the broker that leads the metadata only', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     expect(await cluster.broker(2).services.mover.command('status', '{}')).toEqual({ kind: 'elsewhere' });

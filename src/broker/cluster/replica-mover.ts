@@ -1,21 +1,21 @@
 /**
- * Keeps partitions where they should be, on the broker that leads the metadata: off brokers that are drained or gone for good, and spread over the others when one of them holds next to nothing, as a new one
- * does. A few partitions at a time, each chosen when there is room for it, so that whoever leads next goes on.
+ * Keeps partitions where they should be, on the broker that leads the metadata: off brokers that are drained or gone
+ * for good, and spread over the others when one arrives that holds next to nothing. A few partitions at a time, each
+ * chosen when there is room for it, so that the next leader can go on.
  */
-
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
-import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import { BackgroundTask } from './background-task.ts';
-import type { BrokerStandings } from './broker-standings.ts';
 import type { ChangeClient } from './change-client.ts';
-import type { MetadataStateMachine } from './metadata-state-machine.ts';
+import { desiredMembership, type MembershipFacts } from './metadata-membership.ts';
 import { MOVES_FEATURE_LEVEL, movesLevelRefusal } from './moves-level.ts';
-import { type BrokerStanding, type NextMoves, nextMoves } from './next-moves.ts';
+import { type BrokerStanding, type MovesOptions, nextMoves } from './next-moves.ts';
 import { loadOf } from './placement.ts';
+import { placementStatus } from './placement-status.ts';
 
 const INTERVAL_MS = 3_000;
 const TIMEOUT_MS = 10_000;
@@ -24,11 +24,9 @@ const MOVING_MAX = 8;
 /** A broker that has lived shorter may be one of several that are added, or one that keeps crashing. */
 const SETTLED_MS = 60_000;
 
-export interface ReplicaMoverOptions {
+export interface ReplicaMoverOptions extends MembershipFacts {
   readonly groups: Pick<RaftGroups, 'get' | 'leaderOf'>;
-  readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
-  readonly standings: BrokerStandings;
   readonly timers: Timers;
   readonly log: Log;
   /** auto.rebalance.enable */
@@ -39,7 +37,10 @@ export interface ReplicaMoverOptions {
 export class ReplicaMover {
   readonly task: BackgroundTask;
   readonly #options: ReplicaMoverOptions;
-  #isSpreading = false;
+  #active: ReadonlySet<BrokerId> = new Set();
+  /** Brokers that arrived with less than half of their share. Every broker keeps track, since any may lead next. */
+  readonly #newcomers = new Set<BrokerId>();
+  #isAskedToSpread = false;
 
   constructor(options: ReplicaMoverOptions) {
     this.#options = options;
@@ -58,18 +59,21 @@ export class ReplicaMover {
     const tooEarly = movesLevelRefusal(this.#options.stateMachine.image);
     if (tooEarly !== undefined) return refused(tooEarly.errorMessage!);
     if (name === 'drain' || name === 'undrain') {
-      const { broker } = JSON.parse(options) as { readonly broker: number };
-      const change = { kind: 'drainBroker', brokerId: brokerId(broker), isDrained: name === 'drain' } as const;
+      const broker = brokerIn(options);
+      if (broker === undefined) return refused('The option "broker" must be the id of a broker, as in {"broker":4}');
+      const change = { kind: 'drainBroker', brokerId: broker, isDrained: name === 'drain' } as const;
       const executed = await this.#options.changes.execute<'drainBroker'>(change, TIMEOUT_MS);
       if (executed.kind === 'timedOut') return refused(executed.reason);
       if (executed.result.errorCode !== ErrorCode.NONE) return refused(executed.result.errorMessage!);
     } else if (name === 'rebalance') {
-      this.#isSpreading = true;
+      this.#isAskedToSpread = true;
       this.task.trigger();
     } else if (name !== 'status') {
       return refused(`Brokers of this version have no command "${name}"`);
     }
-    return { kind: 'done', result: this.#status() };
+    const { membership } = this.#options.groups.get(METADATA_GROUP_ID)!;
+    const desired = desiredMembership(membership, this.#options) ?? membership;
+    return { kind: 'done', result: placementStatus(this.#situation(), { membership, desired }) };
   }
 
   get #isLeader(): boolean {
@@ -78,59 +82,52 @@ export class ReplicaMover {
   }
 
   async #run(): Promise<void> {
-    const { stateMachine, standings, changes, log } = this.#options;
-    if (!this.#isLeader || stateMachine.image.featureLevel < MOVES_FEATURE_LEVEL) return;
-    const brokers = standings.all();
-    this.#isSpreading ||= this.#isAnyBare(brokers);
-    if (!this.#isSpreading && brokers.every(({ state }) => state !== 'leaving')) return;
-    const next = this.#plan(brokers);
-    if (next.moves.length === 0) {
-      if (next.moving === 0) this.#isSpreading = false;
+    const { groups, stateMachine, changes, log } = this.#options;
+    if (stateMachine.image.featureLevel < MOVES_FEATURE_LEVEL || groups.leaderOf(METADATA_GROUP_ID) === undefined)
       return;
+    this.#isAskedToSpread &&= this.#isLeader;
+    const situation = this.#situation();
+    this.#noteNewcomers(situation.brokers);
+    const isEvacuating = this.#isLeader && situation.brokers.some(({ state }) => state === 'leaving');
+    if (!situation.isSpreading && !isEvacuating) return;
+    const { moves, moving } = nextMoves(situation);
+    if (situation.isSpreading && moves.length === 0 && moving === 0) {
+      this.#isAskedToSpread = false;
+      this.#newcomers.clear();
     }
-    log.info({ partitions: next.moves.length, moving: next.moving }, 'Partitions are moved to other brokers');
-    await changes.execute<'setReplicas'>({ kind: 'setReplicas', partitions: next.moves }, TIMEOUT_MS);
+    if (moves.length === 0 || !this.#isLeader) return;
+    log.info({ partitions: moves.length, moving }, 'Partitions are moved to other brokers');
+    await changes.execute<'setReplicas'>({ kind: 'setReplicas', partitions: moves }, TIMEOUT_MS);
   }
 
-  #plan(brokers: readonly BrokerStanding[]): NextMoves {
-    const { groups, stateMachine } = this.#options;
-    return nextMoves({
-      topics: stateMachine.image.topics,
-      brokers,
-      hasLeader: ({ groupId }) => groups.leaderOf(groupId) !== undefined,
-      isSpreading: this.#isSpreading,
-      movingMax: MOVING_MAX,
-    });
-  }
-
-  /** Whether a broker that is here to stay has less than half of its share. */
-  #isAnyBare(brokers: readonly BrokerStanding[]): boolean {
-    const { rebalances, standings, stateMachine } = this.#options;
-    const active = brokers.filter(({ state }) => state === 'active');
-    if (!rebalances || active.length < 2) return false;
-    const { replicas } = loadOf(stateMachine.image);
-    const mean = active.reduce((sum, { brokerId }) => sum + (replicas.get(brokerId) ?? 0), 0) / active.length;
-    return active.some(
-      ({ brokerId }) => standings.settledMs(brokerId) >= SETTLED_MS && (replicas.get(brokerId) ?? 0) < mean / 2,
-    );
-  }
-
-  #status(): object {
-    const { stateMachine, standings } = this.#options;
-    const brokers = standings.all();
-    const { moves, moving, stuck } = this.#plan(brokers);
-    const { replicas, leaders } = loadOf(stateMachine.image);
+  #situation(): MovesOptions {
+    const { groups, stateMachine, standings } = this.#options;
     return {
-      isMoving: moving > 0 || moves.length > 0,
-      moving,
-      stuck,
-      brokers: brokers.map(({ brokerId, state }) => ({
-        broker: brokerId,
-        state,
-        isLive: standings.isLive(brokerId),
-        replicas: replicas.get(brokerId) ?? 0,
-        leaders: leaders.get(brokerId) ?? 0,
-      })),
+      topics: stateMachine.image.topics,
+      brokers: standings.all(),
+      hasLeader: ({ groupId }) => groups.leaderOf(groupId) !== undefined,
+      isSpreading: this.#isAskedToSpread || [...this.#newcomers].some((id) => standings.settledMs(id) >= SETTLED_MS),
+      movingMax: MOVING_MAX,
     };
+  }
+
+  /** Only on arrival: a broker that an operator empties by moving its partitions is not filled again behind them. */
+  #noteNewcomers(brokers: readonly BrokerStanding[]): void {
+    const active = brokers.filter(({ state }) => state === 'active').map((broker) => broker.brokerId);
+    const arrived = active.filter((id) => !this.#active.has(id));
+    this.#active = new Set(active);
+    if (!this.#options.rebalances || arrived.length === 0) return;
+    const { replicas } = loadOf(this.#options.stateMachine.image);
+    const mean = active.reduce((sum, id) => sum + (replicas.get(id) ?? 0), 0) / active.length;
+    for (const id of arrived) if ((replicas.get(id) ?? 0) < mean / 2) this.#newcomers.add(id);
+  }
+}
+
+function brokerIn(options: string): BrokerId | undefined {
+  try {
+    const { broker } = JSON.parse(options) as { readonly broker: unknown };
+    return typeof broker === 'number' ? brokerId(broker) : undefined;
+  } catch {
+    return undefined;
   }
 }

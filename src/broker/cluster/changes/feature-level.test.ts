@@ -150,7 +150,7 @@ describe('Unregistering a broker', () => {
     cluster.network.setLive(brokerId(4), false);
     expect(await unregister(cluster, 4)).toMatchObject(refused('holds replicas of 1 partitions, such as orders-0'));
     cluster.network.setLive(brokerId(3), false);
-    expect(await unregister(cluster, 3)).toMatchObject(refused('flotilla cluster drain 3'));
+    expect(await unregister(cluster, 3)).toMatchObject(refused('flotilla drain 3'));
     expect(cluster.broker(1).controller.image.brokers.size).toBe(4);
   });
 });

@@ -1,4 +1,3 @@
-import { assert } from '../../../std/assert.ts';
 import { type BrokerId, replicaId } from '../../../std/brands.ts';
 import type { Outcome } from '../cluster.ts';
 import { readList, writeList } from '../list-codec.ts';
@@ -41,6 +40,7 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
       const placement = topic?.partitions[partition];
       if (topic === undefined || placement === undefined) return 'unknownTopic';
       if (placement.version !== version) return 'conflict';
+      if (brokerIds.length === 0 || new Set(brokerIds).size < brokerIds.length) return 'conflict';
       let nextReplicaId = next.nextReplicaId;
       // A replica that was on its way out still exists: it keeps its id when its broker is asked for again.
       const existing = [...placement.replicas, ...placement.removing];
@@ -51,10 +51,6 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
         const kept = existing.find((replica) => replica.brokerId === id && replica.storeId === storeId);
         replicas.push(kept ?? { replicaId: replicaId(nextReplicaId++), brokerId: id, storeId });
       }
-      assert(
-        replicas.length > 0 && new Set(brokerIds).size === brokerIds.length,
-        'A target names no broker, or one twice',
-      );
       const removing = existing.filter((replica) => !replicas.includes(replica));
       const movedFrom = placement.movedFrom ?? placement.replicas.map((replica) => replica.brokerId);
       const changed = {

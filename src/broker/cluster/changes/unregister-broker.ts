@@ -42,7 +42,7 @@ export const unregisterBroker: ChangeDefinition<UnregisterBroker, Outcome, Regis
 function unregisterRefusal({ state, liveBrokers, membership }: PlanContext, brokerId: BrokerId): string | undefined {
   if (liveBrokers.some((live) => live.brokerId === brokerId)) return `Broker ${brokerId} is alive. Stop it first`;
   if ([...membership.voters, ...membership.votersOutgoing].some((voter) => voter.brokerId === brokerId)) {
-    return `Broker ${brokerId} votes on the cluster's metadata. Drain it first (flotilla cluster drain ${brokerId}), while another broker can take its vote over`;
+    return `Broker ${brokerId} votes on the cluster's metadata. Drain it first (flotilla drain ${brokerId}), while another broker can take its vote over`;
   }
   const held = partitionsOn(state, brokerId);
   if (held.length === 0) return undefined;
