@@ -33,6 +33,7 @@ import { raftReport } from './broker/events/raft-report.ts';
 import { serveTopicSources } from './broker/export/topic-source.ts';
 import { findProblems } from './broker/findings/find-problems.ts';
 import type { Finding } from './broker/findings/finding.ts';
+import { activityOf, RecentActivity } from './broker/findings/recent-activity.ts';
 import { CONSUMER_OFFSETS_TOPIC, GroupCoordinator } from './broker/groups/group-coordinator.ts';
 import { httpAddress, refuseStranger } from './broker/http-access.ts';
 import { brokerLoad } from './broker/metrics/broker-load.ts';
@@ -161,6 +162,7 @@ export class BrokerInstance {
   readonly #space: SpaceWatcher;
   #admin: AdminHttp | undefined;
   #findProblems: (() => readonly Finding[]) | undefined;
+  #activity: RecentActivity | undefined;
   #httpListener: Listener | undefined;
   #formation: ClusterFormation | undefined;
   #peerDirectory: PeerDirectory | undefined;
@@ -719,6 +721,7 @@ export class BrokerInstance {
     await this.#wal?.close();
     await this.#httpListener?.close();
     this.#space.stop();
+    this.#activity?.stop();
     this.#eventLoop.stop();
   }
 
@@ -771,6 +774,7 @@ export class BrokerInstance {
   ): AdminHttp {
     const config = this.#config;
     const wal = this.#wal!.stats;
+    const activity = new RecentActivity(() => activityOf(sources), this.#machine.timers);
     const sources: MetricSources = {
       ...this.#processSources(),
       requests: this.#front.requests,
@@ -791,6 +795,8 @@ export class BrokerInstance {
       memoryPools: () => this.memoryPools(),
       isDiskFull: (broker) => isDiskFull(driver, broker),
       scrub: () => this.#partitions?.scrubber,
+      isDiskStalled: () => driver.isDiskStalled,
+      lastMinute: () => activity.lastMinute(),
       cleaner: () => this.#partitions?.cleaner,
       replacedReplicas: () => services.replacement.replaced,
       barredReplicas: () => this.#driver?.damagedReplicas().length ?? 0,
@@ -800,6 +806,8 @@ export class BrokerInstance {
       tier: this.#remote?.tier,
       lake: this.#lake && lakeSources({ lake: this.#lake, hold: this.#hold!, cluster: services.controller, config }),
     };
+    this.#activity = activity;
+    activity.start();
     this.#findProblems = () => findProblems(sources);
     const registry = createMetricsRegistry(sources);
     return new AdminHttp({

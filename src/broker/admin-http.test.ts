@@ -38,7 +38,7 @@ function addGroup(
   { voters, learners }: { voters: number[]; learners: number[] } = { voters: [1, 2, 3], learners: [] },
 ): void {
   const member = (each: number) => ({ replicaId: replicaId(each), brokerId: brokerId(each), storeId: `${each}` });
-  const membership = { voters: voters.map(member), learners: learners.map(member) };
+  const membership = { voters: voters.map(member), votersOutgoing: [], learners: learners.map(member) };
   groups.push({ groupId: groupId(id), role, isReady: true, membership } as unknown as RaftGroup);
   if (inSync === undefined) return;
   leaders.set(id, {

@@ -4,7 +4,9 @@ import type { Cluster } from './cluster/cluster.ts';
 
 export interface RegisteredBroker {
   readonly id: number;
+  /** Of its first listener. */
   readonly host: string;
+  readonly port: number;
   /** It holds replicas or votes on the metadata, so its absence costs something. */
   readonly isNeeded: boolean;
 }
@@ -16,5 +18,10 @@ export function registeredBrokers(cluster: Cluster, groups: RaftGroups): Registe
   for (const { partitions } of topics.values()) {
     for (const { replicas } of partitions) for (const replica of replicas) needed.add(replica.brokerId);
   }
-  return [...brokers.values()].map(({ brokerId, host }) => ({ id: brokerId, host, isNeeded: needed.has(brokerId) }));
+  return [...brokers.values()].map(({ brokerId, host, port }) => ({
+    id: brokerId,
+    host,
+    port,
+    isNeeded: needed.has(brokerId),
+  }));
 }

@@ -1,73 +1,28 @@
-/** `flotilla cluster drain, undrain, decommission, rebalance`, and `flotilla partitions move`: which brokers hold what. */
-import type { Command } from 'commander';
+/** `flotilla drain, undrain, decommission, rebalance`, `cluster throttle` and `partitions move`: who holds what. */
+import { type Command, InvalidArgumentError } from 'commander';
 import { askController } from '../client/ask-controller.ts';
-import type { KafkaClient } from '../client/kafka-client.ts';
-import { expectNone, RequestError } from '../client/request-error.ts';
-import { alterPartitionReassignmentsApi } from '../kafka-protocol/messages/alter-partition-reassignments.ts';
-import { listPartitionReassignmentsApi } from '../kafka-protocol/messages/list-partition-reassignments.ts';
+import { alterConfigs } from '../client/configs.ts';
+import { isRefusal, type KafkaClient } from '../client/kafka-client.ts';
+import { movePartitions } from '../client/move-partitions.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
-import { placementApi } from '../kafka-protocol/messages/placement.ts';
+import { type BrokerPlacement, type PlacementStatus, placementApi } from '../kafka-protocol/messages/placement.ts';
 import { nodeTimers } from '../node/node-time.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList, wholeNumber } from './option-values.ts';
-import { print, progress } from './terminal.ts';
+import { brokers, capital, counted, print, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
-
-/** What the broker that leads the metadata says. */
-interface Status {
-  readonly isMoving: boolean;
-  readonly moving: number;
-  /** Partitions that no other broker can take. */
-  readonly stuck: number;
-  readonly brokers: readonly {
-    readonly broker: number;
-    readonly state: 'active' | 'busy' | 'leaving';
-    readonly isLive: boolean;
-    /** With those that it is to get. */
-    readonly replicas: number;
-    readonly leaders: number;
-  }[];
-}
 
 const LOOK_MS = 500;
 
 export function addPlacementCommands(program: Command, cluster: Command): void {
-  const command = (name: string, description: string): Command =>
-    addConnectionOptions(cluster.command(name).description(description));
-  const broker = (name: string, description: string): Command =>
-    command(name, description).argument('<BROKER>', 'its id', wholeNumber(0));
-
-  broker('drain', 'moves all partitions of a broker to the others, which get new ones from then on').action(
-    (id: number, options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        await drain(client, id);
-        print(`Broker ${id} holds nothing any more. It gets no partitions until: flotilla cluster undrain ${id}`);
-      }),
-  );
-  broker('undrain', 'lets a broker get partitions again').action((id: number, options: ConnectionOptions) =>
-    withClient(options, async (client) => {
-      await ask(client, 'undrain', { broker: id });
-      print(`Broker ${id} gets partitions again`);
-    }),
-  );
-  broker('decommission', 'drains a broker, waits until it is stopped, and forgets it').action(
-    (id: number, options: ConnectionOptions) =>
-      withClient(options, async (client) => {
-        await drain(client, id);
-        print(`Broker ${id} holds nothing any more. Stop it now`);
-        await untilStatus(client, ({ brokers }) => brokers.find((each) => each.broker === id)?.isLive !== true);
-        await untilUnregistered(client, id);
-        print(`Broker ${id} is no part of the cluster any more`);
-      }),
-  );
-  command('rebalance', 'moves partitions until all brokers hold about as many').action((options: ConnectionOptions) =>
-    withClient(options, async (client) => {
-      await ask(client, 'rebalance', {});
-      const { brokers } = await untilStatus(client, ({ isMoving }) => !isMoving);
-      print(brokers.map(({ broker: id, replicas }) => `Broker ${id} holds ${replicas} replicas`).join('\n'));
-    }),
-  );
-
+  for (const parent of [program, cluster]) addBrokerCommands(parent);
+  addConnectionOptions(
+    cluster.command('throttle').description('limits what each broker sends to replicas that it fills'),
+  )
+    .argument('<MB/S>', 'megabytes a second, or off', rateOrOff)
+    .action((rate: number | 'off', options: ConnectionOptions) =>
+      withClient(options, (client) => throttle(client, rate)),
+    );
   const partitions = program.command('partitions').description('where partitions are kept');
   addConnectionOptions(partitions.command('move').description('gives a partition other brokers'))
     .argument('<TOPIC>')
@@ -78,69 +33,141 @@ export function addPlacementCommands(program: Command, cluster: Command): void {
     );
 }
 
-function ask(client: KafkaClient, command: string, options: object): Promise<Status> {
-  return askController<Status>(client, placementApi, { command, options });
+function addBrokerCommands(parent: Command): void {
+  const command = (name: string, description: string): Command =>
+    addConnectionOptions(parent.command(name).description(description));
+  const forBroker = (name: string, description: string, act: (client: KafkaClient, id: number) => Promise<void>) =>
+    command(name, description)
+      .argument('<BROKER>', 'its id', wholeNumber(0))
+      .action((id: number, options: ConnectionOptions) => withClient(options, (client) => act(client, id)));
+
+  forBroker('drain', 'moves all partitions of a broker to the others', async (client, id) => {
+    await drain(client, id);
+    print(`Broker ${id} holds nothing any more. It gets no partitions until: flotilla undrain ${id}`);
+  });
+  forBroker('undrain', 'lets a broker get partitions again', async (client, id) => {
+    await ask(client, 'undrain', { broker: id });
+    print(`Broker ${id} gets partitions again`);
+  });
+  forBroker('decommission', 'drains a broker, waits until it is stopped, and forgets it', decommission);
+  command('rebalance', 'moves partitions until all brokers hold about as many').action((options: ConnectionOptions) =>
+    withClient(options, rebalance),
+  );
+}
+
+function ask(client: KafkaClient, command: string, options: object = {}): Promise<PlacementStatus> {
+  return askController<PlacementStatus>(client, placementApi, { command, options });
 }
 
 async function drain(client: KafkaClient, id: number): Promise<void> {
   await ask(client, 'drain', { broker: id });
-  await untilStatus(client, (status) => {
-    const replicas = status.brokers.find(({ broker }) => broker === id)?.replicas ?? 0;
-    if (status.moving === 0 && status.stuck > 0 && status.stuck >= replicas) {
-      throw new Error(
-        `Broker ${id} keeps ${replicas} partitions: no other broker can take them. Start another one, or give the topics fewer replicas. To leave it as it is: flotilla cluster undrain ${id}`,
-      );
-    }
-    return replicas === 0 && status.moving === 0;
+  await waitForBroker(client, id, ({ held, stuck, leaderless }) => {
+    if (held === 0) return undefined;
+    const waitsFor = `Broker ${id} still holds ${counted(held, 'partition')}`;
+    if (stuck + leaderless < held) return { waitsFor };
+    const why =
+      stuck > 0
+        ? 'no other broker can take them. Start another one, or give the topics fewer replicas'
+        : 'they have no leader, and flotilla doctor says why';
+    return { waitsFor, obstacle: `Broker ${id} keeps ${counted(held, 'partition')}: ${why}` };
   });
 }
 
-async function untilStatus(client: KafkaClient, isReached: (status: Status) => boolean): Promise<Status> {
-  for (;;) {
-    const status = await ask(client, 'status', {});
-    if (isReached(status)) {
-      progress('');
-      return status;
-    }
-    progress(status.moving === 0 ? 'Waiting' : `${status.moving} partitions are on their way`);
-    await pause();
-  }
-}
-
-/** Its vote on the metadata may still be on its way to another broker. */
-async function untilUnregistered(client: KafkaClient, id: number): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
+async function decommission(client: KafkaClient, id: number): Promise<void> {
+  await drain(client, id);
+  const obstacle = `Broker ${id} must keep running: no other broker can take its vote on the metadata. Start another one`;
+  await waitForBroker(client, id, ({ votes, keepsVote }) =>
+    votes ? { waitsFor: `Broker ${id} gives its vote away`, ...(keepsVote ? { obstacle } : {}) } : undefined,
+  );
+  print(`Broker ${id} holds nothing any more. Stop it now`);
+  await waitForBroker(client, id, ({ isLive }) => (isLive ? { waitsFor: `Broker ${id} still runs` } : undefined));
+  // The controller may change under the request, before or after it took effect.
+  await waitFor(client, async () => {
+    if ((await ask(client, 'status')).brokers.every(({ broker }) => broker !== id)) return undefined;
     try {
-      return await unregister(client, id);
+      await unregister(client, id);
+      return undefined;
     } catch (error) {
-      if (!(error instanceof RequestError) || attempt === 20) throw error;
-      await pause();
+      if (!isRefusal(error)) throw error;
+      return { waitsFor: `Broker ${id} is being unregistered`, obstacle: (error as Error).message };
     }
-  }
-}
-
-async function move(client: KafkaClient, topic: string, partition: number, to: readonly number[]): Promise<void> {
-  const body = { topics: [{ name: topic, partitions: [{ partitionIndex: partition, replicas: to }] }] };
-  const { errorCode, errorMessage, responses } = await client.askController({
-    api: alterPartitionReassignmentsApi,
-    body,
   });
-  expectNone('The move', errorCode, errorMessage);
-  const outcome = responses[0]!.partitions[0]!;
-  expectNone(`Partition ${partition} of ${topic}`, outcome.errorCode, outcome.errorMessage);
-  const asked = { topics: [{ name: topic, partitionIndexes: [partition] }] };
-  for (;;) {
-    const { topics } = await client.ask({ api: listPartitionReassignmentsApi, body: asked });
-    if (topics.length === 0) break;
-    progress(`Partition ${partition} of ${topic} is on its way`);
-    await pause();
-  }
-  progress('');
-  const { topics } = await client.ask({ api: metadataApi, body: { topics: [{ name: topic }] } });
-  const placed = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-  print(`Partition ${partition} of ${topic} is on brokers ${placed?.replicaNodes.join(', ')}`);
+  print(`Broker ${id} is no part of the cluster any more`);
 }
 
-function pause(): Promise<void> {
-  return new Promise((resolve) => nodeTimers.after(LOOK_MS, resolve));
+async function rebalance(client: KafkaClient): Promise<void> {
+  // Asked each time, because a new controller does not know of it.
+  await waitFor(client, async () => {
+    const { isMoving, moving } = await ask(client, 'rebalance');
+    return isMoving ? { waitsFor: `Moving ${counted(moving, 'partition')}` } : undefined;
+  });
+  for (const { broker, replicas, isLive } of (await ask(client, 'status')).brokers.toSorted(
+    (a, b) => a.broker - b.broker,
+  )) {
+    print(`Broker ${broker} holds ${counted(replicas, 'replica')}${isLive ? '' : ', and is away'}`);
+  }
+}
+
+interface Pending {
+  readonly waitsFor: string;
+  /** Why waiting does not help, if things stay as they are. */
+  readonly obstacle?: string;
+}
+
+function waitForBroker(
+  client: KafkaClient,
+  id: number,
+  check: (broker: BrokerPlacement) => Pending | undefined,
+): Promise<void> {
+  return waitFor(client, async () => {
+    const broker = (await ask(client, 'status')).brokers.find((each) => each.broker === id);
+    if (broker === undefined) return undefined;
+    if (broker.state !== 'leaving') throw new Error(`Broker ${id} was undrained meanwhile`);
+    const pending = check(broker);
+    if (pending?.obstacle === undefined) return pending;
+    return { ...pending, obstacle: `${pending.obstacle}. To leave it as it is: flotilla undrain ${id}` };
+  });
+}
+
+/** An obstacle ends the wait only when it has lasted for `--timeout`: the restart of a broker looks like one. */
+async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefined>): Promise<void> {
+  let unhinderedMs = client.clock.monotonicMs();
+  try {
+    for (let pending = await look(); pending !== undefined; pending = await look()) {
+      const nowMs = client.clock.monotonicMs();
+      if (pending.obstacle === undefined) unhinderedMs = nowMs;
+      else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(pending.obstacle);
+      progress(pending.waitsFor);
+      await new Promise<void>((resolve) => nodeTimers.after(LOOK_MS, resolve));
+    }
+  } finally {
+    progress('');
+  }
+}
+
+function rateOrOff(text: string): number | 'off' {
+  if (text === 'off') return text;
+  if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Whole megabytes a second are needed, such as 50, or off.');
+}
+
+async function throttle(client: KafkaClient, rate: number | 'off'): Promise<void> {
+  const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
+  const change = { name: 'leader.replication.throttled.rate', value: rate === 'off' ? null : `${rate * 1e6}` };
+  for (const id of ids) await alterConfigs(client, { kind: 'broker', name: `${id}` }, [change]);
+  print(`${capital(brokers(ids))}: ${rate === 'off' ? 'no limit' : `at most ${rate} MB/s each`} for filling replicas`);
+}
+
+async function move(client: KafkaClient, topic: string, partition: number, replicas: readonly number[]): Promise<void> {
+  progress(`Partition ${partition} of ${topic} is on its way`);
+  await movePartitions(client, topic, [{ partitionIndex: partition, replicas }]).finally(() => progress(''));
+  const { topics } = await client.askController({
+    api: metadataApi,
+    body: { topics: [{ name: topic }], allowAutoTopicCreation: false },
+  });
+  const placed = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.replicaNodes ?? [];
+  const where = `Partition ${partition} of ${topic} is on brokers ${placed.join(', ')}`;
+  if (placed.join() !== replicas.join())
+    throw new Error(`${where}: the move was cancelled, or a target is drained or lost`);
+  print(where);
 }

@@ -21,6 +21,7 @@ const WORSE = new Set([
   'barred-replicas',
   'broker-away',
   'disk-full',
+  'disk-stalled',
   'next-failure-stops-writes',
   'no-controller',
   'no-leader',

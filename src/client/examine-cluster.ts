@@ -1,5 +1,6 @@
 /** What brokers say is wrong, which `flotilla doctor` shows and `flotilla upgrade` heeds. */
 
+import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
@@ -11,6 +12,8 @@ export interface Problem {
   readonly cause: string;
   readonly consequence: string;
   readonly remedy: string;
+  /** Of `broker-away`: which one. */
+  readonly broker?: number;
 }
 
 export async function askDoctor<Answer>(
@@ -20,7 +23,10 @@ export async function askDoctor<Answer>(
   options: object = {},
 ): Promise<Answer> {
   const body = { command, options: Buffer.from(JSON.stringify(options)) };
-  const { errorCode, errorMessage, result } = await client.askBroker(id, { api: doctorApi, body });
+  return doctorResult<Answer>(await client.askBroker(id, { api: doctorApi, body }));
+}
+
+export function doctorResult<Answer>({ errorCode, errorMessage, result }: DecodedResponseOf<typeof doctorApi>): Answer {
   if (errorMessage !== null) throw new Error(errorMessage);
   expectNone('Doctor', errorCode);
   return JSON.parse(Buffer.from(result).toString()) as Answer;

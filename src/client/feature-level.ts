@@ -1,10 +1,12 @@
 /** Raises a cluster to the highest feature level that the broker which is asked knows. */
+import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode, errorName } from '../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { updateFeaturesApi } from '../kafka-protocol/messages/update-features.ts';
 import type { KafkaClient } from './kafka-client.ts';
 
 const FEATURE = 'flotilla.level';
+export const SOFTWARE = { clientSoftwareName: 'flotilla', clientSoftwareVersion: '1' };
 
 export interface FeatureLevels {
   readonly before: number;
@@ -29,8 +31,10 @@ export async function raiseFeatureLevel(client: KafkaClient): Promise<FeatureLev
 
 /** Both are 1 where the broker is of the first release, or no Flotilla. */
 export async function readFeatureLevel(client: KafkaClient): Promise<{ before: number; highest: number }> {
-  const body = { clientSoftwareName: 'flotilla', clientSoftwareVersion: '1' };
-  const { supportedFeatures, finalizedFeatures } = await client.ask({ api: apiVersionsApi, body });
+  return featureLevelsIn(await client.ask({ api: apiVersionsApi, body: SOFTWARE }));
+}
+
+export function featureLevelsIn({ supportedFeatures, finalizedFeatures }: DecodedResponseOf<typeof apiVersionsApi>) {
   return {
     before: finalizedFeatures.find(({ name }) => name === FEATURE)?.maxVersionLevel ?? 1,
     highest: supportedFeatures.find(({ name }) => name === FEATURE)?.maxVersion ?? 1,

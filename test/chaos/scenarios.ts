@@ -11,6 +11,7 @@ import {
   slowDisk,
 } from './nemesis/disk-faults.ts';
 import { fillDisk, fullDisk } from './nemesis/full-disk.ts';
+import { growAndShrink } from './nemesis/grow-and-shrink.ts';
 import { harmExporter, harmServerAndBrokers, harmServerAndExporter } from './nemesis/lake-faults.ts';
 import { sendLargeRequests } from './nemesis/large-requests.ts';
 import { squeezeMemory } from './nemesis/memory-faults.ts';
@@ -276,6 +277,14 @@ export const SCENARIOS: readonly Scenario[] = [
     act: changeMembership,
     nodes: 5,
     ...links,
+  },
+  {
+    name: 'grow-and-shrink',
+    proves: 'From five brokers to three, to five and to three again, while brokers are killed, paused or cut off',
+    act: growAndShrink,
+    nodes: 5,
+    ...links,
+    ...smallFiles,
   },
   {
     name: 'topics',

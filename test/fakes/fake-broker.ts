@@ -67,7 +67,7 @@ export class FakePartition implements PartitionLog {
     this.partition = partition;
     this.group = {
       inSyncBrokers: [brokerId(1)],
-      membership: { voters: [{ replicaId: replicaId(1), brokerId: brokerId(1), storeId: '1' }] },
+      membership: { voters: [{ replicaId: replicaId(1), brokerId: brokerId(1), storeId: '1' }], votersOutgoing: [] },
       readBarrier: (done: (confirmed: boolean) => void) => queueMicrotask(() => done(this.confirms)),
     } as unknown as RaftGroup;
   }
@@ -356,6 +356,7 @@ export class FakeBroker {
       clusterId: 'cluster-1',
       appliedIndex: 1,
       brokers: this.brokers,
+      drained: new Set(),
       topics: this.topics,
       topicById: (id: string) => [...this.topics.values()].find((topic) => topic.topicId === id),
       brokerConfigs: this.brokerConfigs,

@@ -34,11 +34,21 @@ async function run(tree: string, ...words: string[]): Promise<void> {
   console.log(`${tree === older ? 'older' : 'newer'} version, ${words.join(' ')}: ${stdout.trim().split('\n')[0]}`);
 }
 
-/** Both may have the same number, so all are restarted. */
-async function upgrade(): Promise<void> {
-  const words = ['upgrade', '--all', '--bootstrap-server', `127.0.0.1:${PORT}`];
+async function upgrade(...options: string[]): Promise<void> {
+  const words = ['upgrade', ...options, '--bootstrap-server', `127.0.0.1:${PORT}`];
   const { stdout } = await promisify(execFile)(join(newer, 'dist/src/flotilla.cjs'), words, { env: environment });
-  console.log(`flotilla upgrade:\n${stdout}`);
+  console.log(`flotilla upgrade ${options.join(' ')}\n${stdout}`);
+}
+
+function goBack(): Promise<void> {
+  return upgrade('--all', '--restart-command', `'${join(older, 'cluster.sh')}' restart {id}`);
+}
+
+/** The first broker does not start with the older version, and no second one is touched. */
+async function expectNoWayBack(): Promise<void> {
+  const refusal = await goBack().catch((error: { stdout: string; stderr: string }) => error);
+  if (refusal?.stdout.match(/restarts$/gm)?.length !== 1) throw new Error('The older version was not kept out');
+  console.log(`going back after the level was raised:\n${refusal.stdout}${refusal.stderr}`);
 }
 
 /** Writes numbers into a partition until it is told to stop; resolves with how many were acknowledged. */
@@ -111,7 +121,11 @@ try {
     await run(older, 'restart', `${id}`);
   }
   await upgrade();
+  await goBack();
+  await upgrade('--raise');
   await expectLevel(true);
+  await expectNoWayBack();
+  await upgrade();
   isWriting = false;
   const counts = await writers;
   const problem = await check(kafka, counts);

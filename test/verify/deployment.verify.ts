@@ -1,10 +1,10 @@
 /** The files in `deploy/`, as the programs understand them that they are for. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { until } from '../compat/test-cluster.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { kubernetesProperties } from '../support/kubernetes-properties.ts';
@@ -32,12 +32,49 @@ function startBroker(name: string, properties: string, environment: NodeJS.Proce
   return broker;
 }
 
+function singleBroker(host: string): string[] {
+  return [
+    'node.id=1',
+    `log.dirs=${join(folder, 'data')}`,
+    `listeners=PLAINTEXT://${host}:9092`,
+    `raft.listener=${host}:9192`,
+    `http.listener=${host}:9292`,
+    `controller.quorum.voters=1@${host}:9192`,
+  ];
+}
+
 test('systemd understands the unit', () => {
   const unit = readFileSync(join(DEPLOY, 'flotilla.service'), 'utf8');
   const path = join(folder, 'flotilla.service');
   // The command need not be installed here.
   writeFileSync(path, unit.replace('ExecStart=flotilla-broker ', 'ExecStart=/bin/cat '));
   expect(execFileSync('systemd-analyze', ['verify', path], { encoding: 'utf8', stdio: 'pipe' })).toBe('');
+});
+
+test('the steps of the Containerfile, done in folders, give a broker that runs', async () => {
+  const path = join(DEPLOY, 'Containerfile');
+  expect(execFileSync('dockerfile-utils', ['lint', path], { encoding: 'utf8' })).toBe('');
+  const [, building, final] = readFileSync(path, 'utf8').split(/^FROM .*$/m);
+  const [build, image] = [join(folder, 'build'), join(folder, 'image')];
+  mkdirSync(build);
+  for (const [, step, words] of building!.matchAll(/^(COPY|RUN) (.*)$/gm)) {
+    if (step === 'RUN') execFileSync('sh', ['-c', words!], { cwd: build, stdio: 'pipe' });
+    else
+      for (const name of words!.split(' ').slice(0, -1))
+        cpSync(join(DEPLOY, '..', name), join(build, name), { recursive: true });
+  }
+  for (const [, name] of final!.matchAll(/^COPY --from=build \/opt\/flotilla\/(\S+)/gm)) {
+    cpSync(join(build, name!), join(image, name!), { recursive: true });
+  }
+  rmSync(build, { recursive: true });
+  const [flotilla, file] = [join(image, 'dist/src/flotilla.cjs'), join(folder, 'broker.properties')];
+  writeFileSync(file, singleBroker('127.0.92.8').join('\n'));
+  execFileSync(flotilla, ['check', file]);
+  const broker = spawn(flotilla, ['broker', file], { stdio: 'ignore' });
+  onTestFinished(() => void broker.kill('SIGKILL'));
+  await until(async () => (await fetch('http://127.0.92.8:9292/readyz').catch(() => undefined))?.status === 200);
+  broker.kill('SIGTERM');
+  expect(await new Promise((resolve) => broker.once('exit', resolve))).toBe(0);
 });
 
 test('Kubernetes starts all brokers before one is ready, and updates one after the other', async () => {
@@ -95,18 +132,7 @@ test('the brokers of the manifest wait for each other and become ready together'
 
 test('logrotate moves the audit log away, and the broker begins a new one', async () => {
   const log = join(folder, 'audit.log');
-  const broker = startBroker(
-    'audited',
-    [
-      'node.id=1',
-      `log.dirs=${join(folder, 'data')}`,
-      'listeners=PLAINTEXT://127.0.92.9:9092',
-      'raft.listener=127.0.92.9:9192',
-      'http.listener=127.0.92.9:9292',
-      'controller.quorum.voters=1@127.0.92.9:9192',
-      `audit.log.file=${log}`,
-    ].join('\n'),
-  );
+  const broker = startBroker('audited', [...singleBroker('127.0.92.9'), `audit.log.file=${log}`].join('\n'));
   await broker.serves();
   writeFileSync(log, 'an old line\n');
   const rules = readFileSync(join(DEPLOY, 'logrotate.conf'), 'utf8')

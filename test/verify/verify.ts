@@ -55,7 +55,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'kafka-class': 'test/verify/security/install.sh',
     },
   },
-  /** Half a minute. Wants micromamba, openssl and systemd's tools. */
+  /** Two minutes. Wants micromamba, openssl and systemd's tools. */
   deployment: {
     tests: ['deployment.verify.ts'],
     programs: {
@@ -63,6 +63,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'kube-apiserver': KUBERNETES,
       'kube-controller-manager': KUBERNETES,
       kubectl: KUBERNETES,
+      'dockerfile-utils': 'npm install --silent --global --prefix $TOOLS dockerfile-utils@0.16.3',
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
   },
@@ -87,6 +88,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'libfaketime.so': `${unpack('libfaketime')} && cp usr/lib/*/faketime/libfaketimeMT.so.1 bin/libfaketime.so && chmod +x bin/libfaketime.so`,
     },
   },
+  /** Four minutes. Wants a C compiler. */
+  doctor: { tests: ['doctor.verify.ts'], programs: {} },
+  /** Three minutes. Wants a C compiler, and what `security` wants. */
+  membership: { tests: ['membership.verify.ts'], programs: { 'kafka-class': 'test/verify/security/install.sh' } },
   /** Six minutes. Wants a C compiler. */
   'cluster-alerts': {
     tests: ['cluster-alerts.verify.ts'],

@@ -14,7 +14,7 @@ function stage() {
   const leaderless = new Set<number>();
   const lines: string[] = [];
   const group = {
-    membership: { voters: [1, 2, 3].map((id) => ({ brokerId: brokerId(id) })) },
+    membership: { voters: [1, 2, 3].map((id) => ({ brokerId: brokerId(id) })), votersOutgoing: [] },
   } as unknown as RaftGroup;
   const machine = time.machine();
   const watch = new QuorumWatch({

@@ -23,11 +23,10 @@ export function* brokerFindings(sources: Sources): Generator<Finding> {
   yield* processFindings(sources, broker);
 }
 
-function* diskFindings({ disk }: Sources, broker: string): Generator<Finding> {
+function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Finding> {
   const { freeBytes, totalBytes, refusesProduce } = disk();
   const free = `${megabytes(freeBytes)} of ${megabytes(totalBytes)} are free`;
-  const remedy =
-    'Make room: lower retention.ms or retention.bytes of large topics, move partitions away (flotilla cluster drain), or give it a larger disk';
+  const remedy = `Keep less (flotilla topics alter ${largestTopic(cluster) ?? 'TOPIC'} retention.bytes=BYTES), move partitions away (flotilla drain ${cluster.brokerId}), or give it a larger disk`;
   if (refusesProduce) {
     yield {
       code: 'disk-full',
@@ -47,6 +46,14 @@ function* diskFindings({ disk }: Sources, broker: string): Generator<Finding> {
       remedy,
     };
   }
+}
+
+function largestTopic(cluster: Sources['cluster']): string | undefined {
+  const sizes = new Map<string, number>();
+  for (const { topic, sizeBytes } of cluster.partitions()) {
+    if (cluster.image.topics.get(topic)?.isInternal === false) sizes.set(topic, (sizes.get(topic) ?? 0) + sizeBytes);
+  }
+  return [...sizes].sort(([, some], [, other]) => other - some)[0]?.[0];
 }
 
 function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Generator<Finding> {

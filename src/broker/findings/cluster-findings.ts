@@ -4,6 +4,7 @@ import { whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { counted, type Finding, named } from './finding.ts';
+import { partitionsOn } from './partitions-on.ts';
 
 const RESTART_WINDOW_MS = 900_000;
 const RESTARTS_MIN = 3;
@@ -38,19 +39,18 @@ function* absentBrokers({ cluster }: Sources): Generator<Finding> {
   const live = new Set(cluster.liveBrokers());
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
     if (live.has(brokerId)) continue;
-    const held = [...cluster.image.topics.values()].flatMap(({ partitions }) =>
-      partitions.filter(({ replicas }) => replicas.some((replica) => replica.brokerId === brokerId)),
-    ).length;
+    const held = partitionsOn(cluster.image, brokerId).length;
     yield {
       code: 'broker-away',
+      broker: brokerId,
       severity: held > 0 ? 'warning' : 'notice',
       problem: `Broker ${brokerId} (${host}:${port}) is away`,
       cause: 'It does not run, or the others can not reach its Raft port',
       consequence:
         held > 0
-          ? `${counted(held, 'partition')} lack a replica. If there are further brokers, they get these replicas after auto.replace.after.ms`
+          ? `${counted(held, 'partition')} ${verb('lack', held)} a replica. If there are further brokers, they get these replicas after auto.replace.after.ms`
           : 'None: it holds nothing',
-      remedy: `Start it. If it is gone for good: flotilla cluster decommission ${brokerId}`,
+      remedy: `Start it. If it is gone for good: flotilla decommission ${brokerId}`,
     };
   }
 }
@@ -83,19 +83,28 @@ function* olderBrokers({ cluster, groups }: Sources): Generator<Finding> {
   yield {
     code: 'versions-differ',
     severity: 'notice',
-    problem: `Broker${older.length === 1 ? '' : 's'} ${older.sort((a, b) => a - b).join(', ')} run${older.length === 1 ? 's' : ''} an older version than the others`,
+    problem: `Broker${older.length === 1 ? '' : 's'} ${older.sort((a, b) => a - b).join(', ')} ${verb('run', older.length)} an older version than the others`,
     cause: `An upgrade is not finished: others know feature level ${highest}`,
     consequence: `The cluster stays at feature level ${cluster.image.featureLevel}`,
-    remedy: 'Restart with the new version, one after the other; then flotilla cluster raise',
+    remedy: 'Finish it with the new version: flotilla upgrade',
   };
 }
 
 function* leaderless({ cluster, groups }: Sources): Generator<Finding> {
+  const isThere = isLive({ cluster, groups });
   const byCause = new Map<string, string[]>();
-  for (const log of cluster.partitions()) {
-    if (groups.leaderOf(log.groupId) !== undefined) continue;
-    const remedy = whatElects(log.group.membership, isLive({ cluster, groups }));
-    byCause.set(remedy, [...(byCause.get(remedy) ?? []), nameOf(log)]);
+  for (const { name, partitions } of cluster.image.topics.values()) {
+    for (const { partition, groupId, replicas, removing } of partitions) {
+      if (groups.leaderOf(groupId) !== undefined) continue;
+      const holders = [...replicas, ...removing];
+      const own = cluster.partition(name, partition)?.group.membership;
+      // A broker with a replica knows better who votes, unless all of them are away.
+      if (own === undefined && holders.some(({ brokerId }) => isThere(brokerId))) continue;
+      const remedy = whatElects(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
+      const names = byCause.get(remedy) ?? [];
+      names.push(`${name}-${partition}`);
+      byCause.set(remedy, names);
+    }
   }
   for (const [remedy, names] of byCause) {
     yield {
@@ -129,7 +138,7 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     yield {
       code: 'too-few-replicas',
       severity: 'critical',
-      problem: `${counted(refusing.length, 'partition')} of broker ${cluster.brokerId} take no records: ${names(refusing)}`,
+      problem: `${counted(refusing.length, 'partition')} of broker ${cluster.brokerId} ${verb('take', refusing.length)} no records: ${names(refusing)}`,
       cause: `${missing(refusing)}, and fewer are left than min.insync.replicas asks for`,
       consequence: 'Producers get NOT_ENOUGH_REPLICAS until enough are back',
       remedy: 'Start these brokers, or lower min.insync.replicas of the topics for as long',
@@ -141,7 +150,7 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     yield {
       code: 'next-failure-stops-writes',
       severity: 'warning',
-      problem: `${counted(atLimit.length, 'partition')} of broker ${cluster.brokerId} take no records if one more replica falls behind: ${names(atLimit)}`,
+      problem: `${counted(atLimit.length, 'partition')} of broker ${cluster.brokerId} ${verb('take', atLimit.length)} no records if one more replica falls behind: ${names(atLimit)}`,
       cause: missing(atLimit),
       consequence: 'The next broker that fails or restarts stops their producers',
       remedy: 'Restart no other broker until these are in sync again: flotilla cluster status',
@@ -150,9 +159,9 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     yield {
       code: 'replicas-behind',
       severity: 'notice',
-      problem: `${counted(short.length, 'partition')} of broker ${cluster.brokerId} lack a replica in sync: ${names(short)}`,
+      problem: `${counted(short.length, 'partition')} of broker ${cluster.brokerId} ${verb('lack', short.length)} a replica in sync: ${names(short)}`,
       cause: missing(short),
-      consequence: 'They go on. Who is back is filled by itself',
+      consequence: 'They go on. A replica that is back catches up by itself',
       remedy: 'Wait for it: flotilla cluster status',
     };
   }
@@ -160,6 +169,10 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
 
 function isLive({ cluster, groups }: Sources): (broker: Parameters<Sources['groups']['isBrokerLive']>[0]) => boolean {
   return (broker) => broker === cluster.brokerId || groups.isBrokerLive(broker);
+}
+
+function verb(plural: string, subjects: number): string {
+  return subjects === 1 ? `${plural}s` : plural;
 }
 
 function capital(text: string): string {

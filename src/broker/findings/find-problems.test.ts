@@ -41,6 +41,8 @@ function healthy() {
     scrub: (): ScrubFacts | undefined => undefined,
     cleaner: () => undefined,
     barredReplicas: () => 0,
+    isDiskStalled: () => false,
+    lastMinute: () => ({ counts: {}, produceErrors: {} }),
     plaintextLinks: () => 0,
     listeners: {
       certificates: [],
@@ -55,6 +57,19 @@ function healthy() {
 const codes = (sources: ProblemSources): string[] => findProblems(sources).map(({ code }) => code);
 
 describe('findProblems()', () => {
+  test.each([
+    [{ slowFlushes: 3, stalls: 1, linksBroken: 2, commits: 10_000, slowCommits: 100 }, []],
+    [{ commits: 200, slowCommits: 100 }, ['slow-replication']],
+    [{ commits: 200, slowCommits: 100, slowFlushes: 50 }, ['slow-flushes']],
+    [{ stalls: 9, linksBroken: 9 }, ['stalls', 'links-break']],
+    [
+      { damageFound: 1, logLinesDropped: 1, connectionsRefused: 1 },
+      ['log-dropped', 'connections-refused', 'damage-found'],
+    ],
+  ])('judges a minute with %j', (counts, expected) => {
+    expect(codes({ ...healthy().sources, lastMinute: () => ({ counts, produceErrors: {} }) })).toEqual(expected);
+  });
+
   test('finds nothing where nothing is wrong', () => {
     expect(findProblems(healthy().sources)).toEqual([]);
   });

@@ -10,6 +10,8 @@ export interface Finding {
   /** What happens if nobody does anything. */
   readonly consequence: string;
   readonly remedy: string;
+  /** Of `broker-away`: which one. */
+  readonly broker?: number;
 }
 
 const SEVERITIES = ['critical', 'warning', 'notice'] as const;
@@ -19,9 +21,13 @@ export function bySeverity(some: Finding, other: Finding): number {
   return SEVERITIES.indexOf(some.severity) - SEVERITIES.indexOf(other.severity);
 }
 
-/** `orders-0, orders-3 and 5 more` */
+/** `orders-0, orders-3 and 5 more`. Internal topics come last: people know their own. */
 export function named(names: readonly string[], most = 5): string {
-  const shown = names.slice(0, most).join(', ');
+  const isInternal = (name: string): number => Number(name.startsWith('__'));
+  const shown = names
+    .toSorted((some, other) => isInternal(some) - isInternal(other))
+    .slice(0, most)
+    .join(', ');
   return names.length <= most ? shown : `${shown} and ${names.length - most} more`;
 }
 

@@ -166,6 +166,23 @@ export interface ListenerSources {
   wallMs(): number;
 }
 
+type Counted =
+  | 'slowFlushes'
+  | 'commits'
+  | 'slowCommits'
+  | 'stalls'
+  | 'linksBroken'
+  | 'damageFound'
+  | 'connectionsRefused'
+  | 'logLinesDropped';
+
+/** Events within some time; what is absent did not happen. */
+export interface Activity {
+  readonly counts: Readonly<Partial<Record<Counted, number>>>;
+  /** Batches that were refused for good, by the name of the error. */
+  readonly produceErrors: Readonly<Record<string, number>>;
+}
+
 /** What there is from the first moment of a broker on. */
 export interface ProcessSources {
   process(): ProcessFacts;
@@ -193,6 +210,8 @@ export interface MetricSources extends ProcessSources {
   memoryPools(): Iterable<MemoryPool>;
   /** Of any broker, as this one was told. */
   isDiskFull(broker: BrokerId): boolean;
+  isDiskStalled(): boolean;
+  lastMinute(): Activity;
   /** Undefined until there are partitions. */
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;

@@ -1,0 +1,87 @@
+/**
+ * How long producers wait while the partitions that they write to move: `tsx scripts/bench/moves.ts`, against a cluster
+ * of four brokers or more. In each round every partition gives up its first replica, the leader, for a new one.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { addConnectionOptions, type ConnectionOptions, withClient } from '../../src/cli/connection-options.ts';
+import { positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
+import type { KafkaClient } from '../../src/client/kafka-client.ts';
+import { movePartitions } from '../../src/client/move-partitions.ts';
+import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
+import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
+import { fill } from './fill.ts';
+import { Histogram } from './histogram.ts';
+import { type Lane, LeaderLanes } from './leader-lanes.ts';
+import { openLoop } from './open-loop.ts';
+import { createTopic, leadersOf, RETRY_BACKOFF_MS } from './raw-client.ts';
+
+const TOPIC = 'bench-moves';
+const PARTITIONS = 8;
+const TOPIC_GIGABYTES = 2;
+const RECORDS_PER_SECOND = 400;
+const WARM_UP_MS = 3_000;
+
+const options = addConnectionOptions(new Command('moves'))
+  .option('--rounds <N>', `each moves ${TOPIC_GIGABYTES} GB`, wholeNumber(0), 5)
+  .option('--rest <SECONDS>', 'how long to measure before anything moves', positiveNumber, 20)
+  .parse()
+  .opts<ConnectionOptions & { rounds: number; rest: number }>();
+const server = options.bootstrapServer[0]!;
+
+/** Open loop. A record counts from when it was due, with its retries. */
+async function measure(name: string, during: Promise<unknown>): Promise<void> {
+  const records = encodeRecordBatch([{ timestamp: Date.now(), value: Buffer.alloc(1024, 'x') }]);
+  const lanes: Lane[] = [];
+  const leaders = await LeaderLanes.open(await leadersOf(server, TOPIC), {
+    topic: TOPIC,
+    onLane: (lane) => lanes.push(lane),
+    onFailure: (error) => console.error(error),
+  });
+  const waits = new Histogram();
+  const send = async (index: number, dueMs: number): Promise<void> => {
+    const body = { acks: -1, timeoutMs: 30_000, topicData: [{ name: TOPIC, partitionData: [{ index, records }] }] };
+    for (;;) {
+      const { connection } = lanes.find(({ partitions }) => partitions.includes(index)) ?? lanes[0]!;
+      const { errorCode } = (await connection.request(produceApi, 7, body)).responses[0]!.partitionResponses[0]!;
+      if (errorCode === 0) return waits.record(performance.now() - dueMs);
+      leaders.refused(errorCode);
+      await sleep(RETRY_BACKOFF_MS);
+    }
+  };
+  let isOver = false;
+  void during.then(() => {
+    isOver = true;
+  });
+  const sent: Promise<void>[] = [];
+  while (!isOver) {
+    const second = { perSecond: RECORDS_PER_SECOND, total: RECORDS_PER_SECOND };
+    await openLoop(second, (index, dueMs) => sent.push(send(index % PARTITIONS, dueMs)));
+  }
+  await Promise.all(sent);
+  leaders.close();
+  const figures = Object.entries(waits.quantiles()).map(([key, ms]) => `${key.slice(0, -2)} ${ms.toFixed(1)} ms`);
+  console.log(`${name}, ${sent.length / RECORDS_PER_SECOND} s: ${figures.join(', ')}`);
+}
+
+async function rotate(client: KafkaClient): Promise<void> {
+  for (let round = 0; round < options.rounds; round++) {
+    const { brokers, topics } = await client.metadata([TOPIC]);
+    const targets = topics[0]!.partitions.map(({ partitionIndex, replicaNodes }) => {
+      const free = brokers.find(({ nodeId }) => !replicaNodes.includes(nodeId));
+      if (free === undefined) throw new Error('Four brokers are needed: ./cluster.sh start --nodes 4');
+      return { partitionIndex, replicas: [...replicaNodes.slice(1), free.nodeId] };
+    });
+    await movePartitions(client, TOPIC, targets);
+  }
+}
+
+await withClient(options, async (client) => {
+  if ((await client.metadata(null)).topics.every(({ name }) => name !== TOPIC)) {
+    const leaders = await createTopic(server, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
+    await fill({ ...leaders, topic: TOPIC }, TOPIC_GIGABYTES * 1e9);
+  }
+  await measure('warming up', sleep(WARM_UP_MS));
+  await measure('at rest', sleep(options.rest * 1000));
+  await measure(`moving ${options.rounds * TOPIC_GIGABYTES} GB`, rotate(client));
+});

@@ -1,0 +1,16 @@
+import type { BrokerId } from '../../std/brands.ts';
+import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
+
+/** The names of the partitions that a broker shall hold, sorted. */
+export function partitionsOn(
+  { topics }: Pick<MetadataImage, 'topics'>,
+  broker: BrokerId,
+  counts: (partition: PartitionPlacement) => boolean = () => true,
+): string[] {
+  const names = [...topics.values()].flatMap(({ name, partitions }) =>
+    partitions
+      .filter((each) => each.replicas.some(({ brokerId }) => brokerId === broker) && counts(each))
+      .map(({ partition }) => `${name}-${partition}`),
+  );
+  return names.sort();
+}

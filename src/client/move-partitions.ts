@@ -1,0 +1,33 @@
+import { alterPartitionReassignmentsApi } from '../kafka-protocol/messages/alter-partition-reassignments.ts';
+import { listPartitionReassignmentsApi } from '../kafka-protocol/messages/list-partition-reassignments.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
+
+export interface PartitionTarget {
+  readonly partitionIndex: number;
+  /** The preferred leader first. */
+  readonly replicas: readonly number[];
+}
+
+const codeOf = ({ errorCode }: { readonly errorCode: number }): number => errorCode;
+
+/** Resolves when the partitions are at rest again. */
+export async function movePartitions(
+  client: KafkaClient,
+  name: string,
+  partitions: readonly PartitionTarget[],
+): Promise<void> {
+  const body = { topics: [{ name, partitions }] };
+  const answer = await client.askController({ api: alterPartitionReassignmentsApi, body, codeOf });
+  expectNone('The move', answer.errorCode, answer.errorMessage);
+  for (const { partitionIndex, errorCode, errorMessage } of answer.responses.flatMap((each) => each.partitions)) {
+    expectNone(`Partition ${partitionIndex} of ${name}`, errorCode, errorMessage);
+  }
+  const asked = { topics: [{ name, partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex) }] };
+  for (;;) {
+    const moving = await client.askController({ api: listPartitionReassignmentsApi, body: asked, codeOf });
+    expectNone('The move', moving.errorCode, moving.errorMessage);
+    if (moving.topics.length === 0) return;
+    await client.pause();
+  }
+}

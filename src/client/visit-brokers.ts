@@ -1,0 +1,64 @@
+/** Asks each broker once, at its own address, what it says of itself and of the cluster. */
+import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
+import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
+import { doctorResult, type Problem } from './examine-cluster.ts';
+import { featureLevelsIn, SOFTWARE } from './feature-level.ts';
+import { type Endpoint, isRefusal, type KafkaClient, type Metadata } from './kafka-client.ts';
+
+export interface BrokerStatus {
+  readonly nodeId: number;
+  readonly version: string;
+  readonly session: number;
+  readonly ready: boolean;
+  readonly reason?: string;
+  readonly controllerId: number | null;
+  readonly liveBrokers: readonly number[];
+  /** All that are registered. */
+  readonly brokers: readonly (Endpoint & { readonly id: number; readonly isNeeded: boolean })[];
+}
+
+export interface Visit extends Endpoint {
+  readonly id: number;
+  /** Why there was no answer. */
+  readonly failure?: string;
+  readonly highestLevel?: number;
+  /** Absent without an answer, and where the broker is too old to say it. */
+  readonly status?: BrokerStatus;
+  readonly problems: readonly Problem[];
+}
+
+/** Older versions close the connection when they are asked for a diagnosis. */
+const DOCTOR_LEVEL = 7;
+
+/** Visits the `listed` brokers, and then those that these miss. */
+export async function visitBrokers(client: KafkaClient, listed: Metadata['brokers']): Promise<readonly Visit[]> {
+  const visits = await Promise.all(listed.map(({ nodeId, host, port }) => visit(client, nodeId, { host, port })));
+  const registered = visits.find(({ status }) => status !== undefined)?.status?.brokers ?? [];
+  // Only the first listener of a broker is registered. Credentials for another one do not belong there.
+  const isOwnListener = registered.some((each) =>
+    listed.some(({ host, port }) => host === each.host && port === each.port),
+  );
+  const missed = isOwnListener ? registered.filter(({ id }) => listed.every(({ nodeId }) => nodeId !== id)) : [];
+  visits.push(...(await Promise.all(missed.map(({ id, host, port }) => visit(client, id, { host, port })))));
+  return visits.sort((some, other) => some.id - other.id);
+}
+
+async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promise<Visit> {
+  const silent = { id, ...endpoint, problems: [] };
+  const ask = async <Answer>(command: string): Promise<Answer> => {
+    const body = { command, options: Buffer.from('{}') };
+    return doctorResult<Answer>(await client.askOnce(endpoint, { api: doctorApi, body }, client.timeoutMs));
+  };
+  try {
+    const versions = await client.askOnce(endpoint, { api: apiVersionsApi, body: SOFTWARE }, client.timeoutMs);
+    const highestLevel = featureLevelsIn(versions).highest;
+    if (highestLevel < DOCTOR_LEVEL) return { ...silent, highestLevel };
+    const status = await ask<BrokerStatus>('status');
+    if (status.nodeId !== id) return { ...silent, failure: `Broker ${status.nodeId} answers at its address` };
+    const { problems } = await ask<{ problems: readonly Problem[] }>('problems');
+    return { ...silent, highestLevel, status, problems };
+  } catch (error) {
+    if (isRefusal(error)) throw error;
+    return { ...silent, failure: (error as Error).message };
+  }
+}
