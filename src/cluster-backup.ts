@@ -14,6 +14,8 @@ import { decodeMetadataState, encodeMetadataState } from './broker/cluster/metad
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { isInBackup } from './broker/config/topic-config.ts';
 import { BackupReplica } from './broker/partition/backup-replica.ts';
+import { TRANSACTION_STATE_TOPIC } from './broker/transactions/transaction-coordinator.ts';
+import { withoutCommits } from './broker/transactions/without-commits.ts';
 import type { RaftGroups } from './raft/raft-group.ts';
 import type { OpenStore } from './restore/restore-source.ts';
 import { brokerId, METADATA_GROUP_ID } from './std/brands.ts';
@@ -114,6 +116,10 @@ function clusterSource(options: ClusterBackupOptions): ClusterSource {
       const answer = await groups.request(brokerId(broker), serviceOf(kind), encodeMessage(question), timeoutMs);
       return decodeMessage<Questions[Kind]['answer']>(answer);
     },
+    withoutCommits(hold, work) {
+      const brokers = cluster.image.topics.has(TRANSACTION_STATE_TOPIC) ? cluster.liveBrokers() : [];
+      return withoutCommits(groups, { ...hold, brokers }, work);
+    },
     async noteOwner(owner) {
       if (owner.number <= (cluster.image.ownership.owner?.number ?? 0)) return;
       await cluster.changes.execute<'ownerFound'>({ kind: 'ownerFound', owner }, CHANGE_TIMEOUT_MS);
@@ -164,6 +170,7 @@ function capture(state: MetadataState): MetadataCapture {
           partition,
           topic: name,
           isCoordinator: isInternal,
+          decidesTransactions: name === TRANSACTION_STATE_TOPIC,
           isBeingRestored: state.restoredTopics.get(topicId)?.isComplete === false,
         })),
       ),

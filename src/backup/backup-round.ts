@@ -4,6 +4,7 @@
  *
  * The order makes a point consistent. First the coordinators are captured, whose states speak of records: committed offsets of groups.
  * Then all logs, each with everything that was acknowledged before: so no offset is beyond the end of its log. At last the metadata.
+ * No transaction is committed in between, so each one is in all of its partitions or in none.
  */
 
 import type { Environment } from '../std/environment.ts';
@@ -19,6 +20,9 @@ import { extentsOf, newestTiered } from './tiered-extents.ts';
 /** How long a partition is looked for that was there in the last round. */
 const SEARCH_MS = 5_000;
 const SEARCH_PAUSE_MS = 200;
+/** How long commits of transactions wait at most, and if that was too short. */
+const HOLD_MS = 250;
+const SECOND_HOLD_MS = 2_000;
 const CAPTURE_TIMEOUT_MS = 10_000;
 const UPLOAD_TIMEOUT_MS = 300_000;
 /** States that are uploaded again in one round only because their packs are old. */
@@ -100,10 +104,7 @@ export class BackupRound {
   async run(): Promise<RoundResult> {
     const { cluster, last, fingerprint: previous, settled, isWanted } = this.#options;
     const startedMs = cluster.nowMs();
-    await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => isCoordinator));
-    // Asked again: offsets may have been committed for a topic that is new.
-    await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));
-    const metadata = await this.#metadata();
+    const metadata = await this.#captureAll(HOLD_MS);
     const fingerprint = metadata.fingerprint();
     const existing = new Set(metadata.partitions.map(nameOf));
     const uploaded = await this.#upload(existing, metadata.featureLevel >= TIERED_FEATURE_LEVEL);
@@ -128,6 +129,26 @@ export class BackupRound {
       rows,
     };
     return { ...result, point };
+  }
+
+  async #captureAll(limitMs: number): Promise<MetadataCapture> {
+    const coordinators = (await this.#metadata()).partitions.filter(({ isCoordinator }) => isCoordinator);
+    const held = await this.#options.cluster.withoutCommits({ name: `${this.#id} ${limitMs}`, limitMs }, async () => {
+      await this.#capture(coordinators.filter(({ decidesTransactions }) => decidesTransactions));
+      await this.#capture(coordinators.filter(({ decidesTransactions }) => !decidesTransactions));
+      // Asked again: offsets may have been committed for a topic that is new.
+      await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));
+    });
+    const metadata = await this.#metadata();
+    const unsure = unsureCoordinators(metadata, coordinators, held);
+    if (unsure.length > 0 && this.#gaps.size === 0 && limitMs < SECOND_HOLD_MS) {
+      this.#captured.clear();
+      return this.#captureAll(SECOND_HOLD_MS);
+    }
+    for (const partition of unsure.filter((each) => !this.#gaps.has(nameOf(each)))) {
+      this.#leaveGap(partition, 'A transaction may have been committed while the point was taken');
+    }
+    return metadata;
   }
 
   async #metadata(): Promise<MetadataCapture> {
@@ -332,6 +353,18 @@ export class BackupRound {
 /** Everything that was acknowledged before is in the backup. */
 export function completeUntil({ completeUntilMs, gaps }: Pick<RoundOptions, 'completeUntilMs' | 'gaps'>): number {
   return Math.min(completeUntilMs, ...[...gaps.values()].map((gap) => gap.completeUntilMs));
+}
+
+/** Those that may have committed a transaction meanwhile, or are so new that their part of one was not captured. */
+function unsureCoordinators(
+  { partitions }: MetadataCapture,
+  captured: readonly KeptPartition[],
+  held: ReadonlySet<number>,
+): KeptPartition[] {
+  const areAllCaptured = partitions.filter(({ isCoordinator }) => isCoordinator).length === captured.length;
+  return partitions.filter(
+    ({ decidesTransactions, partition }) => decidesTransactions && !(areAllCaptured && held.has(partition)),
+  );
 }
 
 function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {

@@ -8,6 +8,8 @@ export interface KeptPartition extends PartitionId {
   readonly topic: string;
   /** Its state speaks of records elsewhere, so it is captured before those. */
   readonly isCoordinator: boolean;
+  /** A coordinator that is captured before the others: what it has committed is complete in all of them. */
+  readonly decidesTransactions?: boolean;
   /** Until it has a leader, what there is of it is in the backup that it comes from. */
   readonly isBeingRestored: boolean;
 }
@@ -59,6 +61,11 @@ export interface ClusterSource {
     question: Questions[Kind]['question'],
     timeoutMs: number,
   ): Promise<Questions[Kind]['answer']>;
+  /** Commits of transactions wait for `work`, up to a limit. Gives the coordinators that certainly decided none. */
+  withoutCommits(
+    hold: { readonly name: string; readonly limitMs: number },
+    work: () => Promise<void>,
+  ): Promise<ReadonlySet<number>>;
   /** So that all brokers know whose the backup of this cluster is, although its place may be away later. */
   noteOwner(owner: Owner): Promise<void>;
   /** Without those of which nothing is left. */

@@ -11,11 +11,15 @@ export interface Hole {
 }
 
 const LINES_MAX = 20;
+const LOST_WITH_STATE = new Map([
+  ['__consumer_offsets', 'lacks the offsets of its groups'],
+  ['__transaction_state', 'does not know how its last transactions ended, which may be there in part'],
+]);
 
 export function printHoles(holes: readonly Hole[]): void {
   for (const { topic, partition, from, to, isStateLost, problem } of holes.slice(0, LINES_MAX)) {
     const records = from < to ? `begins at offset ${to}, without ${from} to ${to - 1}` : '';
-    const coordinator = topic.startsWith('__') ? 'lacks the offsets of its groups' : 'does not know its producers';
+    const coordinator = LOST_WITH_STATE.get(topic) ?? 'does not know its producers';
     const state = isStateLost ? coordinator : '';
     const what = [records, state].filter((text) => text !== '').join(', and ');
     print(`${style('yellow', 'Damaged')}: ${topic}-${partition} ${what}. ${problem}`);

@@ -114,7 +114,12 @@ function say(found: Found): void {
   );
   print(`It has everything that was acknowledged before ${time}`);
   if (!found.isEven)
-    print(style('yellow', 'Some partitions are older: groups may read some of their records again, or miss others'));
+    print(
+      style(
+        'yellow',
+        'Some partitions are older: groups may read some of their records again, or miss others, and a transaction may be there in part',
+      ),
+    );
   if (found.incomplete > 0)
     print(
       style(

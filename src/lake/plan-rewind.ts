@@ -27,6 +27,7 @@ export function planRewind(
   const first = new Map(current?.first);
   const next = new Map<number, NextOffset>(current?.next);
   let lost: readonly PartitionRange[] = current?.lost ?? [];
+  const withoutRows = current?.withoutRows && new Map(current.withoutRows);
   let [repeated, skipped] = [0, 0];
   for (const { partition, logStartOffset, endOffset } of positions) {
     const before = next.get(partition)?.offset;
@@ -40,6 +41,8 @@ export function planRewind(
     }
     next.set(partition, { offset, epoch: -1 });
     first.set(partition, Math.min(first.get(partition) ?? offset, offset));
+    // They are all counted again.
+    if (offset === first.get(partition)) withoutRows?.delete(partition);
     if (before === undefined) continue;
     if (offset > before) {
       skipped += offset - before;
@@ -56,7 +59,7 @@ export function planRewind(
   }
   const unknown = typeof to === 'string' ? undefined : Object.keys(to).find((name) => !next.has(Number(name)));
   if (unknown !== undefined) throw new ExportError('refused', `The topic has no partition ${unknown}`);
-  return { first, next, lost, withoutRows: current?.withoutRows, meaning: { repeated, skipped } };
+  return { first, next, lost, withoutRows, meaning: { repeated, skipped } };
 }
 
 export function offsetsOf(next: ReadonlyMap<number, NextOffset>): ReadonlyMap<number, number> {

@@ -53,6 +53,8 @@ interface SortedRows {
   /** Also those that are in the other table already. */
   readonly superseded: number;
   readonly deleted: number;
+  /** By partition, the superseded ones with those of them that are deleted. */
+  readonly found: ReadonlyMap<number, number>;
 }
 
 const PARTITION = [`${columnPrefix('json')}partition`, 'partition'];
@@ -70,16 +72,18 @@ export class SupersededRows {
   async setAside(succession: Succession): Promise<AppendOutcome> {
     const { table, files } = this.#options;
     const appender = new TableAppender(table);
-    const watermark = encodeWatermark(succession.after);
-    if (succession.superseded.size === 0) return appender.append({ files: [], watermark });
+    if (succession.superseded.size === 0)
+      return appender.append({ files: [], watermark: encodeWatermark(succession.after) });
     const aside = await this.#openAside();
     const asideAppender = new TableAppender(aside);
     const known = knownIn(aside, succession.before);
     const reduced: ReducedFile[] = [];
     const copies: DataFile[] = [];
+    const found = new Map<number, number>();
     for await (const file of files()) {
       if (!mayHave(file, succession.superseded)) continue;
       const rows = await sortRows(file, succession.superseded, known);
+      for (const [partition, count] of rows.found) found.set(partition, (found.get(partition) ?? 0) + count);
       if (rows.superseded === 0) continue;
       const content = await this.#read(file, succession);
       if (rows.aside.taken > 0) copies.push(await this.#copy(content, rows.aside, aside));
@@ -90,6 +94,7 @@ export class SupersededRows {
       const copied = { files: copies, watermark: asideWatermark(succession) };
       if ((await asideAppender.append(copied)) === 'overtaken') return 'overtaken';
     }
+    const watermark = encodeWatermark({ ...succession.after, withoutRows: stillWithoutRows(succession, found) });
     return appender.append({ files: [], watermark, reduced });
   }
 
@@ -154,6 +159,16 @@ function asideWatermark({ before, after, superseded }: Succession): ReadonlyMap<
   });
 }
 
+/** Superseded offsets for which no row was found were markers or aborted records, which count no more. */
+function stillWithoutRows({ before, superseded }: Succession, found: ReadonlyMap<number, number>): Map<number, number> {
+  return new Map(
+    Array.from(before.withoutRows ?? [], ([partition, count]) => {
+      const { from = 0, to = 0 } = superseded.get(partition) ?? {};
+      return [partition, Math.max(0, count - (to - from - (found.get(partition) ?? 0)))];
+    }),
+  );
+}
+
 function mayHave(file: LiveFile, superseded: Succession['superseded']): boolean {
   const partitions = file.boundsOf(PARTITION);
   const offsets = file.boundsOf(OFFSET);
@@ -171,6 +186,7 @@ async function sortRows(
 ): Promise<SortedRows> {
   const staying = new RowRuns();
   const aside = new RowRuns();
+  const found = new Map<number, number>();
   let [count, deleted] = [0, 0];
   for await (const { columns, isDeleted } of file.rows([PARTITION, OFFSET])) {
     const [partitions, offsets] = columns;
@@ -179,6 +195,7 @@ async function sortRows(
       const offset = Number(offsets![row]);
       const range = superseded.get(partition);
       const isSuperseded = range !== undefined && offset >= range.from && offset < range.to;
+      if (isSuperseded) found.set(partition, (found.get(partition) ?? 0) + 1);
       const isGone = isDeleted(row);
       if (isGone) deleted++;
       else if (isSuperseded) count++;
@@ -186,7 +203,7 @@ async function sortRows(
       aside.add(!isGone && isSuperseded && offset >= (known.get(partition) ?? 0));
     }
   }
-  return { staying, aside, superseded: count, deleted };
+  return { staying, aside, superseded: count, deleted, found };
 }
 
 /** Of the leaves of one schema, and what those of the same name are in another one. */

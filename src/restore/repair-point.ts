@@ -7,9 +7,10 @@ import { type Extent, type Place, type Point, type PointRow, restoredExtents } f
 import { readInPieces } from '../backup/read-in-pieces.ts';
 import type { FoundPoint } from '../backup/restorable-point.ts';
 import { EpochTable } from '../broker/partition/log/epoch-table.ts';
-import { storedBaseOffset, storedLeaderEpoch, storedSizeBytes } from '../broker/partition/log/stored-batch.ts';
 import { decodePartitionState, encodePartitionState } from '../broker/partition/partition-checkpoint.ts';
 import { NO_PARTITION } from '../broker/partition/restored-partition.ts';
+import { TransactionScan } from '../broker/partition/transactions/transaction-scan.ts';
+import { iterateBatches } from '../kafka-protocol/record-batch.ts';
 import { crc32c } from '../std/crc32c.ts';
 import { createObject } from '../std/create-object.ts';
 import type { Environment } from '../std/environment.ts';
@@ -118,10 +119,11 @@ async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<s
 /** As far as the records tell it: without producers, and without what coordinators keep. */
 async function stateFrom(folder: BackupFolder, { extents, logEndOffset }: PointRow): Promise<Uint8Array> {
   const epochs = new EpochTable();
+  const transactions = new TransactionScan();
   for (const extent of extents) {
-    const batches = await folder.readPlace(extent);
-    for (let at = 0; at < batches.length; at += storedSizeBytes(batches, at)) {
-      epochs.didAppend(storedLeaderEpoch(batches, at), storedBaseOffset(batches, at));
+    for (const batch of iterateBatches(await folder.readPlace(extent))) {
+      epochs.didAppend(batch.leaderEpoch, batch.baseOffset);
+      transactions.add(batch);
     }
   }
   return encodePartitionState({
@@ -129,5 +131,6 @@ async function stateFrom(folder: BackupFolder, { extents, logEndOffset }: PointR
     logStartOffset: extents[0]?.base ?? logEndOffset,
     logEndOffset,
     epochs: epochs.rows,
+    transactions: transactions.finish(),
   });
 }

@@ -17,6 +17,7 @@ import {
 } from '../broker/partition/restored-partition.ts';
 import type { BackedUpLog, BackupRecords } from '../broker/partition/tier/backup-records.ts';
 import { type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
+import { readCommittedTransactions } from './committed-transactions.ts';
 import { clusterHold, topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import type { UncopiedRecords } from './uncopied-records.ts';
@@ -160,6 +161,7 @@ export class RestoreSource implements BackupRecords {
       logs: {
         timeMs: origin.timeMs,
         forgetsProducers: false,
+        committed: await readCommittedTransactions({ folder, point }),
         endOf(topicId, partition) {
           const exists = state.topicById(topicId)?.partitions[partition] !== undefined;
           return exists ? (rows.get(nameOf({ topicId, partition }))?.logEndOffset ?? 0) : undefined;

@@ -1,11 +1,14 @@
 /** Where consumer groups were in a topic that was restored by itself, as its backup says. */
-import { nameOf, type PartitionId } from '../backup/backup-keys.ts';
+import { nameOf } from '../backup/backup-keys.ts';
 import type { Point, PointRow } from '../backup/point.ts';
 import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
 import type { RestoredTopic } from '../broker/cluster/restored-topic.ts';
+import { ConsumerOffsetsExtension } from '../broker/groups/consumer-offsets-extension.ts';
 import { decodeGroupSnapshot } from '../broker/groups/group-command.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../broker/groups/group-coordinator.ts';
 import { decodePartitionState } from '../broker/partition/partition-checkpoint.ts';
+import { type RestoredLogs, restoredState } from '../broker/partition/restored-partition.ts';
+import { readCommittedTransactions } from './committed-transactions.ts';
 import { topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import type { OpenStore } from './restore-source.ts';
@@ -38,12 +41,20 @@ export async function readGroupPositions(
   const { origin, topicId } = topic.source;
   const { folder, point } = await openPoint(openStore, origin, topicHold(topic.topicId));
   const ends = new Map(point.rows.map((row) => [nameOf(row), row.logEndOffset]));
+  const logs: RestoredLogs = {
+    timeMs: origin.timeMs,
+    forgetsProducers: true,
+    committed: await readCommittedTransactions({ folder, point }),
+    endOf: (topicId, partition) => ends.get(nameOf({ topicId, partition })) ?? 0,
+  };
   const coordinators = coordinatorRows(point);
   const groups: GroupPositions[] = [];
   let count = 0;
   let next = first;
   while (next < coordinators.length && count < OFFSETS_MIN) {
-    const { extension } = decodePartitionState(await folder.readPlace(coordinators[next++]!.state));
+    const { state, logEndOffset } = coordinators[next++]!;
+    const restored = restoredState(await folder.readPlace(state), logEndOffset, new ConsumerOffsetsExtension(), logs);
+    const { extension } = decodePartitionState(restored);
     if (extension.length === 0) continue;
     for (const { group, offsets } of decodeGroupSnapshot(extension)) {
       const found = offsets.filter(({ value }) => value.topicId === topicId);
@@ -51,15 +62,12 @@ export async function readGroupPositions(
       count += found.length;
       groups.push({
         group: group.groupId,
-        offsets: found.map(({ partition, value: { offset, leaderEpoch, metadata } }) => {
-          const end = ends.get(nameOf({ topicId, partition } satisfies PartitionId)) ?? 0;
-          // Behind the end its consumer would wait for records that it then skips.
-          return {
-            partition,
-            metadata,
-            ...(offset <= end ? { offset, leaderEpoch } : { offset: end, leaderEpoch: -1 }),
-          };
-        }),
+        offsets: found.map(({ partition, value: { offset, leaderEpoch, metadata } }) => ({
+          partition,
+          offset,
+          leaderEpoch,
+          metadata,
+        })),
       });
     }
   }

@@ -13,6 +13,7 @@ import { originOf, type RestoredTopic, TOPIC_RESTORE_FEATURE_LEVEL } from '../br
 import { isInternalTopic, newTopicId } from '../broker/cluster/topic-name.ts';
 import { isInBackup } from '../broker/config/topic-config.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../broker/groups/group-coordinator.ts';
+import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
 import type { Random } from '../std/environment.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
@@ -71,16 +72,16 @@ export class TopicRestore {
     const name = wish.as ?? wish.topic;
     const begun = this.#begunBefore(wish, name);
     if (begun !== undefined) return begun;
-    const { address, found, offsets, topic } = await this.#find(wish);
+    const { address, found, offsets, decisions, topic } = await this.#find(wish);
     refuseNewerPoint(found.point, image);
     const replicationFactor = wish.replicationFactor ?? topic.partitions[0]!.replicas.length;
     const change = this.#change({ address, point: found.point, topic, name, replicationFactor });
     await executeRestore(controller.changes, change);
-    const { point, holes } = await lookAtPoint(found, {
-      environment,
-      skipsDamaged: wish.skipDamaged === true,
-      isCheck,
-    });
+    const { point: needed, holes } = await lookAtPoint(
+      { ...found, point: withRowsOf(found.point, decisions) },
+      { environment, skipsDamaged: wish.skipDamaged === true, isCheck },
+    );
+    const point = partOf(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
     await access.checkBrokers(found, address, bytes * replicationFactor);
     const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
@@ -97,7 +98,7 @@ export class TopicRestore {
     };
     if (isCheck) return description;
     const { topicId } = change.topic;
-    const isHeld = await access.hold({ ...found, point: withRowsOf(point, offsets) }, topicHold(topicId));
+    const isHeld = await access.hold({ ...found, point: withRowsOf(needed, offsets) }, topicHold(topicId));
     refuseWithoutHold(isHeld, holes);
     try {
       await executeRestore(controller.changes, { ...change, validateOnly: false });
@@ -183,6 +184,8 @@ export class TopicRestore {
     readonly address: string;
     readonly found: FoundPoint;
     readonly offsets: Point;
+    /** With nothing but how transactions ended. */
+    readonly decisions: Point;
     readonly topic: TopicImage;
   }> {
     const { openStore, ownBackup, controller } = this.#options;
@@ -201,6 +204,7 @@ export class TopicRestore {
       address: trimmedAddress(address),
       found: { folder, point: partOf(point, topic.topicId) },
       offsets: partOf(point, topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId),
+      decisions: partOf(point, topics.get(TRANSACTION_STATE_TOPIC)?.topicId),
       topic,
     };
   }

@@ -809,14 +809,13 @@ export const CANARIES: readonly Canary[] = [
     bug: 'A point of the backup has the logs of a moment before that of the offsets: a restored group is beyond the end of its log, and what comes there is skipped',
     harness: 'backup',
     file: 'src/backup/backup-round.ts',
-    find: 'partitions.filter(({ isCoordinator }) => isCoordinator)',
-    replace: 'partitions.filter(({ isCoordinator }) => !isCoordinator)',
+    find: 'partitions.filter(({ isCoordinator }) => isCoordinator);',
+    replace: 'partitions.filter(({ isCoordinator }) => !isCoordinator);',
     also: [
       {
         file: 'src/backup/backup-round.ts',
-        find: '// Asked again: offsets may have been committed for a topic that is new.\n    await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));',
-        replace:
-          'await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => isCoordinator));',
+        find: 'partitions.filter(({ isCoordinator }) => !isCoordinator));',
+        replace: 'partitions.filter(({ isCoordinator }) => isCoordinator));',
       },
     ],
   },

@@ -182,6 +182,10 @@ export class FakePartition implements PartitionLog {
     return { leaderEpoch: Math.min(epoch, this.leaderEpoch), endOffset: this.highWatermark };
   }
 
+  abortedSince(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
   describeProducers(): readonly [] {
     return [];
   }

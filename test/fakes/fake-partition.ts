@@ -83,6 +83,7 @@ export function fakePartition(group: RaftGroup, topic: string, topicId: string, 
     endOffsetForEpoch: refuse,
     exportedOffset: undefined,
     noteExported: refuse,
+    abortedSince: refuse,
     describeProducers: () => [],
     moveLogStart: refuse,
   };

@@ -202,7 +202,10 @@ class LocalLogs {
   ownSince(log: PartitionLog): number {
     const placement = this.#topic!.partitions[log.partition]!;
     const origin = originOf(this.#cluster.image, log.topicId, placement);
-    return origin === undefined ? 0 : log.endOffsetForEpoch(origin.seed.term).endOffset;
+    if (origin === undefined) return 0;
+    const restoredEnd = log.endOffsetForEpoch(origin.seed.term).endOffset;
+    // What the restore aborted, the lost cluster may have committed and exported.
+    return Math.min(restoredEnd, Math.max(log.logStartOffset, log.abortedSince(restoredEnd - 1)));
   }
 
   all(): PartitionLog[] {

@@ -115,9 +115,14 @@ describe('ConsumerOffsetsExtension', () => {
       [2, 42],
       [3, 41],
     ]);
-    const logs = { timeMs: 99, forgetsProducers: false, endOf: (_: string, partition: number) => ends.get(partition) };
+    const logs = {
+      timeMs: 99,
+      forgetsProducers: false,
+      committed: new Map(),
+      endOf: (_: string, partition: number) => ends.get(partition),
+    };
     const restored = new ConsumerOffsetsExtension();
-    restored.restoreState(restored.restoredState(extension.encodeState(), logs));
+    restored.restoreState(restored.restoredState(extension.encodeState(), logs, new Set()));
     expect(restored.state.group('g')).toMatchObject({
       generation: 5,
       members: [],
@@ -130,6 +135,6 @@ describe('ConsumerOffsetsExtension', () => {
       [2, 42, 7],
       [3, 41, -1],
     ]);
-    expect(restored.restoredState(new Uint8Array(0), logs)).toHaveLength(0);
+    expect(restored.restoredState(new Uint8Array(0), logs, new Set())).toHaveLength(0);
   });
 });

@@ -37,8 +37,12 @@ export class ConsumerOffsetsExtension implements PartitionExtension {
     this.state.restore(bytes.length === 0 ? [] : decodeGroupSnapshot(bytes));
   }
 
-  restoredState(captured: Uint8Array, logs: RestoredLogs): Uint8Array {
-    return captured.length === 0 ? captured : encodeGroupSnapshot(restoredGroups(decodeGroupSnapshot(captured), logs));
+  restoredState(captured: Uint8Array, logs: RestoredLogs, committers: ReadonlySet<number>): Uint8Array {
+    if (captured.length === 0) return captured;
+    const state = new GroupState();
+    state.restore(decodeGroupSnapshot(captured));
+    for (const producerId of committers) state.endTransaction(producerId, true);
+    return encodeGroupSnapshot(restoredGroups(state.snapshot(), logs));
   }
 
   leadershipChanged(): void {

@@ -48,9 +48,9 @@ export interface PartitionExtension {
   restoreState(bytes: Uint8Array): void;
   /**
    * What becomes of a state that {@link encodeState} gave in another cluster, whose backup is restored here. A pure function, so that all replicas begin with the same. Empty bytes: the initial state.
-   * The log comes back empty at its old end.
+   * The log comes back empty at its old end. `committers`: the producers whose open transactions count.
    */
-  restoredState(captured: Uint8Array, logs: RestoredLogs): Uint8Array;
+  restoredState(captured: Uint8Array, logs: RestoredLogs, committers: ReadonlySet<number>): Uint8Array;
   /** After every change of role, leader, term or readiness. */
   leadershipChanged?(): void;
 }

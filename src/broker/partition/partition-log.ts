@@ -130,6 +130,9 @@ export interface PartitionLog {
   /** OffsetForLeaderEpoch: largest known epoch ≤ `epoch` and the offset where the next one starts, or the log end; -1, -1 if unknown. */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number };
 
+  /** Where the earliest aborted transaction begins that was open at an offset; infinity if none was. */
+  abortedSince(offset: number): number;
+
   /** Producers as they are remembered, by id. */
   describeProducers(): readonly ProducerDescription[];
 

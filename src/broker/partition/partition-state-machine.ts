@@ -385,7 +385,6 @@ export class PartitionStateMachine implements StateMachine {
           to: Math.min(command.to, this.lastStableOffset),
         });
         this.log.gapsTo = this.#compaction.to;
-        this.#transactions.aborted.forgetBelow(this.#compaction.removeTo);
         return undefined;
       case 'compacted':
         this.#compaction = withDropped(this.#compaction, command.to, this.#timeMs);

@@ -427,6 +427,10 @@ export class Partition implements PartitionLog {
     );
   }
 
+  abortedSince(at: number): number {
+    return this.#machine.transactions.aborted.within(at, at + 1).firstOffset;
+  }
+
   describeProducers(): readonly ProducerDescription[] {
     const { producers, transactions } = this.#machine;
     return Array.from(producers.all(), (producer) => ({

@@ -12,6 +12,7 @@ import {
 import type { PartitionExtension } from './partition-extension.ts';
 import { ProducerStates } from './producer-states.ts';
 import { TierState } from './tier/tier-state.ts';
+import type { CommittedTransactions } from './transaction.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';
 
 /** What the state of one partition may say of others. The same for all that are restored together. */
@@ -20,6 +21,8 @@ export interface RestoredLogs {
   readonly timeMs: number;
   /** The cluster has others of the same ids, which never wrote to this partition. */
   readonly forgetsProducers: boolean;
+  /** Of the transactions that are open in some partitions; the others are aborted. */
+  readonly committed: CommittedTransactions;
   /** Exclusive; undefined if there is no such partition. */
   endOf(topicId: string, partition: number): number | undefined;
 }
@@ -64,7 +67,7 @@ export function* restoredPieces(
   }
 }
 
-function restoredState(
+export function restoredState(
   captured: Uint8Array,
   logStartOffset: number,
   extension: PartitionExtension | undefined,
@@ -75,7 +78,7 @@ function restoredState(
   epochs.moveLogStart(logStartOffset, state.logEndOffset);
   const known = decodeProducers(state.producers);
   const transactions = PartitionTransactions.decode(state.transactions, known);
-  transactions.abortOpen(state.logEndOffset);
+  const committers = transactions.endOpen(state.logEndOffset, logs.committed);
   const producers = logs.forgetsProducers ? new ProducerStates() : known;
   return encodePartitionState({
     ...state,
@@ -85,7 +88,7 @@ function restoredState(
     timeMs: Math.max(state.timeMs, logs.timeMs),
     producers: encodeProducers(producers),
     transactions: transactions.encode(producers),
-    extension: extension?.restoredState(state.extension, logs) ?? state.extension,
+    extension: extension?.restoredState(state.extension, logs, committers) ?? state.extension,
     // The tables of the other cluster are not this one's, and neither are its objects: the backup has copies of their records.
     exportedOffset: undefined,
     tier: TierState.NONE,

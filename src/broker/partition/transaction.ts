@@ -46,3 +46,6 @@ export interface TransactionEnd extends TransactionIdentity {
   /** Term of the coordinator that says so, for tools. */
   readonly coordinatorTerm: number;
 }
+
+/** By producer id, the number of its transaction. */
+export type CommittedTransactions = ReadonlyMap<number, number>;

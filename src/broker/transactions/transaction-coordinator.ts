@@ -18,6 +18,7 @@ import { MarkerSender } from './marker-sender.ts';
 import { decodeQuestions, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
 import type { TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
+import { serveCommitHolds } from './without-commits.ts';
 
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 
@@ -65,6 +66,7 @@ export class TransactionCoordinator {
       timers,
       coordinatorOf: (transactionalId) => this.#locator.leaderOf(transactionalId),
     }).ask;
+    serveCommitHolds(groups, this.#shards);
     groups.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeQuestions(payload))));
   }
 

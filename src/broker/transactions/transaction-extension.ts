@@ -2,7 +2,7 @@
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from '../partition/partition-extension.ts';
 import { decodeTransactionCommand } from './transaction-command.ts';
 import { TransactionState } from './transaction-state.ts';
-import { decodeTransactionalIds, encodeTransactionalIds, isEnding, type TransactionalId } from './transactional-id.ts';
+import { decodeTransactionalIds, encodeTransactionalIds } from './transactional-id.ts';
 
 export class TransactionExtension implements PartitionExtension {
   readonly state = new TransactionState();
@@ -26,14 +26,12 @@ export class TransactionExtension implements PartitionExtension {
     this.state.restore(bytes.length === 0 ? [] : decodeTransactionalIds(bytes));
   }
 
-  /** Restored partitions abort what was open in them. */
-  restoredState(captured: Uint8Array): Uint8Array {
-    if (captured.length === 0) return captured;
-    const restored = decodeTransactionalIds(captured).map((each): TransactionalId => {
-      if (each.status !== 'ongoing' && !isEnding(each)) return each;
-      return { ...each, status: 'aborted', partitions: [], marker: undefined, ended: undefined };
-    });
-    return encodeTransactionalIds(restored);
+  /**
+   * Nothing: restored partitions end what was open in them by themselves, and no producer of the lost cluster may go
+   * on, whichever epoch it had got to. Its next InitProducerId gives it another producer id.
+   */
+  restoredState(): Uint8Array {
+    return new Uint8Array(0);
   }
 
   leadershipChanged(): void {

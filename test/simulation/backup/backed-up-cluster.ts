@@ -195,6 +195,7 @@ export class BackedUpCluster {
         await this.#pass(machine);
         if (owner.number > (this.owner?.number ?? 0)) this.owner = owner;
       },
+      withoutCommits: (_, work) => work().then(() => new Set()),
       takenOver: () =>
         this.predecessors
           .filter(({ owner, isRemoved }) => owner.clusterId === this.clusterId && !isRemoved)

@@ -285,6 +285,8 @@ export class ClusterSimulation {
   #createTransactional(fail: (error: unknown) => void): TransactionalTopic | undefined {
     const { transactions, lake, tier, compaction, brokers, requestTimeoutMs, replicationFactor } = this.plan;
     if (transactions === undefined) return undefined;
+    // Its hundreds of keys would take a tiny table minutes.
+    const isCompacted = (compaction?.overrides['log.cleaner.dedupe.buffer.size'] ?? 0) > 1;
     return new TransactionalTopic({
       random: new SeededRandom(transactions.seed),
       client: {
@@ -296,7 +298,7 @@ export class ClusterSimulation {
         broken: fail,
       },
       replicationFactor,
-      configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...(compaction && OFTEN_COMPACTED) },
+      configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...(isCompacted && OFTEN_COMPACTED) },
       oracle: this.#oracle.transactions,
       log: (line) => this.#log(line),
       fail,

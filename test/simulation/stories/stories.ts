@@ -16,6 +16,7 @@ import { removedReplica } from './removed-replica.ts';
 import { restoredCluster } from './restored-cluster.ts';
 import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
+import { restoredTransactions } from './restored-transactions.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { supersededRows } from './superseded-rows.ts';
@@ -38,6 +39,7 @@ export const STORIES = {
   restoredCluster,
   restoredTieredTopic,
   restoredTopic,
+  restoredTransactions,
   revokedMeanwhile,
   staleCoordinator,
   supersededRows,

@@ -2,16 +2,21 @@
  * A cluster exports a topic and is lost when its backup is behind. The one that takes its place has other records at the offsets that are missing there; its brokers die, and the bucket of the tables loses
  * answers. The table must have what this cluster has, and the one beside it what was lost.
  */
+
+import { positionOf } from '../../../src/iceberg/watermark.ts';
+import { decodeWatermark } from '../../../src/lake/export-watermark.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { ownFiles } from '../../support/own-files.ts';
-import { identifierOf, WAREHOUSE } from '../cluster/lake-plan.ts';
+import { identifierOf, WAREHOUSE, WATERMARK_PLACE } from '../cluster/lake-plan.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { SimulatedLake } from '../cluster/simulated-lake.ts';
+import { TransactionalProducer } from '../cluster/transactions/transactional-producer.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
 import { killBrokers, takeOver } from './heirs.ts';
 import { type SharedStage, StoryCluster } from './story-cluster.ts';
+import { TRANSACTION_PROPERTIES } from './transaction-stage.ts';
 
 const TOPIC = 'orders';
 const STEP_MS = 120_000;
@@ -45,14 +50,18 @@ export async function supersededRows(seed: number): Promise<void> {
   } as const;
   let heir: StoryCluster | undefined;
   let diesBetween = random.chance(0.5);
-  const lake = new SimulatedLake(time, plan, (table, { snapshots = [] }) => {
+  let withoutRows = 0;
+  const lake = new SimulatedLake(time, plan, (table, metadata) => {
+    const { snapshots = [] } = metadata;
+    const { watermark } = positionOf(metadata, WATERMARK_PLACE);
+    if (table === TOPIC && watermark) withoutRows = decodeWatermark(watermark)?.withoutRows?.get(0) ?? 0;
     if (!diesBetween || table !== `${TOPIC}__superseded` || snapshots.length === 0) return;
     diesBetween = false;
     time.soon(() => void restartAll(heir!));
   });
   const stage: SharedStage = { time, backup, lake };
 
-  const old = new StoryCluster(seed, [1, 1, 1], {}, stage);
+  const old = new StoryCluster(seed, [1, 1, 1], TRANSACTION_PROPERTIES, stage);
   await old.form();
   await old.createTopic(
     TOPIC,
@@ -64,20 +73,37 @@ export async function supersededRows(seed: number): Promise<void> {
     return values;
   };
   const kept = await write(old, 'kept', random.between(1, 20));
+  // A transaction that is open in the backup, and committed afterwards.
+  const open = seed % 2 === 0 ? ['open'] : [];
+  const producer = new TransactionalProducer({
+    client: old.client,
+    transactionalId: 'writer',
+    topic: TOPIC,
+    timeoutMs: STEP_MS,
+    isRenewing: true,
+  });
+  for (const value of open) {
+    await old.settle(
+      producer.init().then(() => producer.write(0, [{ key: '', value }])),
+      STEP_MS,
+      'No transaction begins',
+    );
+  }
   await time.runFor(3_000);
   backup.bucket.faults.unavailable = true;
-  const lost = await write(old, 'lost', random.between(1, 20));
+  const lost = [...open, ...(await write(old, 'lost', random.between(1, 20)))];
+  if (open.length > 0) await old.settle(producer.end(true), STEP_MS, 'The transaction does not end');
   await untilRows(old, lake, TOPIC, [...kept, ...lost]);
   const { clusterId } = imageOf(old.nodes[0]!)!;
   for (const node of old.nodes) node.crash(random, true);
   backup.bucket.faults.unavailable = false;
 
-  heir = new StoryCluster(seed + 1, [1, 1, 1], {}, stage);
+  heir = new StoryCluster(seed + 1, [1, 1, 1], TRANSACTION_PROPERTIES, stage);
   await heir.form();
   lake.bucket.faults.lostAnswers = random.pick([0, 0.1]);
   await heir.settle(Promise.all([takeOver(heir, clusterId), killBrokers(heir)]), STEP_MS, 'Nobody takes over');
   await heir.until(() => heir!.groupIdOf(TOPIC) !== undefined, STEP_MS, 'The topic is not there');
-  heir.oracle.restored(heir.groupIdOf(TOPIC)!, kept.length);
+  heir.oracle.restored(heir.groupIdOf(TOPIC)!, kept.length + open.length);
   await untilRows(heir, lake, `${TOPIC}__superseded`, lost, kept.length);
   await time.runFor(1_000);
   const added = await write(heir, 'new', random.between(1, 30));
@@ -89,7 +115,8 @@ export async function supersededRows(seed: number): Promise<void> {
     await time.runFor(random.below(500));
   }
   lake.bucket.faults.lostAnswers = 0;
-  await untilRows(heir, lake, TOPIC, [...kept, ...added]);
+  await untilRows(heir, lake, TOPIC, [...kept, ...open.map(() => undefined), ...added]);
+  if (withoutRows !== open.length) throw new Violation(`The table counts ${withoutRows} offsets without rows`);
   await untilRows(heir, lake, `${TOPIC}__superseded`, lost, kept.length);
 }
 
@@ -100,15 +127,15 @@ async function restartAll({ nodes, random, client }: StoryCluster): Promise<void
   for (const node of running) if (node.state === 'down') node.start();
 }
 
-/** Each value once, at its offset. */
+/** Each value once, at its offset; undefined: that offset has no row. */
 async function untilRows(
   cluster: StoryCluster,
   lake: SimulatedLake,
   table: string,
-  values: readonly string[],
+  values: readonly (string | undefined)[],
   first = 0,
 ): Promise<void> {
-  const expected = values.map((value, i) => `${first + i} ${value}`).join();
+  const expected = values.flatMap((value, i) => (value === undefined ? [] : `${first + i} ${value}`)).join();
   let found = '';
   const read = async (): Promise<true | undefined> => {
     const rows: [number, string][] = [];

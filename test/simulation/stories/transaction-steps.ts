@@ -18,7 +18,7 @@ export async function transactionSteps(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, TRANSACTION_PROPERTIES);
   const { random, oracle, nodes, time } = cluster;
   await cluster.form();
-  const topic = startTransactions(cluster, random.chance(0.3) ? OFTEN_COMPACTED : {});
+  const topic = startTransactions(cluster, seed % 3 === 2 ? OFTEN_COMPACTED : {});
   for (const wanted of STEPS) {
     for (const node of nodes) delayMessages(cluster, node);
     let fault: Promise<void> | undefined;

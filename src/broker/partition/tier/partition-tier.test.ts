@@ -77,7 +77,7 @@ async function restore(): Promise<BackedUpLog> {
   const captured = fixture.machine.capture();
   fixture = new PartitionFixture({ settings: { segmentBytes: 400 } });
   await fixture.start();
-  const logs = { timeMs: 40_000, forgetsProducers: false, endOf: () => undefined };
+  const logs = { timeMs: 40_000, forgetsProducers: false, committed: new Map(), endOf: () => undefined };
   async function* pieces(): AsyncGenerator<Uint8Array> {
     yield* restoredPieces(captured, undefined, logs);
   }

@@ -10,6 +10,11 @@ export class AbortedRecords {
     return this.#byProducer.size === 0;
   }
 
+  /** Where the earliest of them begins; infinity if there is none. */
+  get firstOffset(): number {
+    return Math.min(...Array.from(this.#byProducer.values(), ([first]) => first!.firstOffset));
+  }
+
   /** Ends behind all others. */
   add(transaction: AbortedTransaction): void {
     const known = this.#byProducer.get(transaction.producerId);

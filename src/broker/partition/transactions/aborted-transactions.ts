@@ -1,7 +1,7 @@
 /**
  * Where the aborted transactions of a partition are, so that readers of committed records do without them. Applied state, and therefore the same on all replicas, whatever they have of the files.
  *
- * There is one for as long as the log has its records, and there may be a million. So all but the latest are packed, and a checkpoint copies them as they are; a read unpacks the few that concern it.
+ * Each stays until the log start passes it, for a backup may have records that compaction removed here. There may be a million. So all but the latest are packed, and a checkpoint copies them as they are; a read unpacks the few that concern it.
  */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';

@@ -1,5 +1,7 @@
 /** The record that ends a transaction in the log, as Kafka writes it. Clients never show it; tools read it. */
-import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
+
+import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
+import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
 import type { TransactionEnd } from '../transaction.ts';
 
 const ABORT = 0;
@@ -23,4 +25,8 @@ export function controlBatch(end: TransactionEnd, timestampMs: number): Uint8Arr
     isTransactional: true,
     isControl: true,
   });
+}
+
+export function isAbortMarker(batch: RecordBatch): boolean {
+  return batch.isControl && [...readRecords(batch)][0]!.key![3] === ABORT;
 }

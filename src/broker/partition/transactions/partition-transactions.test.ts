@@ -180,15 +180,24 @@ describe('producers', () => {
   });
 });
 
-it('a restored partition has aborted what was open in the backup', async () => {
+it('a restored partition has aborted what was open in the backup, unless its coordinator had committed it', async () => {
   write({ number: 5 });
   write({ producerId: 2, number: 6 });
   end(6, false, { producerId: 2 });
+  write({ producerId: 3, number: 7 });
   const { state: captured, logStartOffset } = fixture.machine.capture();
   for (const forgetsProducers of [false, true]) {
     const restored = new PartitionFixture();
     await restored.start();
-    const logs = { timeMs: 5_000, forgetsProducers, endOf: () => undefined };
+    const logs = {
+      timeMs: 5_000,
+      forgetsProducers,
+      committed: new Map([
+        [1, 4],
+        [3, 7],
+      ]),
+      endOf: () => undefined,
+    };
     const pieces = restoredPieces({ state: captured, logStartOffset }, undefined, logs);
     const stream = {
       index: fixture.machine.appliedIndex,
@@ -199,10 +208,10 @@ it('a restored partition has aborted what was open in the backup', async () => {
     };
     await restored.time.settle(restored.machine.installCatchUp(stream as never));
     fixture = restored;
-    expect(state()).toEqual({ stable: 3, end: 3 });
+    expect(state()).toEqual({ stable: 4, end: 4 });
     expect(aborted()).toEqual([
       [2, 1, 2],
-      [1, 0, 2],
+      [1, 0, 3],
     ]);
     expect(write({ sequence: 1, number: 5 })).toBe(forgetsProducers ? 45 : TRANSACTION_ABORTABLE);
   }

@@ -6,7 +6,7 @@
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import type { ProducerStates } from '../producer-states.ts';
-import type { TransactionEnd } from '../transaction.ts';
+import type { CommittedTransactions, TransactionEnd } from '../transaction.ts';
 import { AbortedTransactions } from './aborted-transactions.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -77,14 +77,18 @@ export class PartitionTransactions {
     return { effect: 'marked', wasOpen };
   }
 
-  /** For a log that goes on in another cluster, where nobody knows what was open. */
-  abortOpen(logEndOffset: number): void {
+  /** For a log that goes on in another cluster, where no marker will come. Gives the producers that committed. */
+  endOpen(logEndOffset: number, committed: CommittedTransactions): ReadonlySet<number> {
+    const isOpen = (producerId: number) =>
+      this.#producers.transactionsOf(producerId).openNumber === committed.get(producerId);
+    const committers = new Set([...committed.keys()].filter(isOpen));
     for (const [producerId, firstOffset] of this.#firstOffsets) {
-      this.#aborted.add({ producerId, firstOffset, lastOffset: logEndOffset - 1 });
+      if (!committers.has(producerId)) this.#aborted.add({ producerId, firstOffset, lastOffset: logEndOffset - 1 });
     }
     this.#firstOffsets.clear();
     this.#firstOpenOffset = Number.POSITIVE_INFINITY;
     this.#producers.endTransactions();
+    return committers;
   }
 
   /** Empty as long as there was no transaction. `producers`: others than those that were written with. */

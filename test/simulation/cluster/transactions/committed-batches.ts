@@ -1,9 +1,5 @@
+import { isAbortMarker } from '../../../../src/broker/partition/transactions/control-batch.ts';
 import type { RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
-import { readRecords } from '../../../../src/kafka-protocol/records.ts';
-
-export function isAbortMarker(batch: RecordBatch): boolean {
-  return batch.isControl && [...readRecords(batch)][0]!.key![3] === 0;
-}
 
 /** What counts of a whole log that was not compacted, by its markers alone. */
 export function committedBatches(batches: readonly RecordBatch[]): RecordBatch[] {

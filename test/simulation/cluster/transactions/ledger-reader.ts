@@ -1,11 +1,13 @@
 /** Reads one partition of a topic that is written in transactions, from its start on. */
+
+import { isAbortMarker } from '../../../../src/broker/partition/transactions/control-batch.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../../src/kafka-protocol/messages/fetch.ts';
 import { listOffsetsApi } from '../../../../src/kafka-protocol/messages/list-offsets.ts';
 import { iterateBatches, type RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
-import { committedBatches, isAbortMarker } from './committed-batches.ts';
+import { committedBatches } from './committed-batches.ts';
 import { ledgerValues, type ReadValue } from './transaction-ledger.ts';
 
 const LATEST = -1;

@@ -39,7 +39,8 @@ export class ProcessedInputs {
         .catch(() => undefined);
       const partition = answer?.topics[0]?.partitions[0];
       const errorCode = answer?.errorCode || partition?.errorCode;
-      if (errorCode === ErrorCode.NONE) this.#next = Math.max(0, partition!.committedOffset);
+      // Not the offset, which a restore cuts to the end of the log.
+      if (errorCode === ErrorCode.NONE) this.#next = Number(partition!.metadata);
       else {
         if (errorCode !== ErrorCode.UNSTABLE_OFFSET_COMMIT) this.#coordinator.lose();
         await this.#client.rest(RETRY_MS);

@@ -136,7 +136,7 @@ export class TransactionalProducer {
   }
 
   positionAttempt({ groupId, offset, member }: PendingPosition): Attempt {
-    const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: null }];
+    const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: `${offset}` }];
     const request = { ...this.#who(), ...member, groupId, topics: [{ name: this.options.topic, partitions }] };
     const version = this.#version(member === undefined ? [0, 2, 3, 4] : [3, 4], 5);
     return async (connection) =>

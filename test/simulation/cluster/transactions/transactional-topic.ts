@@ -68,7 +68,9 @@ export class TransactionalTopic {
   async readLast(): Promise<void> {
     if (!this.#isCreated) return;
     const client = this.#newClient();
-    const read = await this.#judge(client, false);
+    const read = await this.#read(client);
+    this.ledger.judge(read);
+    await this.#judgeGroups(client, read);
     const hasMarkers = this.#options.configs['cleanup.policy'] === undefined;
     for (const [partition, values] of read) {
       const early = this.#readers[partition]!;
@@ -82,22 +84,26 @@ export class TransactionalTopic {
   }
 
   /** `client`: of a cluster that was restored from a backup of this one. */
-  async readRestored(client: VirtualClient): Promise<void> {
-    await this.#judge(client, true);
+  async readRestored(client: VirtualClient, hasGroups: boolean): Promise<void> {
+    const read = await this.#read(client);
+    this.ledger.judge(read, true);
+    if (hasGroups) await this.#judgeGroups(client, read);
   }
 
-  async #judge(client: VirtualClient, isEarlier: boolean): Promise<ReadonlyMap<number, readonly ReadValue[]>> {
+  async #read(client: VirtualClient): Promise<ReadonlyMap<number, readonly ReadValue[]>> {
     const read = new Map<number, ReadValue[]>();
     for (let partition = 0; partition < this.#partitions; partition++) {
       read.set(partition, await readPartition(client, partition));
     }
-    this.ledger.judge(read, isEarlier);
+    return read;
+  }
+
+  async #judgeGroups(client: VirtualClient, read: ReadonlyMap<number, readonly ReadValue[]>): Promise<void> {
     for (const group of this.#groups) {
       const inputs = new ProcessedInputs(client, group, TRANSACTIONAL);
       this.ledger.judgeInputs(read, group, await inputs.next());
       inputs.close();
     }
-    return read;
   }
 
   async #run(): Promise<void> {

@@ -1,0 +1,63 @@
+/**
+ * How the keeper of the backup has all coordinators hold their commits back (commit-hold.ts):
+ *
+ *     transactions.hold, transactions.release: name, limit → the partitions of `__transaction_state` that it worked for
+ */
+import { Message } from '../../kafka-protocol/codec.ts';
+import { array, int32, string } from '../../kafka-protocol/schema.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { BrokerId } from '../../std/brands.ts';
+import type { TransactionShard } from './transaction-shard.ts';
+
+const HOLD_SERVICE = 'transactions.hold';
+const RELEASE_SERVICE = 'transactions.release';
+const TIMEOUT_MS = 2_000;
+const VERSION = 0;
+const VERSIONS = { min: 0, max: 0 };
+
+const question = new Message('CommitHold', VERSIONS, VERSIONS, { name: string('0+'), limitMs: int32('0+') });
+const answer = new Message('CommitsHeld', VERSIONS, VERSIONS, { partitions: array('0+', 'int32') });
+
+export interface Hold {
+  /** No other hold has it. */
+  readonly name: string;
+  readonly limitMs: number;
+}
+
+/** Runs `work`, and gives the partitions of `__transaction_state` that certainly decided no commit meanwhile. */
+export async function withoutCommits(
+  groups: Pick<RaftGroups, 'request'>,
+  { brokers, ...hold }: Hold & { readonly brokers: readonly BrokerId[] },
+  work: () => Promise<void>,
+): Promise<ReadonlySet<number>> {
+  const payload = Buffer.concat(question.encode(hold, VERSION));
+  const ask = (broker: BrokerId, service: string): Promise<readonly number[]> =>
+    groups.request(broker, service, payload, TIMEOUT_MS).then(
+      (bytes) => answer.decodeOwn(bytes, VERSION).partitions,
+      () => [],
+    );
+  const held = await Promise.all(brokers.map((broker) => ask(broker, HOLD_SERVICE)));
+  await work();
+  const released = await Promise.all(brokers.map((broker) => ask(broker, RELEASE_SERVICE)));
+  return new Set(held.flatMap((partitions, at) => partitions.filter((partition) => released[at]!.includes(partition))));
+}
+
+/** `shards`: by partition. */
+export function serveCommitHolds(
+  groups: Pick<RaftGroups, 'serve'>,
+  shards: ReadonlyMap<number, TransactionShard>,
+): void {
+  const serve = (
+    service: string,
+    act: (shard: TransactionShard, hold: Hold, done: (worked: boolean) => void) => void,
+  ) =>
+    groups.serve(service, async (_, payload) => {
+      const hold = question.decodeOwn(payload, VERSION);
+      const all = [...shards];
+      const worked = await Promise.all(all.map(([, shard]) => new Promise<boolean>((done) => act(shard, hold, done))));
+      const partitions = all.filter((_, at) => worked[at]).map(([partition]) => partition);
+      return Buffer.concat(answer.encode({ partitions }, VERSION));
+    });
+  serve(HOLD_SERVICE, (shard, { name, limitMs }, done) => shard.holdCommits(name, limitMs, done));
+  serve(RELEASE_SERVICE, (shard, { name }, done) => shard.releaseCommits(name, done));
+}
