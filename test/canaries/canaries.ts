@@ -4,6 +4,7 @@
  */
 
 import type { StoryName } from '../simulation/stories/stories.ts';
+import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 
 interface Edit {
   readonly file: string;
@@ -1048,28 +1049,5 @@ export const CANARIES: readonly Canary[] = [
     find: 'offset >= (known.get(partition) ?? 0)',
     replace: 'offset >= (known.get(-1) ?? 0)',
   },
-  {
-    name: 'committed-read-to-the-end',
-    bug: 'Readers of committed records get what is not decided yet',
-    harness: 'cluster',
-    file: 'src/broker/partition/partition-reader.ts',
-    find: "isolation === 'uncommitted' ? log.endOffset : lastStableOffset;",
-    replace: 'log.endOffset;',
-  },
-  {
-    name: 'reader-in-front-of-aborted-records',
-    bug: 'A reader that gets nothing of aborted transactions does not move on (kafkajs 562, 1072)',
-    harness: 'cluster',
-    file: 'src/broker/partition/transactions/committed-read.ts',
-    find: 'if (run !== undefined) this.#add(',
-    replace: 'if (run === undefined) this.#add(new Uint8Array(0));\n    else if (this.#hasNoGaps) this.#add(',
-  },
-  {
-    name: 'transactions-not-in-checkpoint',
-    bug: 'A checkpoint forgets which transactions are open',
-    harness: 'cluster',
-    file: 'src/broker/partition/partition-state-machine.ts',
-    find: 'PartitionTransactions.decode(state.transactions, this.#producers);',
-    replace: 'new PartitionTransactions(this.#producers);',
-  },
+  ...TRANSACTION_CANARIES,
 ];

@@ -7,9 +7,12 @@ import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
 import { followerAhead } from './follower-ahead.ts';
+import { idleProducers } from './idle-producers.ts';
 import { largeRecord } from './large-record.ts';
+import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
 import { officeLost } from './office-lost.ts';
+import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { removedReplica } from './removed-replica.ts';
@@ -18,10 +21,12 @@ import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
+import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
+import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
@@ -30,9 +35,12 @@ export const STORIES = {
   diskStaysFull,
   earlyCoordinator,
   followerAhead,
+  idleProducers,
   largeRecord,
+  lateRequests,
   leaderBeginsAgain,
   officeLost,
+  pendingPositions,
   pipelinedProducer,
   recreatedTopic,
   removedReplica,
@@ -41,10 +49,12 @@ export const STORIES = {
   restoredTopic,
   restoredTransactions,
   revokedMeanwhile,
+  slowEndings,
   staleCoordinator,
   supersededRows,
   takenOver,
   transactionSteps,
+  uninformedCoordinator,
   wrongClocks,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
 

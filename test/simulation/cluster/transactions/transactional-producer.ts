@@ -81,20 +81,23 @@ export class TransactionalProducer {
 
   /** Does nothing where that is not needed. */
   async join(partition: number): Promise<number> {
-    const { isRenewing, transactionalId, topic } = this.options;
-    if (isRenewing || this.#joined.has(partition)) return ErrorCode.NONE;
+    if (this.options.isRenewing || this.#joined.has(partition)) return ErrorCode.NONE;
     this.#joined.add(partition);
+    return codeOf(await this.#repeat(this.coordinator, this.joinAttempt(partition)));
+  }
+
+  joinAttempt(partition: number): Attempt {
+    const { transactionalId, topic } = this.options;
     const request = {
       v3AndBelowTransactionalId: transactionalId,
       v3AndBelowProducerId: this.identity.producerId,
       v3AndBelowProducerEpoch: this.identity.producerEpoch,
       v3AndBelowTopics: [{ name: topic, partitions: [partition] }],
     };
-    const attempt: Attempt = async (connection) => {
+    return async (connection) => {
       const answer = await connection.request(addPartitionsToTxnApi, this.#version([0, 1, 3]), request, this.#answerMs);
       return { errorCode: answer.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode };
     };
-    return codeOf(await this.#repeat(this.coordinator, attempt));
   }
 
   async write(partition: number, records: readonly TextRecord[]): Promise<Answer & { readonly baseOffset: number }> {

@@ -1,0 +1,72 @@
+/** Requests of transactional producers that arrive when their transaction, or their connection, is a thing of the past. */
+import { TRANSACTION_STATE_TOPIC } from '../../../src/broker/transactions/transaction-coordinator.ts';
+import { JOIN_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
+import { playScenes, type TransactionScene } from './transaction-scene.ts';
+
+export function lateRequests(seed: number): Promise<void> {
+  return playScenes(seed, { lateEnd, lateInit, lateFirstBatch, repeatedEnd, timedOut });
+}
+
+/** The commit of the first transaction would commit the second. */
+async function lateEnd(scene: TransactionScene): Promise<void> {
+  const producer = await scene.producer({ isRenewing: false });
+  const givenUp = await scene.connect(TRANSACTION_STATE_TOPIC);
+  await scene.write(producer, 1);
+  const delayed = producer.endAttempt(true);
+  producer.disconnect();
+  await scene.commit(producer);
+  await scene.write(producer, 2);
+  await delayed(givenUp).catch(() => undefined);
+  await scene.abort(producer);
+  await scene.expectValues([1]);
+}
+
+/** It does not fence who repeated it; a successor that really is on an older connection gets through. */
+async function lateInit(scene: TransactionScene): Promise<void> {
+  const givenUp = await scene.connect(TRANSACTION_STATE_TOPIC);
+  const successor = scene.newcomer();
+  await successor.coordinator.get();
+  const producer = await scene.producer();
+  await scene.write(producer, 1);
+  await scene.newcomer().initAttempt()(givenUp);
+  await scene.commit(producer);
+  await scene.expect('A successor', successor.init());
+  await scene.write(producer, 2, ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED);
+}
+
+/** The coordinator's yes reaches a partition that never heard of the producer after the abort does. */
+async function lateFirstBatch(scene: TransactionScene): Promise<void> {
+  const producer = await scene.producer();
+  const release = scene.hold(JOIN_SERVICE, 'answers');
+  const written = producer.write(0, [ledgerRecord(1)]);
+  await scene.pause();
+  await scene.abort(producer);
+  release();
+  await written;
+  await scene.expectValues([]);
+}
+
+async function repeatedEnd(scene: TransactionScene): Promise<void> {
+  const producer = await scene.producer({ isRenewing: true });
+  await scene.write(producer, 1);
+  await producer.endAttempt(true)(await scene.connect(TRANSACTION_STATE_TOPIC));
+  await scene.commit(producer);
+  await scene.write(producer, 2);
+  await scene.commit(producer);
+  await scene.expectValues([1, 2]);
+}
+
+/** The rest of a transaction that was aborted for its age is no new one, and its producer goes on without a restart. */
+async function timedOut(scene: TransactionScene): Promise<void> {
+  const producer = await scene.producer({ timeoutMs: 500 });
+  await scene.write(producer, 1);
+  await scene.pause(700);
+  await scene.write(producer, 2, ErrorCode.INVALID_PRODUCER_EPOCH);
+  await scene.abort(producer);
+  if (!producer.options.isRenewing) await scene.expect('The owner', producer.init());
+  await scene.write(producer, 3);
+  await scene.commit(producer);
+  await scene.expectValues([3]);
+}
