@@ -18,6 +18,8 @@ export interface Piece extends TopicPartition {
   readonly records: readonly LogRecord[];
   /** The offset up to which the partition is read. */
   readonly next: number;
+  /** Size and times of the batches that `mayMatch` left out. */
+  readonly passed?: { readonly bytes: number; readonly firstMs: number; readonly lastMs: number } | undefined;
   /** A sentence on what could not be read. */
   readonly problem?: string;
 }
@@ -39,12 +41,13 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
   const { topic, partition, from, to = Number.POSITIVE_INFINITY } = range;
   const isVisible = visibilityIn(fetched);
   let records: LogRecord[] = [];
+  let passed: Piece['passed'];
   let bytes = 0;
   let next = from;
   let given = from;
   const cut = (): Piece => {
-    const piece = { topic, partition, records, next };
-    [records, bytes, given] = [[], 0, next];
+    const piece = { topic, partition, records, passed, next };
+    [records, passed, bytes, given] = [[], undefined, 0, next];
     return piece;
   };
   for (const batch of iterateBatches(fetched.records ?? new Uint8Array())) {
@@ -54,7 +57,12 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
     try {
       if (!batch.isCrcValid()) throw new ProtocolError('Their checksum is wrong');
       if (!isVisible(batch)) continue;
-      if (mayMatch?.(plainRecords(batch)) === false) continue;
+      const plain = mayMatch && plainRecords(batch);
+      if (plain !== undefined && !mayMatch?.(plain)) {
+        const lastMs = batch.maxTimestamp;
+        passed = { bytes: (passed?.bytes ?? 0) + plain.length, firstMs: passed?.firstMs ?? lastMs, lastMs };
+        continue;
+      }
       for (const record of readRecords(batch)) {
         if (record.offset >= first && record.offset < to) records.push(record);
         bytes += sizeOf(record);

@@ -25,6 +25,7 @@ export function recordLink({ topic, partition }: Place, offset: number): string 
   return link('messages', { topic, partition, from: 'offset', at: offset });
 }
 
-export function skipLink(name: string, { topic, partition }: Place): string {
-  return `${link('group', { name, topic, partition })}#reset`;
+/** To a dry run that moves a group behind the record at `offset`. */
+export function skipLink(name: string, { topic, partition }: Place, offset: number): string {
+  return `${link('group', { name, topic, partition, skip: offset })}#reset`;
 }

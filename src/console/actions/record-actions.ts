@@ -1,14 +1,13 @@
 import * as v from 'valibot';
-import { requireOffsets } from '../../client/list-offsets.ts';
 import { Producer } from '../../client/producer.ts';
 import { readPartitions } from '../../client/read-partitions.ts';
 import { nameOf, partitionsOf } from '../../client/topic-partition.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 import type { Context } from '../context.ts';
-import { DAY_MS, whole } from '../format.ts';
+import { DAY_MS, MINUTE_MS, whole } from '../format.ts';
+import { countByTime } from '../records/count-by-time.ts';
 import { excerptOf, type RecordRow } from '../records/record-row.ts';
-import { sum } from '../sum.ts';
-import type { Curve } from '../watch/series.ts';
+import { LOOK_MS } from '../watch/look.ts';
 import { change, INDEX, NAME, OFFSET, question } from './action.ts';
 import { STREAMS } from './streams.ts';
 
@@ -18,9 +17,6 @@ const FIRST_BYTES = 24_000;
 const SHOWN_BYTES_MAX = 4_000_000;
 const KEY_BYTES = 2000;
 const HEADERS_MAX = 100;
-/** Each bar costs a look-up by time in each partition, so wide topics get fewer. */
-const LOOK_UPS_MAX = 5000;
-const BAR_COUNTS = [96, 48, 24];
 
 export const RECORD_ACTIONS = {
   record: question(v.object({ ...PLACE.entries, isWhole: v.boolean() }), async (input, context) => {
@@ -51,27 +47,23 @@ export const RECORD_ACTIONS = {
     Buffer.from((await readRecord(input, context)).value ?? []).toString('base64'),
   ),
 
-  /** Offsets of the last day by time. Reads no record. */
-  histogram: question(v.object({ topic: NAME }), async ({ topic }, { client, signal }): Promise<Curve> => {
-    const partitions = await partitionsOf(client, topic);
-    const bars = BAR_COUNTS.find((count) => count * partitions.length <= LOOK_UPS_MAX) ?? 12;
-    const stepMs = DAY_MS / bars;
-    const startMs = (Math.floor(client.clock.wallMs() / stepMs) + 1) * stepMs - DAY_MS;
-    const values = new Array<number>(bars).fill(0);
-    const totalAt = async (bar: number): Promise<number> =>
-      sum(await requireOffsets(client, partitions, startMs + bar * stepMs), (offset) => offset);
-    // By halves, so that hours without records cost one question.
-    async function fill(first: number, last: number, [before, after]: readonly [number, number]): Promise<void> {
-      signal.throwIfAborted();
-      if (last - first === 1) values[first] = Math.max(0, after - before);
-      if (last - first === 1 || after <= before) return;
-      const middle = (first + last) >> 1;
-      const total = await totalAt(middle);
-      await fill(first, middle, [before, total]);
-      await fill(middle, last, [total, after]);
-    }
-    await fill(0, bars, [await totalAt(0), await totalAt(bars)]);
-    return { startMs, stepMs, values };
+  histogram: question(v.object({ topic: NAME }), async ({ topic }, context) => {
+    const period = { untilMs: context.client.clock.wallMs(), spanMs: DAY_MS, steps: [96, 48, 24, 12] };
+    return countByTime(await partitionsOf(context.client, topic), period, context);
+  }),
+
+  pastHour: question(v.object({ topic: v.optional(NAME) }), async ({ topic }, context) => {
+    const partitions =
+      context.watch.picture?.look.partitions.filter((each) => each.end && each.topic === (topic ?? each.topic)) ?? [];
+    const nowMs = context.client.clock.wallMs();
+    // Longer than an hour, because a page goes on showing it for a while.
+    const until = (untilMs: number) =>
+      countByTime(partitions, { untilMs, spanMs: 80 * MINUTE_MS, steps: [40, 16] }, context);
+    const [today, yesterday] = [await until(nowMs), await until(nowMs - DAY_MS + 15 * MINUTE_MS)];
+    if (today === null) return { today, yesterday };
+    // The last step has only begun.
+    const last = (today.values.at(-1)! * today.stepMs) / Math.max(LOOK_MS, nowMs % today.stepMs);
+    return { today: { ...today, values: today.values.with(-1, last) }, yesterday };
   }),
 
   writeRecord: change(

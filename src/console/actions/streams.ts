@@ -44,7 +44,7 @@ export const STREAMS = {
       readPartitions(
         client,
         windows.map((each) => ({ ...each, topic })),
-        { signal },
+        { signal, mayMatch: search.filter.mayMatch },
       ),
     );
   }),

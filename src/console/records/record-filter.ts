@@ -1,3 +1,5 @@
+import { bufferOf } from '../../client/bytes-as-text.ts';
+import type { BatchFilter } from '../../client/fetched-pieces.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 
 /** Finds a text, in upper or lower case, in bytes that need not be text themselves. */
@@ -20,8 +22,13 @@ export class RecordFilter {
     this.indexIn(key) >= 0 ||
     headers.some((header) => this.indexIn(header.value) >= 0 || this.indexIn(Buffer.from(header.key)) >= 0);
 
+  /** For all records of a batch at once, which is much faster than taking it apart. */
+  get mayMatch(): BatchFilter | undefined {
+    return this.#pattern && ((batch) => this.indexIn(batch) >= 0);
+  }
+
   indexIn(bytes: Uint8Array | null): number {
     if (bytes === null || this.#pattern === undefined) return -1;
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1').search(this.#pattern);
+    return bufferOf(bytes).toString('latin1').search(this.#pattern);
   }
 }

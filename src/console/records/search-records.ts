@@ -114,12 +114,15 @@ class Lane {
     return { partition, from, to: from + size };
   }
 
-  take({ records, next }: Piece): void {
+  take({ records, passed, next }: Piece): void {
     const { isBackwards, filter, limit } = this.#search;
-    const edge = isBackwards ? (this.#window.bytes === 0 ? records[0] : undefined) : records.at(-1);
-    this.#reachedMs = edge?.timestamp ?? this.#reachedMs;
+    const times = [passed?.firstMs, passed?.lastMs, records[0]?.timestamp, records.at(-1)?.timestamp].filter(
+      (ms) => ms !== undefined,
+    );
+    if (times.length > 0 && !isBackwards) this.#reachedMs = Math.max(...times);
+    else if (times.length > 0 && this.#window.bytes === 0) this.#reachedMs = Math.min(...times);
     this.#window.next = next;
-    this.#window.bytes += sum(records, ({ value }) => RECORD_BYTES + (value?.length ?? 0));
+    this.#window.bytes += (passed?.bytes ?? 0) + sum(records, ({ value }) => RECORD_BYTES + (value?.length ?? 0));
     // One more than can be reported, which marks where the rest begins.
     const found = records.filter(filter.accepts);
     const rows = (isBackwards ? found.reverse() : found)

@@ -42,9 +42,10 @@ export async function brokersView(context: ViewContext) {
   };
 }
 
-export function brokerRows({ look, history }: Picture) {
-  // Raft needs a majority. Kafka needs one copy in sync, or as many as min.insync.replicas asks for.
-  const needed = ({ replicas }: Partition): number => (look.isFlotilla ? Math.floor(replicas.length / 2) + 1 : 1);
+export function brokerRows({ look, history, storage }: Picture) {
+  const quorumOf = (count: number): number => (look.isFlotilla ? Math.floor(count / 2) + 1 : 1);
+  const needed = ({ topic, replicas }: Partition): number =>
+    Math.max(quorumOf(replicas.length), storage.inSyncMin.get(topic) ?? 1);
   const up = new Set(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => id));
   return look.brokers.map(({ id, state, address, rack, status, findings }) => {
     const track = history.brokers.get(id);
@@ -59,6 +60,7 @@ export function brokerRows({ look, history }: Picture) {
       startedAtMs: status?.load?.startedAtMs,
       copies: held.length,
       leads: held.filter(({ leader }) => leader === id).length,
+      leavesTooFew: up.size - 1 < quorumOf(look.brokers.length),
       /** Partitions that take no writes without it. */
       dependent: held.filter(
         (each) => each.inSync.filter((other) => other !== id && up.has(other)).length < needed(each),

@@ -1,7 +1,6 @@
 import { describeGroup } from '../../client/groups.ts';
 import { byName, nameOf, type TopicPartition } from '../../client/topic-partition.ts';
 import type { Position } from '../watch/group-track.ts';
-import { along } from '../watch/series.ts';
 import { groupRow } from './groups-view.ts';
 import type { ViewContext } from './view.ts';
 
@@ -24,15 +23,14 @@ export async function groupView({ query: { name = '' }, client, watch, look, his
       });
     }
   }
-  const written = track.written.curve(look.atMs);
   return {
     ...groupRow(track),
     atMs: look.atMs,
     coordinator: track.group.coordinator,
     problems: problems.filter(({ group }) => group === name),
     behind: track.behind.curve(look.atMs),
-    written,
-    read: along(written, track.read),
+    written: track.written.curve(look.atMs),
+    read: track.read.curve(look.atMs).values,
     writtenRate: history.rateOf(track.written),
     readRate: history.rateOf(track.read),
     partitions: [...rows.values()].sort(byName),

@@ -1,19 +1,17 @@
-import { DAY_MS } from '../format.ts';
-import { along } from '../watch/series.ts';
 import { brokerRows } from './brokers-view.ts';
 import { groupRows } from './groups-view.ts';
 import type { ViewContext } from './view.ts';
+import { writing } from './writing.ts';
 
 export function overviewView(context: ViewContext) {
   const { look, history, problems, journal } = context;
   const groups = groupRows(history);
-  const curve = history.written.curve(look.atMs);
-  const yesterday = along(curve, history.writtenSinceYesterday, DAY_MS);
   const rates = [...history.topics].map(([name, series]) => ({ name, rate: history.rateOf(series) ?? 0 }));
   const worries = problems.filter(({ level }) => level !== 'fine');
   return {
     isEmpty: worries.length === 0 && look.partitions.every(({ end }) => !end),
     stopsWrites: problems.some(({ stopsWrites }) => stopsWrites),
+    isChecking: groups.some(({ outlook }) => outlook.kind === 'checking'),
     problems: worries.slice(0, 3),
     partitions: look.partitions.length,
     leaderless: look.partitions.filter(({ leader }) => leader === undefined).length,
@@ -21,11 +19,7 @@ export function overviewView(context: ViewContext) {
     groups: groups.slice(0, 5),
     otherGroups: groups.slice(5).length,
     events: journal.events.slice(0, 6),
-    written: {
-      curve,
-      yesterday: yesterday.some((value) => value !== null) ? yesterday : undefined,
-      rate: history.rateOf(history.written),
-    },
+    writing: writing(context),
     busiest: rates
       .filter(({ rate }) => rate > 0)
       .sort((a, b) => b.rate - a.rate)

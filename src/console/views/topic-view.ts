@@ -2,15 +2,16 @@ import { nameOf } from '../../client/topic-partition.ts';
 import { groupRows } from './groups-view.ts';
 import { requireTopic, slowestReaders, topicFacts } from './topics-view.ts';
 import type { ViewContext } from './view.ts';
+import { writing } from './writing.ts';
 
 export function topicView(context: ViewContext) {
-  const { query, look, storage, history } = context;
+  const { query, storage, history } = context;
   const topic = requireTopic(context, query.name);
   const readers = slowestReaders(history, nameOf);
   return {
     ...topicFacts(topic, context),
     storageAtMs: storage.atMs,
-    written: history.topics.get(topic.name)?.curve(look.atMs),
+    writing: writing(context, topic.name),
     readers: groupRows(history, topic.name),
     partitions: topic.partitions.map((each) => ({
       ...each,

@@ -18,7 +18,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
     'records wait',
   );
   const about = {
-    key: `${outlook.kind} ${name}`,
+    key: `group ${name}`,
     group: name,
     level: 'watch',
     buttons: [{ text: 'Look at the group', href: groupLink(name) }],
@@ -68,7 +68,7 @@ function stuck({ group, positions }: GroupTrack, at: Position, count: number): O
     consequence: `${counted(lag, 'record waits', 'records wait')} there${loss}`,
     buttons: [
       { text: 'See the record it is stuck on', href: recordLink(at, next) },
-      { text: 'Skip it…', href: skipLink(group.name, at), changes: true },
+      { text: 'Skip it…', href: skipLink(group.name, at, next), changes: true },
     ],
     command: ['groups', 'reset', group.name, '--topic', topic, '--partition', partition, '--to-offset', next + 1],
   };

@@ -21,7 +21,7 @@ export type Outlook =
   | { readonly kind: 'stuck'; readonly at: Position; readonly count: number }
   | { readonly kind: 'no-members'; readonly losesInMs: number | undefined }
   | { readonly kind: 'catches-up'; readonly inMs: number }
-  | { readonly kind: 'falls-behind' | 'behind' | 'keeps-up' | 'no-offsets' };
+  | { readonly kind: 'checking' | 'falls-behind' | 'behind' | 'keeps-up' | 'no-offsets' };
 
 export interface TrackedPartition extends TopicPartition {
   readonly track: PositionTrack;
@@ -112,6 +112,8 @@ export class GroupTrack {
     }
     if (positions.length === 0) return { kind: 'no-offsets' };
     if ((behindOf(positions) ?? KEEPS_UP_MS) < KEEPS_UP_MS) return { kind: 'keeps-up' };
+    if (positions.some((each) => each.lag > 0 && this.#partitions.get(nameOf(each))?.track.isAtFirstSight))
+      return { kind: 'checking' };
     const [written = 0, read = 0] = [this.written, this.read].map((each) =>
       each.mean(this.#atMs - TREND_MS, this.#atMs),
     );

@@ -1,4 +1,4 @@
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { HOUR_MS } from '../format.ts';
 import { sum } from '../sum.ts';
 import { BrokerTrack } from './broker-track.ts';
 import { GroupTrack } from './group-track.ts';
@@ -11,7 +11,6 @@ const RATE_MS = 3 * LOOK_MS;
 export class History {
   /** Records a second. */
   readonly written = new Series(LOOK_MS, HOUR_MS);
-  readonly writtenSinceYesterday = new Series(MINUTE_MS, DAY_MS + 2 * HOUR_MS);
   topics: ReadonlyMap<string, Series> = new Map();
   groups: ReadonlyMap<string, GroupTrack> = new Map();
   brokers: ReadonlyMap<number, BrokerTrack> = new Map();
@@ -43,7 +42,7 @@ export class History {
       this.topics.get(name)!.add(atMs, (1000 * records) / elapsedMs);
       total += records;
     }
-    for (const series of [this.written, this.writtenSinceYesterday]) series.add(atMs, (1000 * total) / elapsedMs);
+    this.written.add(atMs, (1000 * total) / elapsedMs);
   }
 
   #seeGroups(look: Look): void {

@@ -82,6 +82,11 @@ export class PositionTrack {
     return this.#hasHead && (this.behindMs ?? 0) >= limitMs && this.#stillMs >= watchedMs;
   }
 
+  /** Too new to say whether it moves. */
+  get isAtFirstSight(): boolean {
+    return !this.#wasSeenMoving && this.#stillMs < FIRST_SIGHT_MS;
+  }
+
   get #stillMs(): number {
     return this.#nowMs - this.#movedAtMs;
   }

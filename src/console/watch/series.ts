@@ -7,7 +7,7 @@ export interface Curve {
 
 /** A look that comes a little late leaves no hole. */
 const BRIDGED_STEPS = 3;
-const CURVE_STEPS_MIN = 60;
+const CURVE_STEPS_MIN = 24;
 const SPARK_POINTS = 24;
 
 /** A measurement over time in a fixed amount of memory. Values that fall into the same step are averaged. */
@@ -60,7 +60,12 @@ export class Series {
     const stepMs = this.#stepMs;
     const length = Math.max(CURVE_STEPS_MIN, this.#length);
     const startMs = (Math.floor(nowMs / stepMs) - length + 1) * stepMs;
-    return { startMs, stepMs, values: Array.from({ length }, (_, i) => this.at(startMs + i * stepMs)) };
+    // A value stands for the step before it too, or a single one would draw no line.
+    const values = Array.from(
+      { length },
+      (_, i) => this.at(startMs + i * stepMs) ?? this.at(startMs + (i + 1) * stepMs),
+    );
+    return { startMs, stepMs, values };
   }
 
   /** All that is known, in a few points. */
@@ -77,9 +82,4 @@ export class Series {
   get #length(): number {
     return Math.max(0, this.#last - this.#first + 1);
   }
-}
-
-/** The values of `series` at the times of `curve`, `earlierMs` before. */
-export function along(curve: Curve, series: Series, earlierMs = 0): Curve['values'] {
-  return curve.values.map((_, i) => series.at(curve.startMs + i * curve.stepMs - earlierMs));
 }

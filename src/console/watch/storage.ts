@@ -24,7 +24,10 @@ export interface Storage {
   /** These two by `nameOf` a partition. A size is that of one copy. */
   readonly sizes: ReadonlyMap<string, number>;
   readonly starts: ReadonlyMap<string, number | null>;
+  /** The rest by topic. */
+  readonly recordBytes: ReadonlyMap<string, number>;
   readonly retentions: ReadonlyMap<string, Retention>;
+  readonly inSyncMin: ReadonlyMap<string, number>;
 }
 
 export async function lookAtStorage(client: KafkaClient, look: Look): Promise<Storage> {
@@ -45,28 +48,33 @@ export async function lookAtStorage(client: KafkaClient, look: Look): Promise<St
       disks.set(id, { totalBytes, freeBytes: sum(results, (each) => each.usableBytes), bytesByTopic });
   }
   const led = look.partitions.filter(({ end }) => end !== undefined);
-  const [starts, retentions] = await Promise.all([
+  const [offsets, settings] = await Promise.all([
     listOffsets(client, led, 'earliest'),
-    retentionsOf(client, [...look.topics.keys()]).catch(() => new Map()),
+    settingsOf(client, [...new Set(look.partitions.map(({ topic }) => topic))]),
     Promise.allSettled(look.brokers.filter(({ state }) => state === 'up').map(({ id }) => measure(id))),
   ]);
-  return {
-    atMs: look.atMs,
-    disks,
-    sizes,
-    starts: new Map(led.map((each, i) => [nameOf(each), starts[i] ?? null])),
-    retentions,
-  };
+  const starts = new Map(led.map((each, i) => [nameOf(each), offsets[i] ?? null]));
+  const recordBytes = new Map<string, number>();
+  for (const { name, partitions } of look.topics.values()) {
+    const records = sum(partitions, (each) => each.end && each.end - (starts.get(nameOf(each)) ?? 0));
+    if (records > 0) recordBytes.set(name, sum(partitions, (each) => sizes.get(nameOf(each))) / records);
+  }
+  return { atMs: look.atMs, disks, sizes, starts, recordBytes, ...settings };
 }
 
-async function retentionsOf(client: KafkaClient, topics: readonly string[]): Promise<Map<string, Retention>> {
-  const configurationKeys = ['retention.ms', 'cleanup.policy'];
+async function settingsOf(
+  client: KafkaClient,
+  topics: readonly string[],
+): Promise<Pick<Storage, 'retentions' | 'inSyncMin'>> {
+  const configurationKeys = ['retention.ms', 'cleanup.policy', 'min.insync.replicas'];
   const resources = topics.map((resourceName) => ({ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys }));
-  const { results } = await client.ask({ api: describeConfigsApi, body: { resources } });
+  const { results } = await client.ask({ api: describeConfigsApi, body: { resources } }).catch(() => ({ results: [] }));
+  const inSyncMin = new Map<string, number>();
   const retentions = new Map<string, Retention>();
   for (const { resourceName, configs } of results) {
-    const [ms, policy] = configurationKeys.map((key) => configs.find(({ name }) => name === key)?.value);
+    const [ms, policy, least] = configurationKeys.map((key) => configs.find(({ name }) => name === key)?.value);
+    if (least) inSyncMin.set(resourceName, Number(least));
     if (ms) retentions.set(resourceName, policy === 'compact' ? 'compacted' : Number(ms) < 0 ? 'forever' : Number(ms));
   }
-  return retentions;
+  return { retentions, inSyncMin };
 }

@@ -22,7 +22,7 @@ const ODD_GROUP = `</script><b>$& ${'a/../'.repeat(30)}`;
 const EXPECTED: Record<PageName, Expected> = {
   overview: { empty: 'wait for a first record', normal: 'One thing needs you', huge: /29\d others/ },
   problems: { empty: 'Nothing needs you', normal: 'If nothing is done', huge: 'Checked at' },
-  topics: { empty: 'There are no topics yet', normal: 'stuck for', huge: /1,00\d topics/ },
+  topics: { empty: 'There are no topics yet', normal: 'stuck', huge: /1,00\d topics/ },
   topic: {
     query: { name: ORDERS },
     hugeQuery: { name: LONG_TOPIC },

@@ -12,19 +12,34 @@ interface Props {
   isRunning: boolean;
   /** The offsets stand still, so the plan will hold when the members stop. */
   canWait: boolean;
+  setBusy(isBusy: boolean): void;
   done(): void;
 }
 
 /** The button of a dry run. Brokers take new offsets only while a group has no members. */
-export function ApplyReset({ plan: { group, moves, members, skipped, repeated }, isRunning, canWait, done }: Props) {
-  const [{ request, error }, setState] = useState<{ request?: AbortController; error?: string }>({});
-  const [waits, setWaits] = useState(false);
-  useEffect(() => () => (waits ? request?.abort() : undefined), [request]);
+export function ApplyReset({
+  plan: { group, moves, members, skipped, repeated },
+  isRunning,
+  canWait,
+  setBusy,
+  done,
+}: Props) {
+  const [{ request, waits, error }, setState] = useState<{
+    request?: AbortController;
+    waits?: boolean;
+    error?: string;
+  }>({});
+  useEffect(() => {
+    setBusy(request !== undefined);
+    return () => {
+      setBusy(false);
+      if (waits) request?.abort();
+    };
+  }, [request]);
 
   async function apply(): Promise<void> {
     const started = new AbortController();
-    setWaits(isRunning);
-    setState({ request: started });
+    setState({ request: started, waits: isRunning });
     try {
       toast(`${await call('applyReset', { group, moves, waits: isRunning }, started.signal)}, once its members run`);
       done();
@@ -34,7 +49,7 @@ export function ApplyReset({ plan: { group, moves, members, skipped, repeated },
     }
   }
 
-  if (request !== undefined && waits) {
+  if (waits) {
     return (
       <>
         <p role="status">

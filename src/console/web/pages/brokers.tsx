@@ -19,7 +19,7 @@ type Chosen = NonNullable<DataOf<'brokers'>['chosen']>;
 export function Brokers({ data }: PageProps<'brokers'>) {
   const { brokers, chosen, draining, atMs } = data;
   const up = brokers.filter(({ state }) => state === 'up');
-  const needed = up.filter(({ dependent }) => dependent > 0).map(({ id }) => id);
+  const needed = up.filter(({ dependent, leavesTooFew }) => dependent > 0 || leavesTooFew).map(({ id }) => id);
   const versions = [...new Set(up.flatMap(({ version }) => version ?? []))].sort((a, b) =>
     b.localeCompare(a, 'en', { numeric: true }),
   );
@@ -64,7 +64,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
         facts={[
           `${up.length} of ${brokers.length} up`,
           needed.length > 0
-            ? `some writes depend on broker ${listed(needed, 5)}`
+            ? `${needed.length === 1 ? 'broker' : 'brokers'} ${listed(needed, 5)} must keep running`
             : 'any one may fail without an outage',
           tellsLoad && `version ${versions.join(' and ')}`,
         ]}
@@ -164,19 +164,21 @@ function Disk({ id, disk, used, largest }: Chosen) {
 }
 
 function Stopping({ broker, isDraining }: { broker: BrokerRow; isDraining: boolean | undefined }) {
-  const { id, state, dependent, leads, copies } = broker;
+  const { id, state, dependent, leavesTooFew, leads, copies } = broker;
   const stopped = counted(dependent, 'partition');
   const verdict =
     state !== 'up'
       ? 'It does not answer'
       : dependent > 0
         ? `No: ${stopped} would take no writes`
-        : 'Yes, without an outage';
+        : leavesTooFew
+          ? 'No: too few brokers would be left'
+          : 'Yes, without an outage';
   return (
     <Section title={`Can broker ${id} be stopped?`}>
       <ol class="todo">
         <li>
-          <Mark level={state !== 'up' ? 'act' : dependent > 0 ? 'watch' : 'fine'} />
+          <Mark level={state !== 'up' ? 'act' : dependent > 0 || leavesTooFew ? 'watch' : 'fine'} />
           <h3>{verdict}</h3>
           <p>
             It leads {whole(leads)} of the {counted(copies, 'partition')} that it holds.{' '}

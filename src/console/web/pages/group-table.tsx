@@ -92,6 +92,7 @@ export function Outlook({ outlook, level }: GroupRow) {
       return {
         'falls-behind': 'Falls further behind',
         behind: 'Behind',
+        checking: 'Checking whether it moves',
         'keeps-up': 'Keeps up',
         'no-offsets': 'Has committed nothing',
       }[outlook.kind];

@@ -88,7 +88,7 @@ export function Group({ data, query }: PageProps<'group'>) {
       <Section title="Partitions and members">
         <Partitions {...data} />
       </Section>
-      {canReset && <ResetOffsets key={`${query.topic} ${query.partition}`} data={data} query={query} />}
+      {canReset && <ResetOffsets key={`${query.topic} ${query.partition} ${query.skip}`} data={data} query={query} />}
     </>
   );
 }

@@ -8,7 +8,7 @@ import type { PageProps } from './page-props.ts';
 const FACTS = [
   [['keeps-up'], 'keeps up', 'keep up'],
   [['catches-up'], 'catches up', 'catch up'],
-  [['behind', 'falls-behind'], 'is behind', 'are behind'],
+  [['checking', 'behind', 'falls-behind'], 'is behind', 'are behind'],
   [['no-offsets'], 'has committed nothing', 'have committed nothing'],
   [['no-members'], 'has no members', 'have no members'],
   [['stuck'], 'is stuck', 'are stuck'],

@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { HOUR_MS } from '../../format.ts';
 import { link, type Query } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
@@ -14,6 +14,11 @@ import { SearchResults } from './search-results.tsx';
 const STARTS = { newest: 'Newest, backwards', time: 'A time…', offset: 'An offset…', oldest: 'Oldest' };
 
 export function Messages({ data, query }: PageProps<'messages'>) {
+  // The default topic goes into the address, or another one could take its place during a search.
+  useEffect(() => {
+    if (query.topic === undefined && data.topic !== undefined)
+      navigate(link('messages', { ...query, topic: data.topic }), 'replaceState');
+  }, [query.topic, data.topic]);
   if (data.topic === undefined) {
     return (
       <>
@@ -30,7 +35,7 @@ export function Messages({ data, query }: PageProps<'messages'>) {
 /** The address holds the whole question, so that it can be passed on. */
 function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic: string; query: Query }) {
   const { text = '', partition = '' } = query;
-  const from = (query.from ?? '') in STARTS ? (query.from as keyof typeof STARTS) : 'newest';
+  const from = Object.hasOwn(STARTS, query.from ?? '') ? (query.from as keyof typeof STARTS) : 'newest';
   const at = Number(query.at ?? 0);
   const isLive = query.live !== undefined;
   const [run, setRun] = useState(0);

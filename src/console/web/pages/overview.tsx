@@ -1,6 +1,5 @@
-import { bytes, counted, rate, short, spelled, whole } from '../../format.ts';
+import { bytes, counted, short, spelled, whole } from '../../format.ts';
 import { link, topicLink } from '../../links.ts';
-import { Chart, Legend } from '../parts/chart.tsx';
 import { Code, Command } from '../parts/command.tsx';
 import { Head, Section } from '../parts/layout.tsx';
 import { Bar, Name, Time, Words } from '../parts/marks.tsx';
@@ -10,9 +9,10 @@ import { BROKER_COLUMNS } from './broker-columns.tsx';
 import { GroupTable } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 import { needYou, ProblemList } from './problem-list.tsx';
+import { Written } from './written.tsx';
 
 export function Overview({ data }: PageProps<'overview'>) {
-  const { problems, groups, events, written, busiest, brokers, leaderless, lackingCopy } = data;
+  const { problems, groups, events, writing, busiest, brokers, leaderless, lackingCopy } = data;
   const { counts, outage } = useShell();
   const up = brokers.filter(({ state }) => state === 'up').length;
   if (data.isEmpty) return <FirstRecord brokers={up} />;
@@ -21,7 +21,11 @@ export function Overview({ data }: PageProps<'overview'>) {
     : data.stopsWrites
       ? 'Some writes are refused.'
       : 'Writes are safe.';
-  const needs = counts.problems ? <em>{needYou(counts.problems)}.</em> : <span class="calm">Nothing needs you.</span>;
+  const needs = counts.problems ? (
+    <em>{needYou(counts.problems)}.</em>
+  ) : (
+    <span class="calm">{data.isChecking ? 'Checking a group that is behind.' : 'Nothing needs you.'}</span>
+  );
   const { broker, leads, flush, disk } = BROKER_COLUMNS;
   return (
     <>
@@ -72,14 +76,7 @@ export function Overview({ data }: PageProps<'overview'>) {
           </Section>
         </div>
         <div>
-          <Section title="Written" aside={written.yesterday && <Legend solid="today" dashed="yesterday" />}>
-            <Chart
-              label="Records written each second"
-              curve={written.curve}
-              second={written.yesterday}
-              unit={rate}
-              now={written.rate}
-            />
+          <Written writing={writing}>
             {busiest.length > 0 && (
               <Table
                 rows={busiest}
@@ -92,12 +89,12 @@ export function Overview({ data }: PageProps<'overview'>) {
                     title: 'Share',
                     class: 'w',
                     width: 140,
-                    cell: (topic) => <Bar share={topic.rate / written.rate!} />,
+                    cell: (topic) => <Bar share={topic.rate / writing.recordRate!} />,
                   },
                 ]}
               />
             )}
-          </Section>
+          </Written>
           <Section title="Brokers" aside={<a href="/brokers">Load and versions</a>}>
             <Table
               rows={brokers}

@@ -7,6 +7,9 @@ import { RecordPanel } from './record-panel.tsx';
 
 export type Stops = DataOf<'messages'>['stops'];
 
+/** A consumer that commits once for each poll stands up to so many records before the one that it fails on. */
+const POLL_RECORDS = 500;
+
 interface Props {
   topic: string;
   rows: readonly RecordRow[];
@@ -41,7 +44,12 @@ export function RecordList({ topic, rows, sought, stops, opensFirst, hold }: Pro
           topic={topic}
           row={picked}
           sought={sought}
-          groups={stops.filter(({ partition, offset }) => partition === picked.partition && offset === picked.offset)}
+          groups={stops.filter(
+            ({ partition, offset, isStuck }) =>
+              partition === picked.partition &&
+              offset <= picked.offset &&
+              picked.offset - offset < (isStuck ? POLL_RECORDS : 1),
+          )}
           close={() => pick(undefined)}
         />
       )}

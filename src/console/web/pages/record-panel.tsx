@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
-import { bytes, whole } from '../../format.ts';
+import { bytes, counted, whole } from '../../format.ts';
 import { skipLink } from '../../links.ts';
 import { indentJson } from '../../records/indent-json.ts';
 import type { RecordRow } from '../../records/record-row.ts';
@@ -15,8 +15,8 @@ interface Props {
   topic: string;
   row: RecordRow;
   sought: string;
-  /** Those whose next record this is. */
-  groups: readonly { group: string; isStuck: boolean }[];
+  /** Those that stand at this record, or shortly before it. */
+  groups: readonly { group: string; offset: number; isStuck: boolean }[];
   close(): void;
 }
 
@@ -63,12 +63,15 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
       {groups
         .toSorted((a, b) => Number(b.isStuck) - Number(a.isStuck))
         .slice(0, 3)
-        .map(({ group, isStuck }) => (
+        .map(({ group, isStuck, offset: at }) => (
           <div key={group} class="cut">
             <b>
-              {group} {isStuck ? 'is stuck' : 'has stopped'} here.
+              {group} {isStuck ? 'is stuck' : 'has stopped'}{' '}
+              {at === offset ? 'here' : `${counted(offset - at, 'record')} earlier`}.
             </b>
-            {!isReadOnly && <a href={skipLink(group, place)}>Skip it…</a>}
+            {!isReadOnly && (
+              <a href={skipLink(group, place, offset)}>{at === offset ? 'Skip it…' : 'Skip up to this one…'}</a>
+            )}
           </div>
         ))}
       <Refusal text={error} />

@@ -16,7 +16,7 @@ type Move = AnswerOf<'planReset'>['moves'][number];
 
 const TARGETS = {
   '': 'Choose…',
-  skip: 'Skip one record',
+  skip: 'Skip a record',
   time: 'A time…',
   offset: 'An offset…',
   latest: 'Newest: skip all that waits',
@@ -32,14 +32,17 @@ const MOVES: readonly Column<Move>[] = [
 ];
 
 export function ResetOffsets({ data: { name: group, partitions, atMs, members }, query }: PageProps<'group'>) {
-  const [scope, setScope] = useState(query.topic === undefined ? '' : `${query.topic}:${query.partition}`);
-  const [to, setTo] = useState(query.topic === undefined ? '' : 'skip');
+  const linked = query.skip === undefined ? undefined : `${query.topic}:${query.partition}`;
+  const [scope, setScope] = useState(linked ?? '');
+  const [to, setTo] = useState(linked === undefined ? '' : 'skip');
+  // While a plan is being applied it is not made again.
+  const [appliedAtMs, setAppliedAtMs] = useState<number>();
   const [time, setTime] = useState(localIso(atMs - HOUR_MS).slice(0, 19));
   const [offset, setOffset] = useState('0');
   const topic = scope.split(':')[0] || undefined;
   const one = partitions.find((each) => `${each.topic}:${each.partition}` === scope);
   // The record that was chosen stays the one to skip, even if the group moves on meanwhile.
-  const skipped = useMemo(() => one?.next, [scope, to]);
+  const skipped = useMemo(() => (one && scope === linked ? Number(query.skip) : one?.next), [scope, to]);
   const targets: Record<string, Reset['target'] | undefined> = {
     skip: skipped === undefined ? undefined : { kind: 'offset', offset: skipped + 1 },
     time: time === '' ? undefined : { kind: 'time', timeMs: new Date(time).getTime() },
@@ -48,7 +51,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
     earliest: { kind: 'earliest' },
   };
   const reset = targets[to] && { group, topic, partition: one?.partition, target: targets[to] };
-  const { answer: plan, error } = useAnswer('planReset', reset, atMs);
+  const { answer: plan, error } = useAnswer('planReset', reset, appliedAtMs ?? atMs);
   const isPast = to === 'skip' && plan?.skipped === 0;
   const scopes = partitions.flatMap((each, i): [string, string][] => {
     const own: [string, string] = [`${each.topic}:${each.partition}`, `${each.topic}, partition ${each.partition}`];
@@ -74,6 +77,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
               plan={plan}
               isRunning={members !== 0 || plan.members > 0}
               canWait={to === 'skip' || one?.isStuck === true}
+              setBusy={(isBusy) => setAppliedAtMs(isBusy ? atMs : undefined)}
               done={() => setTo('')}
             />
             <Command words={commandOf(reset)} />

@@ -59,14 +59,18 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
   const isWhole = from === 'newest' || from === 'oldest';
 
   const bars = useMemo(() => {
-    if (histogram === undefined) return undefined;
+    if (!histogram) return undefined;
     const firstMs =
       { newest: isDone ? 0 : reachedMs, oldest: 0, time: search.at, offset: rows[0]?.timeMs }[from] ??
       Number.POSITIVE_INFINITY;
     const lastMs = from === 'newest' || isDone ? Number.POSITIVE_INFINITY : (reachedMs ?? 0);
-    const { startMs, stepMs, values } = histogram;
+    const { startMs, stepMs } = histogram;
+    // A few records beside a burst still show.
+    const least = Math.max(...histogram.values.map(Number)) / 8;
+    const values = histogram.values.map((count) => count && Math.max(least, count));
     return {
       ...histogram,
+      all: values,
       values: values.map((count, i) =>
         startMs + (i + 1) * stepMs > firstMs && startMs + i * stepMs <= lastMs ? count : null,
       ),
@@ -95,7 +99,7 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
             hasBars
             label="Records of the last 24 hours, dark where searched"
             curve={bars}
-            second={histogram?.values}
+            second={bars.all}
             height={62}
             top={(largest) => largest || 1}
             point={point}

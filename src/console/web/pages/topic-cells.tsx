@@ -13,15 +13,14 @@ export function readersCell({ reader }: { readonly reader: SlowestReader | undef
   return (
     <span class="gauge">
       <Name text={reader.group} />
-      <span class={reader.isStuck ? 'act-t' : ''}>
-        {reader.isStuck && (
-          <>
-            <Mark level="act" />
-            stuck for{' '}
-          </>
-        )}
-        {behind(reader.behindMs)}
-      </span>
+      {reader.isStuck ? (
+        <span class="act-t">
+          <Mark level="act" />
+          stuck
+        </span>
+      ) : (
+        behind(reader.behindMs)
+      )}
     </span>
   );
 }

@@ -1,9 +1,8 @@
-import { bytes, counted, listed, rate, short, whole } from '../../format.ts';
+import { bytes, counted, listed, short, whole } from '../../format.ts';
 import { link, recordLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call, useAnswer } from '../api.ts';
-import { Chart } from '../parts/chart.tsx';
 import { Command } from '../parts/command.tsx';
 import { DeleteDialog } from '../parts/delete-dialog.tsx';
 import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
@@ -18,6 +17,7 @@ import type { PageProps } from './page-props.ts';
 import { keyOfRecord, recordColumns } from './record-columns.tsx';
 import { keptFor, readersCell } from './topic-cells.tsx';
 import { TopicSettings } from './topic-settings.tsx';
+import { Written } from './written.tsx';
 
 const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
   { title: 'No.', class: 'r', width: 48, cell: ({ partition }) => partition },
@@ -51,7 +51,7 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
 ];
 
 export function Topic({ data }: PageProps<'topic'>) {
-  const { name: topic, partitions, readers, retention, written } = data;
+  const { name: topic, partitions, readers, retention } = data;
   const records = sum(partitions, ({ start = 0, end = start }) => end - start);
   const { answer: newest, error } = useAnswer('newestRecords', { topic }, records);
   const lacking = partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length;
@@ -114,11 +114,7 @@ export function Topic({ data }: PageProps<'topic'>) {
             />
           )}
         </Section>
-        <Section title="Written">
-          {written && (
-            <Chart label="Records written each second" curve={written} unit={rate} now={data.rate} height={160} />
-          )}
-        </Section>
+        <Written topic={topic} writing={data.writing} />
       </div>
       <Section title="Readers">
         {readers.length === 0 ? <p class="note">No group has an offset in it.</p> : <GroupTable groups={readers} />}

@@ -6,8 +6,8 @@ const here = () => ({ href: location.pathname + location.search, anchor: locatio
 export const place = new Store(here());
 export const isHidden = new Store(document.hidden);
 
-export function navigate(href: string): void {
-  history.pushState(null, '', href);
+export function navigate(href: string, how: 'pushState' | 'replaceState' = 'pushState'): void {
+  history[how](null, '', href);
   if (location.hash === '') scrollTo(0, 0);
   place.set(here());
 }

@@ -16,7 +16,11 @@ export function Rail({ current }: { current: string }) {
     // On a phone the pages are a row that scrolls.
     const row = document.querySelector('nav')!;
     const here = row.querySelector<HTMLElement>('[aria-current]');
-    if (here !== null) row.scrollLeft = here.offsetLeft - (row.clientWidth - here.offsetWidth) / 2;
+    const observer = new ResizeObserver(
+      () => here && row.scrollTo(here.offsetLeft - (row.clientWidth - here.offsetWidth) / 2, 0),
+    );
+    observer.observe(row);
+    return () => observer.disconnect();
   }, [current]);
   return (
     <div class="rail">

@@ -1,0 +1,18 @@
+import { sum } from '../sum.ts';
+import type { Picture } from '../watch/cluster-watch.ts';
+
+export type Writing = ReturnType<typeof writing>;
+
+/** How much is written to a topic, or to all. Bytes are estimated from the mean size of what is stored. */
+export function writing({ look, history, storage }: Picture, topic?: string) {
+  const series = history.topics.get(topic ?? '') ?? history.written;
+  const topics = topic === undefined ? history.topics.keys() : [topic];
+  return {
+    curve: series.curve(look.atMs),
+    recordRate: history.rateOf(series),
+    byteRate: sum(
+      topics,
+      (name) => (history.rateOf(history.topics.get(name)) ?? 0) * (storage.recordBytes.get(name) ?? 0),
+    ),
+  };
+}
