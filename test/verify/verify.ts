@@ -18,6 +18,7 @@ interface Check {
   readonly programs: Readonly<Record<string, string>>;
 }
 
+const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
 const VERSITYGW = 'GOBIN=$TOOLS/bin go install github.com/versity/versitygw/cmd/versitygw@v1.8.0';
 /** Without the service that a Debian package would start, and without a change to the machine. */
 const unpack = (name: string): string =>
@@ -69,8 +70,18 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Four minutes. Leaves a screenshot of every page in every state in dist/screenshots. */
   console: {
-    tests: ['test/verify/console/'],
-    programs: { chromium: 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core' },
+    tests: ['console/states.verify.ts', 'console/stories.verify.ts'],
+    programs: { chromium: CHROMIUM },
+  },
+  /** A minute. Wants what `security` wants. */
+  'console-kafka': {
+    tests: ['console/kafka.verify.ts'],
+    programs: { chromium: CHROMIUM, 'kafka-class': 'test/verify/security/install.sh' },
+  },
+  /** Eight minutes, and 4 GB of disk. */
+  'console-figures': {
+    tests: ['console/figures.verify.ts'],
+    programs: { chromium: CHROMIUM },
   },
   /** Two minutes. */
   restore: {

@@ -48,7 +48,7 @@ export class GroupTrack {
     this.group = group;
   }
 
-  see(group: Group, { atMs, topics }: Look): void {
+  see(group: Group, { atMs, topics }: Pick<Look, 'atMs' | 'topics'>): void {
     const before = this.#partitions;
     this.#partitions = new Map();
     let [written, read] = [0, 0];

@@ -24,7 +24,6 @@ export interface Partition extends TopicPartition {
 
 export interface Topic {
   readonly name: string;
-  readonly id: string;
   readonly isInternal: boolean;
   /** By their numbers. */
   readonly partitions: readonly Partition[];
@@ -108,13 +107,12 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
 
 function topicOf({
   name,
-  topicId,
+
   isInternal,
   partitions,
 }: Awaited<ReturnType<KafkaClient['metadata']>>['topics'][number]): Topic {
   return {
     name: name ?? '',
-    id: topicId,
     isInternal,
     partitions: partitions
       .map((each) => ({

@@ -4,6 +4,7 @@ import { commitOffsets } from '../../../src/client/group-positions.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
+import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 
 export const ORDERS = 'orders.placed';
 export const POISON = { partition: 3, offset: 470, id: '7210194211959418844' };
@@ -93,4 +94,12 @@ export function order(number: number, timeMs: number) {
     value: Buffer.from(value),
     headers,
   };
+}
+
+/** Empty ones with one partition and one copy. Gives their names. */
+export async function createShopTopics(client: KafkaClient, length: number): Promise<string[]> {
+  const names = Array.from({ length }, (_, i) => `shop-${1000 + i}.orders`);
+  const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }));
+  await client.askController({ api: createTopicsApi, body: { topics, timeoutMs: 60_000 } });
+  return names;
 }

@@ -5,9 +5,8 @@ import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
 import { link, type Query } from '../../../src/console/links.ts';
 import type { PageName } from '../../../src/console/views/views.ts';
-import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { lookOver } from './look-over.ts';
-import { ORDERS, Shop } from './shop.ts';
+import { createShopTopics, ORDERS, Shop } from './shop.ts';
 import { Stage, sees } from './stage.ts';
 
 /** What a page says in each state. */
@@ -112,14 +111,7 @@ describe('loading', () => {
 describe('huge', () => {
   beforeAll(async () => {
     const { client } = stage;
-    const topics = Array.from({ length: 1000 }, (_, i) => ({
-      name: `shop-${1000 + i}.orders`,
-      numPartitions: 1,
-      replicationFactor: 1,
-      assignments: [],
-      configs: [],
-    }));
-    await client.askController({ api: createTopicsApi, body: { topics, timeoutMs: 60_000 } });
+    const topics = await createShopTopics(client, 1000);
     await createTopic(client, LONG_TOPIC, { partitions: 250, replicationFactor: 1 });
     const value = Buffer.from(`{"lines":[${'{"sku":"SKU-100007"},'.repeat(47_700)}{}]}`);
     await (await Producer.open(client, LONG_TOPIC)).send([{ value, timestamp: Date.now() }]);
@@ -131,7 +123,7 @@ describe('huge', () => {
     await Promise.all(
       topics
         .slice(0, 300)
-        .map(({ name }) => commitOffsets(client, `${name}-reader`, [{ topic: name, partition: 0, offset: 0 }])),
+        .map((name) => commitOffsets(client, `${name}-reader`, [{ topic: name, partition: 0, offset: 0 }])),
     );
   });
 

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { RecordFilter } from './record-filter.ts';
+import { excerptOf, recordRow } from './record-row.ts';
+
+const record = (value: string) => ({ offset: 0, timestamp: 0, key: null, value: Buffer.from(value), headers: [] });
+
+it('finds text in any case, in headers too, and takes no character as a pattern', () => {
+  expect(new RecordFilter('KÖLN').accepts(record('in Köln'))).toBe(true);
+  expect(new RecordFilter('a.c').accepts(record('abc'))).toBe(false);
+  expect(new RecordFilter('trace').accepts({ ...record(''), headers: [{ key: 'Trace', value: null }] })).toBe(true);
+});
+
+it('cuts around the match, and never through a character', () => {
+  const { value } = recordRow(0, record(`${'€'.repeat(500)}held${'€'.repeat(500)}`), new RecordFilter('held'));
+  expect(value).toMatch(/^…€{7}held€{60,80}$/);
+  expect(excerptOf(Buffer.from('€€'), 4)).toEqual({ text: '€', isText: true, bytes: 6, isCut: true });
+  expect(excerptOf(Buffer.of(0xff, 0x41), 4)).toMatchObject({
+    text: expect.stringMatching(/^ff 41 +·A$/),
+    isText: false,
+  });
+});

@@ -1,0 +1,74 @@
+import { expect, it } from 'vitest';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { GroupTrack } from './group-track.ts';
+import type { Look } from './look.ts';
+import type { Head } from './position-track.ts';
+
+const START_MS = 1000 * DAY_MS;
+const anHourOld = (offset: number): Head => ({ kind: 'record', offset, timeMs: START_MS - HOUR_MS });
+
+/** Looks every 5 s at a group with one partition. */
+function watch(
+  seconds: number,
+  at: (second: number) => { committed: number; end: number; isRunning?: boolean },
+  headAt = anHourOld,
+) {
+  const group = { name: 'g', coordinator: 1, isRunning: true, members: 1, offsets: [] };
+  const track = new GroupTrack(group);
+  const kinds = new Set<string>();
+  for (let second = 0; second <= seconds; second += 5) {
+    const { committed, end, isRunning = true } = at(second);
+    const partitions = [{ topic: 't', partition: 0, leader: 1, epoch: 0, replicas: [1], inSync: [1], end }];
+    const topics: Look['topics'] = new Map([['t', { name: 't', isInternal: false, partitions }]]);
+    track.see(
+      { ...group, isRunning, offsets: [{ topic: 't', partition: 0, offset: committed }] },
+      { atMs: START_MS + 1000 * second, topics },
+    );
+    for (const wanted of track.wantedHeads().flat()) wanted.track.learn(headAt(wanted.track.next));
+    track.judge({ retentions: new Map([['t', DAY_MS]]) }, MINUTE_MS);
+    kinds.add(track.outlook().kind);
+  }
+  return { kinds: [...kinds], outlook: track.outlook(), position: track.positions[0]! };
+}
+
+it('finds a group that was stuck before anybody looked within seconds', () => {
+  const { kinds, position } = watch(10, () => ({ committed: 7, end: 50 }));
+  expect(kinds).toEqual(['checking', 'stuck']);
+  expect(position).toMatchObject({ next: 7, behindMs: HOUR_MS + 10_000 });
+});
+
+it('goes by when it saw a record arrive, whatever its timestamp says and however long it watches', () => {
+  const { position } = watch(5000, (second) => ({ committed: Math.min(second, 100), end: second }));
+  expect(position).toMatchObject({ behindMs: 4_900_000, isStuck: true });
+});
+
+it('does not call stuck a group that commits rarely, or a quiet topic that gets a record', () => {
+  expect(watch(600, (second) => ({ committed: second - (second % 30), end: second })).kinds).not.toContain('stuck');
+  expect(watch(605, (second) => ({ committed: 0, end: second < 600 ? 0 : 1 })).kinds).toEqual(['keeps-up']);
+});
+
+it('takes neither the marker of a transaction nor an open one for a stuck record', () => {
+  const standing = () => ({ committed: 7, end: 8 });
+  expect(watch(300, standing, () => ({ kind: 'none', offset: 8 })).kinds).toEqual(['keeps-up']);
+  expect(watch(300, standing, (offset) => ({ kind: 'none', offset })).kinds).not.toContain('stuck');
+});
+
+it('names the record behind a gap, and stays with a consumer that ends again and again', () => {
+  const { outlook } = watch(
+    55,
+    (second) => ({ committed: 7, end: 50, isRunning: second % 20 === 0 }),
+    () => anHourOld(30),
+  );
+  expect(outlook).toMatchObject({ kind: 'stuck', at: { committed: 7, next: 30 } });
+});
+
+it('says when a group will have caught up, or will lose records', () => {
+  expect(watch(60, (second) => ({ committed: 3 * second, end: 1000 + second })).outlook).toEqual({
+    kind: 'catches-up',
+    inMs: 440_000,
+  });
+  expect(watch(0, () => ({ committed: 0, end: 9, isRunning: false })).outlook).toEqual({
+    kind: 'no-members',
+    losesInMs: 23 * HOUR_MS,
+  });
+});
