@@ -110,6 +110,19 @@ describe('cleanLog()', () => {
     },
   );
 
+  it.each([0, 9])('keeps a compressed batch as it is whose second record claims offset delta %i', async (delta) => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    const record = { timestamp: 0, key: Buffer.from('key'), value: Buffer.from('value') };
+    // Nobody looks into it while its topic is not compacted yet.
+    const compress = (bytes: Uint8Array): Uint8Array => gzipSync(bytes.with(bytes.length / 2 + 3, 2 * delta));
+    fixture.apply(batchesCommand([encodeRecordBatch([record, record], { compression: { ...GZIP, compress } })]));
+    for (let count = 0; count < 10; count++) fixture.apply(batchesCommand([encodeRecordBatch([record])]));
+    fixture.apply(compact(11, 0));
+    expect(await fixture.compact()).toBe(true);
+    expect((await fixture.readAll()).map(({ nextOffset }) => nextOffset)).toEqual([2, 11, 12]);
+  });
+
   it('leaves what was committed of transactions, and nothing else', async () => {
     for (const seed of [1, 2, 3, 4, 5]) {
       const random = new SeededRandom(seed);

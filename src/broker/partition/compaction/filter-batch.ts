@@ -78,12 +78,11 @@ export function eachKey(bytes: Uint8Array, at: number, visit: (key: Uint8Array, 
 function openRecords(batch: RecordBatch): RecordCursor | undefined {
   if (batch.isControl) return undefined;
   try {
-    const open = (): RecordCursor =>
-      new RecordCursor(decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX_DEFAULT), batch.recordCount);
+    const records = decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX_DEFAULT);
+    const open = (): RecordCursor => new RecordCursor(records, batch.recordCount);
     // What was written without compression was walked before it was taken.
     if (batch.codec !== Codec.none) {
-      const cursor = open();
-      while (cursor.next());
+      for (const { offsetDelta, index } of each(open())) if (offsetDelta !== index) return undefined;
     }
     return open();
   } catch (error) {
