@@ -86,13 +86,13 @@ class LogCleaning {
   async fill(from: number): Promise<{ table: KeyTable; to: number } | undefined> {
     const { to } = this.#task;
     for (let bytes = this.#tools.tableBytes; ; bytes *= 2) {
-      const table = new KeyTable(bytes, this.#tools.newSecret());
+      const table = new KeyTable(bytes, to - from, this.#tools.newSecret());
       let end = to;
       const isRead = await this.#eachBatch(from, to, (batch, at, aborted) => {
         if (aborted.has(batch, at)) return true;
         const isTaken = eachKey(batch, at, (key, offset) => {
           this.#records++;
-          return offset >= to || table.put(key, offset);
+          return offset < from || offset >= to || table.put(key, offset);
         });
         if (!isTaken) end = storedBaseOffset(batch, at);
         return isTaken;

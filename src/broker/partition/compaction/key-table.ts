@@ -1,7 +1,7 @@
 /**
  * The last offset of each key of a stretch of a log, in memory of a fixed size. Keys are known by a hash of 128 bits that begins with a secret, so that nobody can prepare two that are taken for one.
  */
-import { createHash } from 'node:crypto';
+import { hash as digestOf } from 'node:crypto';
 import { assert } from '../../../std/assert.ts';
 
 const HASH_WORDS = 4;
@@ -10,22 +10,24 @@ const ENTRY_BYTES = HASH_WORDS * 4 + 8;
 const FULL_SHARE = 0.9;
 
 export class KeyTable {
-  readonly #secret: Uint8Array;
+  readonly #secretBytes: number;
+  /** The secret, and behind it the key that is being hashed. */
+  #input: Buffer;
+  readonly #digest = new Uint32Array(HASH_WORDS);
+  readonly #digestBytes = new Uint8Array(this.#digest.buffer);
   readonly #capacity: number;
   readonly #hashes: Uint32Array;
   /** One more than the offset; 0: free. */
   readonly #offsets: Float64Array;
   #count = 0;
 
-  constructor(bytes: number, secret: Uint8Array) {
-    this.#secret = secret;
-    this.#capacity = Math.max(16, Math.floor(bytes / ENTRY_BYTES));
+  /** Takes less than `bytes` if no more than `keysMax` keys can come. */
+  constructor(bytes: number, keysMax: number, secret: Uint8Array) {
+    this.#secretBytes = secret.length;
+    this.#input = Buffer.from(secret);
+    this.#capacity = Math.max(16, Math.min(2 * keysMax, Math.floor(bytes / ENTRY_BYTES)));
     this.#hashes = new Uint32Array(this.#capacity * HASH_WORDS);
     this.#offsets = new Float64Array(this.#capacity);
-  }
-
-  get count(): number {
-    return this.#count;
   }
 
   /** False: there is no room for a key that is not here yet. Offsets only grow. */
@@ -64,13 +66,13 @@ export class KeyTable {
     }
   }
 
+  /** Valid until the next call. One call that gives a string costs a sixth of a hash object that gives a buffer. */
   #hash(key: Uint8Array): Uint32Array {
-    const digest = createHash('md5').update(this.#secret).update(key).digest();
-    return Uint32Array.of(
-      digest.readUInt32LE(0),
-      digest.readUInt32LE(4),
-      digest.readUInt32LE(8),
-      digest.readUInt32LE(12),
-    );
+    const end = this.#secretBytes + key.length;
+    if (end > this.#input.length) this.#input = Buffer.concat([this.#input], 2 * end);
+    this.#input.set(key, this.#secretBytes);
+    const digest = digestOf('sha256', this.#input.subarray(0, end), 'binary');
+    for (let at = 0; at < this.#digestBytes.length; at++) this.#digestBytes[at] = digest.charCodeAt(at);
+    return this.#digest;
   }
 }
