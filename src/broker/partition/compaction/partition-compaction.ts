@@ -10,6 +10,9 @@ import { type CompactionCommand, encodeCompactionCommand } from '../partition-co
 import { bytesFrom } from '../tier/stored-parts.ts';
 import { COMPACTION_FEATURE_LEVEL, type CompactionState } from './compaction-state.ts';
 
+/** An open segment with so many new bytes is compacted, too: else a small partition grows to `segment.bytes` first. */
+const OPEN_BYTES_MIN = 16 * 1024 * 1024;
+
 export interface CompactedReplica {
   readonly log: SegmentedLog;
   readonly compaction: CompactionState;
@@ -73,10 +76,12 @@ export class PartitionCompaction {
       oldest !== undefined &&
       oldest.createdTimeMs >= 0 &&
       nowMs - oldest.createdTimeMs > lagMaxMs;
-    // The last segment is written to, and the last record always stays: some readers wait until they have it.
-    const candidates = isOverdue ? log.segments : log.segments.slice(0, -1);
+    const open = log.segments.at(-1);
+    const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= OPEN_BYTES_MIN;
+    const candidates = isOverdue || isOpenLarge ? log.segments : log.segments.slice(0, -1);
     const young = candidates.findIndex((segment) => !isOldEnough(segment));
     const old = young === -1 ? candidates : candidates.slice(0, young);
+    // The last record always stays: some readers wait until they have it.
     const end = Math.min(old.at(-1)?.nextOffset ?? 0, log.endOffset - 1, replica.lastStableOffset, this.#exportedTo());
     if (end <= compaction.to) return undefined;
     let [allBytes, dirtyBytes] = [0, 0];
