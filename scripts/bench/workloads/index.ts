@@ -1,6 +1,7 @@
 /** All workloads, in the order in which they run: those that share warm clusters stand together. */
 import type { Workload } from '../workload.ts';
 import { clients, connections, fanOut } from './clients.ts';
+import { compaction } from './compaction.ts';
 import { consume } from './consume.ts';
 import { failover } from './failover.ts';
 import { floor } from './floor.ts';
@@ -12,6 +13,7 @@ import { logSize } from './log-size.ts';
 import { batchSize, brokers, keys, partitions, produce, recordSize } from './produce.ts';
 import { reconnect } from './reconnect.ts';
 import { tools, toolsLatency } from './tools.ts';
+import { transactions } from './transactions.ts';
 
 export const WORKLOADS: readonly Workload[] = [
   latency,
@@ -29,6 +31,8 @@ export const WORKLOADS: readonly Workload[] = [
   batchSize,
   partitions,
   logSize,
+  transactions,
+  compaction,
   lake,
   start,
   failover,

@@ -64,7 +64,7 @@ export const start: Workload = {
 };
 
 /** One metric of a broker of ours; undefined if there is none. */
-async function metricOf(context: Context, broker: number, name: string): Promise<number | undefined> {
+export async function metricOf(context: Context, broker: number, name: string): Promise<number | undefined> {
   const text = await context.system.metrics(broker);
   const line = text?.split('\n').find((candidate) => candidate.startsWith(`${name} `));
   return line === undefined ? undefined : Number(line.split(' ')[1]);
