@@ -16,6 +16,7 @@ import { type FaultRecord, NemesisContext } from './nemesis/nemesis.ts';
 import { draw, type Picture } from './report/draw.ts';
 import { type Measurement, measure, quantile, type Stall } from './report/measure.ts';
 import type { Scenario } from './scenarios.ts';
+import { TransactionalTopics } from './workload/transactional-topics.ts';
 import { TOPIC, Workload } from './workload/workload.ts';
 
 export interface RunOptions {
@@ -144,16 +145,20 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       ...(tier === undefined ? {} : { topicConfigs: TIERED }),
     });
     await workload.start();
+    const network = new ClientNetwork(cluster.bootstrap);
+    const transactional =
+      scenario.transactional && new TransactionalTopics({ network, recorder, random: random.fork() });
+    await transactional?.start();
     await pause(WARM_UP_MS);
     phases.ended('load');
     say(`load runs, faults begin`);
-    const network = new ClientNetwork(cluster.bootstrap);
     context = new NemesisContext({
       cluster,
       network,
       recorder,
       random: random.fork(),
       durationMs: options.seconds * 1000,
+      transactional,
       lakeServer: lake?.server ?? tier?.server,
       ...(scenario.churn === true ? { churn: workload.churn(random.fork()) } : {}),
       ...(scenario.shrinking === true ? { shrinking: workload.shrinking(random.fork()) } : {}),
@@ -187,6 +192,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     const unread = await workload.readEverything(FINAL_READ_TIMEOUT_MS);
     if (unread.length > 0)
       failures.push(`Partitions ${unread.join(', ')} could not be read to their end after healing`);
+    if (transactional !== undefined) failures.push(...(await transactional.finish()));
     for (const id of cluster.diedUnasked) failures.push(`Broker ${id} ended by itself at the end`);
     phases.ended('read everything');
     if (tier !== undefined) {
@@ -229,6 +235,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
   const { faults, notes } = context ?? { faults: [], notes: [] as string[] };
   const verdict = checkHistory(recorder.events);
   for (const [kind, count] of Object.entries(verdict.counts)) failures.push(`${count} × ${kind}`);
+  if (scenario.transactional) notes.push(describeTransactions(verdict));
   const { lateAnswers } = verdict.statistics;
   if (lateAnswers > 0)
     notes.push(
@@ -340,6 +347,11 @@ function writeReport(
   );
 }
 
+function describeTransactions({ transactions }: Verdict): string {
+  const { committed, unknown, fenced, compactedRecords, compactedDeletions } = transactions;
+  return `${committed} transactions committed, ${unknown} commits unanswered, ${fenced} tried by fenced producers; compaction removed ${compactedRecords} records, ${compactedDeletions} deleted keys altogether`;
+}
+
 function judgeValidity(options: RunOptions, verdict: Verdict, faults: readonly FaultRecord[]): string[] {
   const invalid: string[] = [];
   const { acknowledgedRecords } = verdict.statistics;
@@ -348,6 +360,11 @@ function judgeValidity(options: RunOptions, verdict: Verdict, faults: readonly F
   }
   if (options.scenario.isHealthy !== true && !faults.some(({ evidence }) => evidence !== undefined)) {
     invalid.push('No fault took effect');
+  }
+  if (options.scenario.transactional) {
+    const { committed, compactedRecords } = verdict.transactions;
+    if (committed < options.seconds) invalid.push(`Only ${committed} transactions were committed`);
+    if (compactedRecords <= 0) invalid.push('Nothing was compacted');
   }
   return invalid;
 }

@@ -1,6 +1,7 @@
 /** Every scenario: a nemesis, what it needs, and what it proves. Each runs with the whole workload and is judged by the whole checker. */
 import type { LakeKind } from './lake/chaos-lake.ts';
 import { jumpClocks } from './nemesis/clock-faults.ts';
+import { stayAwayAndLead } from './nemesis/compaction-faults.ts';
 import {
   dieAtSyscall,
   directedAmnesia,
@@ -15,7 +16,7 @@ import { growAndShrink } from './nemesis/grow-and-shrink.ts';
 import { harmExporter, harmServerAndBrokers, harmServerAndExporter } from './nemesis/lake-faults.ts';
 import { sendLargeRequests } from './nemesis/large-requests.ts';
 import { squeezeMemory } from './nemesis/memory-faults.ts';
-import { dieAtPoints, dieInCatchUp, dieInElection } from './nemesis/named-points.ts';
+import { COMPACTING, dieAtPoints, dieInCatchUp, dieInElection } from './nemesis/named-points.ts';
 import type { NemesisContext } from './nemesis/nemesis.ts';
 import {
   corruptLinks,
@@ -39,6 +40,7 @@ import {
   startTwice,
 } from './nemesis/process-faults.ts';
 import { changeMembership, churnTopics, deleteRecords } from './nemesis/topic-faults.ts';
+import { killAtSteps } from './nemesis/transaction-faults.ts';
 
 export interface Scenario {
   readonly name: string;
@@ -62,6 +64,8 @@ export interface Scenario {
   readonly churn?: true;
   /** The records of a topic are deleted beside the load. */
   readonly shrinking?: true;
+  /** Transactions write to a plain and a compacted topic beside the load. */
+  readonly transactional?: true;
   /** The topic is exported into a table, which is compared with it at the end. */
   readonly lake?: LakeKind;
   /** The records of the topic are in a bucket, and leave the disks after a second. */
@@ -85,6 +89,11 @@ const smallFiles = {
 
 const links = { shim: true, brokerLinks: true } as const;
 const power = { shim: true, journal: true } as const;
+const transactional = {
+  ...smallFiles,
+  transactional: true,
+  properties: { ...smallFiles.properties, 'log.cleaner.backoff.ms': '300', 'log.cleaner.dedupe.buffer.size': '1024' },
+} as const;
 
 export const SCENARIOS: readonly Scenario[] = [
   {
@@ -300,6 +309,51 @@ export const SCENARIOS: readonly Scenario[] = [
     act: deleteRecords,
     shrinking: true,
     ...smallFiles,
+  },
+  {
+    name: 'txn-steps',
+    proves: 'kill -9 of one or all brokers within each step of a transaction: all of it is read, once, or nothing',
+    act: killAtSteps,
+    ...transactional,
+  },
+  {
+    name: 'txn-pause',
+    proves: 'A coordinator or leader that wakes up deposed tears no transaction',
+    act: (context) => pauseByRole(context, ['transaction-coordinator', 'any']),
+    ...transactional,
+  },
+  {
+    name: 'txn-isolate',
+    proves: 'A coordinator that clients reach and brokers do not decides nothing, and no transaction hangs',
+    act: (context) => isolateByRole(context, ['transaction-coordinator', 'any']),
+    ...transactional,
+    ...links,
+  },
+  {
+    name: 'txn-power-loss',
+    proves: 'Power loss of one, some or all brokers: commits stay, with their offsets, and so do aborts',
+    act: losePower,
+    ...transactional,
+    ...power,
+  },
+  {
+    name: 'compact-away',
+    proves: 'A broker that was away for longer than deletions are kept brings back no deleted key or aborted record',
+    act: stayAwayAndLead,
+    ...transactional,
+  },
+  {
+    name: 'compact-points',
+    proves: 'Death while compacted files are made, with and without power loss: every key keeps its last value',
+    act: (context) => dieAtPoints(context, COMPACTING),
+    ...transactional,
+    ...power,
+  },
+  {
+    name: 'compact-lost-directory',
+    proves: 'A broker that lost all its data is filled from peers that go on compacting',
+    act: loseDirectory,
+    ...transactional,
   },
   {
     name: 'lake-brokers',

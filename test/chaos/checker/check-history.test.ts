@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { TextRecord } from '../../../scripts/bench/committed-records.ts';
 import {
   type Attributes,
   type EventType,
@@ -8,6 +9,7 @@ import {
   type OperationValues,
   pairOperations,
   parseHistory,
+  type Transaction,
 } from '../history/history.ts';
 import { checkHistory } from './check-history.ts';
 import { VIOLATIONS, type ViolationKind } from './violation.ts';
@@ -57,6 +59,18 @@ class Story {
   deleted(process: number, below: number, type: 'ok' | 'info' = 'ok'): this {
     return this.invoke(process, 'delete-records', { 7: below }).complete(process, type, 'delete-records', { 7: below });
   }
+  /** `writes`: one record for each partition. */
+  transacted(type: 'ok' | 'info', writes: Record<string, TextRecord>, facts: Partial<Transaction> = {}): this {
+    const process = this.events.length;
+    const value = { group: 'g', input: 0, isFenced: false, writes: Object.entries(writes), ...facts };
+    return this.invoke(process, 'commit-transaction', value).complete(process, type, 'commit-transaction', value);
+  }
+  /** Without `to`, it is the final read. */
+  readCommitted(partition: string, records: readonly TextRecord[], to?: number): this {
+    const value = { partition, isCompacted: partition === 'compacted', from: 0, to: to ?? 0, records };
+    this.invoke(99, 'read-committed', value);
+    return this.complete(99, 'ok', 'read-committed', value, to === undefined ? { final: true } : {});
+  }
   nemesis(f: string, value: unknown = null): this {
     return this.#push('nemesis', 'info', f, value);
   }
@@ -70,6 +84,10 @@ class Story {
 }
 
 const story = (): Story => new Story();
+
+const FIRST: TextRecord = [0, 'key', 'first'];
+const SECOND: TextRecord = [2, 'key', 'second'];
+const DELETION: TextRecord = [4, 'key', null];
 
 /** One planted violation of each kind; what else must follow from it is named. */
 const PLANTED: Record<ViolationKind, { story: Story; also?: ViolationKind[] }> = {
@@ -346,6 +364,30 @@ const PLANTED: Record<ViolationKind, { story: Story; also?: ViolationKind[] }> =
       .finally([[0, 10]])
       .nemesis(Mark.tableRead, { 7: [[0, 11]] }),
   },
+  'dirty-read': { story: story().readCommitted('a', [FIRST]) },
+  'torn-transaction': {
+    story: story().transacted('info', { a: FIRST, b: SECOND }).readCommitted('a', [FIRST]).readCommitted('b', []),
+  },
+  'lost-transaction': { story: story().transacted('ok', { a: FIRST }).readCommitted('a', []) },
+  'zombie-commit': { story: story().transacted('info', { a: FIRST }, { isFenced: true }).readCommitted('a', [FIRST]) },
+  'not-once': {
+    story: story()
+      .transacted('ok', { a: FIRST })
+      .transacted('ok', { a: SECOND })
+      .nemesis(Mark.finalPositions, { g: 1 }),
+  },
+  'lost-last-value': {
+    story: story()
+      .transacted('ok', { compacted: FIRST })
+      .transacted('ok', { compacted: SECOND })
+      .readCommitted('compacted', [FIRST]),
+  },
+  'undeleted-key': {
+    story: story()
+      .transacted('ok', { compacted: FIRST })
+      .transacted('ok', { compacted: DELETION })
+      .readCommitted('compacted', [FIRST]),
+  },
   'sequence-broken': {
     story: story()
       .invoke(1, 'send', [['send', 7, 10]])
@@ -361,6 +403,35 @@ describe('checkHistory()', () => {
       expect(planted.story.kinds).toEqual([kind, ...(planted.also ?? [])].sort());
     });
   }
+
+  it('finds a record that was read before its commit was asked for', () => {
+    expect(story().readCommitted('a', [FIRST], 1).transacted('ok', { a: FIRST }).kinds).toEqual(['dirty-read']);
+  });
+
+  it('finds a committed record that one reader passed over, or got twice', () => {
+    const committed = () => story().transacted('ok', { a: FIRST });
+    expect(committed().readCommitted('a', [], 2).readCommitted('a', [FIRST]).kinds).toEqual(['torn-transaction']);
+    expect(committed().readCommitted('a', [FIRST, FIRST]).kinds).toEqual(['int-nonmonotonic-poll']);
+  });
+
+  it('finds a position that was committed without its records', () => {
+    const torn = story().transacted('info', { a: FIRST }).readCommitted('a', []);
+    expect(torn.nemesis(Mark.finalPositions, { g: 1 }).kinds).toEqual(['not-once']);
+  });
+
+  it('accepts either end of an unanswered commit, and a key that is compacted away after its deletion', () => {
+    const { events } = story()
+      .transacted('info', { a: FIRST, compacted: FIRST })
+      .transacted('info', { a: SECOND, compacted: SECOND }, { input: 1 })
+      .transacted('ok', { compacted: DELETION }, { input: 1 })
+      .readCommitted('compacted', [FIRST], 4)
+      .readCommitted('compacted', [])
+      .readCommitted('a', [FIRST])
+      .nemesis(Mark.finalPositions, { g: 2 });
+    const { counts, transactions } = checkHistory(events);
+    expect(counts).toEqual({});
+    expect(transactions).toEqual({ committed: 2, unknown: 2, fenced: 0, compactedRecords: 2, compactedDeletions: 1 });
+  });
 
   it('accepts a history in which everything went well', () => {
     const good = story()

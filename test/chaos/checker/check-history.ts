@@ -11,6 +11,7 @@ import { checkGroups } from './check-groups.ts';
 import { checkOrder } from './check-order.ts';
 import { checkSequences } from './check-sequences.ts';
 import { checkTables } from './check-tables.ts';
+import { checkTransactions, type TransactionStatistics } from './check-transactions.ts';
 import { type Observations, observe, topicLives } from './observations.ts';
 import { Findings, type Violation, type ViolationKind } from './violation.ts';
 
@@ -22,6 +23,7 @@ export interface Verdict {
   /** Every key that was sent to was read to its end after healing. */
   readonly complete: boolean;
   readonly statistics: Statistics;
+  readonly transactions: TransactionStatistics;
 }
 
 export interface Statistics {
@@ -57,11 +59,13 @@ export function checkHistory(events: readonly HistoryEvent[]): Verdict {
   checkAnswers(events, operations, observations, findings, lives);
   checkGroups(operations, observations, findings, lives);
   checkTables(events, operations, readToEnd, findings);
+  const transactions = checkTransactions(events, operations, findings);
   return {
     counts: Object.fromEntries(findings.counts),
     examples: findings.examples.sort((a, b) => a.index - b.index),
     complete: [...observations.keys()].every((key) => readToEnd.has(key)),
     statistics: { ...countRecords(operations, observations), lateAnswers },
+    transactions,
   };
 }
 

@@ -33,6 +33,13 @@ export const VIOLATIONS = {
   'not-exported': 'The table of an exported topic has no row for a record of the topic',
   'exported-twice': 'The table of an exported topic has several rows for one offset',
   'exported-wrong': 'The table of an exported topic has another record at an offset than the topic',
+  'dirty-read': 'A reader of committed records got one that was aborted, still open, or a second copy',
+  'torn-transaction': 'A record of a transaction is missing in a read although records of that transaction were read',
+  'lost-transaction': 'Nothing was read of a transaction whose commit was acknowledged',
+  'zombie-commit': 'A producer committed after a newer one had taken its transactional id',
+  'not-once': 'The transactions of a group did not process each input up to its position exactly once',
+  'lost-last-value': 'A reader of a compacted topic did not end with the last committed value of a key',
+  'undeleted-key': 'A reader of a compacted topic ended with a value for a deleted key',
   'sequence-broken':
     'An idempotent producer whose batches had all been acknowledged was told that its next one is out of order',
 } as const;

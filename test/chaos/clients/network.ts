@@ -152,8 +152,9 @@ export class ClientNetwork {
     return answer === undefined || answer.controllerId < 0 ? undefined : answer.controllerId;
   }
 
-  async coordinatorOf(group: string): Promise<{ id: number; endpoint: Endpoint } | undefined> {
-    const answer = await this.askAny(findCoordinatorApi, FIND_COORDINATOR_VERSION, { key: group, keyType: 0 });
+  /** Of a group, or with key type 1 of a transactional id. */
+  async coordinatorOf(key: string, keyType = 0): Promise<{ id: number; endpoint: Endpoint } | undefined> {
+    const answer = await this.askAny(findCoordinatorApi, FIND_COORDINATOR_VERSION, { key, keyType });
     if (answer === undefined || answer.errorCode !== 0) return undefined;
     return { id: answer.nodeId, endpoint: { host: answer.host, port: answer.port } };
   }

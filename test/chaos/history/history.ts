@@ -5,6 +5,7 @@
  * by exactly one completion of the same process: `ok` (it happened), `fail` (it certainly did not), `info` (unknown). After `info` a process is never used again: its operation may take
  * effect at any later time.
  */
+import type { TextRecord } from '../../../scripts/bench/committed-records.ts';
 import type { Operation } from './operation.ts';
 
 /** [offset, value]; the offset is null where the client was not told. */
@@ -15,6 +16,25 @@ export type OffsetsByKey = Readonly<Record<string, number>>;
 
 export type SendMop = readonly ['send', key: number, value: number | Placed];
 export type PollMop = readonly ['poll'] | readonly ['poll', Polled];
+
+export interface Transaction {
+  /** It moves the position of this group from `input` to the next one. */
+  readonly group: string;
+  readonly input: number;
+  /** All were acknowledged. */
+  readonly writes: readonly (readonly [partition: string, record: TextRecord])[];
+  /** A newer producer had been given its transactional id before the commit. */
+  readonly isFenced: boolean;
+}
+
+export interface CommittedRead {
+  readonly partition: string;
+  readonly isCompacted: boolean;
+  readonly from: number;
+  /** Exclusive. */
+  readonly to: number;
+  readonly records: readonly TextRecord[];
+}
 
 /** What an operation does; the shape of `value` follows from `f`. */
 export interface OperationValues {
@@ -32,6 +52,10 @@ export interface OperationValues {
   'list-offsets': OffsetsByKey;
   /** Deletes all records below these offsets; completed with the new starts of the logs. */
   'delete-records': OffsetsByKey;
+  /** A transaction that never gets this far is not in the history: nothing of it may be read. */
+  'commit-transaction': Transaction;
+  /** Reads up to the last stable offset; a compacted partition from its start. */
+  'read-committed': CommittedRead;
 }
 export type OperationName = keyof OperationValues;
 export type EventType = 'invoke' | 'ok' | 'fail' | 'info';
@@ -89,6 +113,8 @@ export const Mark = {
   faultEnds: 'fault-ends',
   /** Value: keys that were read from their beginning to their end after everything was healed. */
   finalReads: 'final-reads',
+  /** Value: by group, the position that transactions had committed after everything was healed. */
+  finalPositions: 'final-positions',
   /** What the table of an exported topic has after everything was healed; value: its rows by key, as those of a poll. */
   tableRead: 'table-read',
   /** From here on a topic may be gone; value: its keys. */

@@ -1,6 +1,7 @@
 /** Deaths at named points of a broker's life: at what it does to its files, in the middle of a catch-up, in the middle of an election. */
 import { rmSync } from 'node:fs';
 import type { NamedPoint } from '../faults/shim-control.ts';
+import { COMPACTED_TOPIC } from '../workload/transactional-topics.ts';
 import type { NemesisContext } from './nemesis.ts';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -35,18 +36,27 @@ const MEETING: readonly NamedPoint[] = [
   ...both('the session of a peer is noted', 'rename', 'peer-sessions.properties'),
 ];
 
+type Moment = { readonly point: NamedPoint; readonly when: 'running' | 'starting' | 'meeting' };
+
+const LIFE: readonly Moment[] = [
+  ...RUNNING.map((point) => ({ point, when: 'running' as const })),
+  ...STARTING.map((point) => ({ point, when: 'starting' as const })),
+  ...MEETING.map((point) => ({ point, when: 'meeting' as const })),
+];
+
+export const COMPACTING: readonly Moment[] = [
+  ...both('a file of a compacted partition is made', 'create', COMPACTED_TOPIC),
+  ...both('a write to a compacted partition', 'write', COMPACTED_TOPIC),
+  ...both('a flush in a compacted partition', 'sync', COMPACTED_TOPIC),
+  ...both('a replaced file is removed', 'unlink', COMPACTED_TOPIC),
+].map((point) => ({ point, when: 'running' }));
+
 /** Kills a broker at one named point after the other, with and without losing its power. */
-export async function dieAtPoints(context: NemesisContext): Promise<void> {
+export async function dieAtPoints(context: NemesisContext, moments = LIFE): Promise<void> {
   const { cluster, random } = context;
-  let points: { point: NamedPoint; when: 'running' | 'starting' | 'meeting' }[] = [];
+  let points: Moment[] = [];
   while (context.hasTime) {
-    if (points.length === 0) {
-      points = random.shuffle([
-        ...RUNNING.map((point) => ({ point, when: 'running' as const })),
-        ...STARTING.map((point) => ({ point, when: 'starting' as const })),
-        ...MEETING.map((point) => ({ point, when: 'meeting' as const })),
-      ]);
-    }
+    if (points.length === 0) points = random.shuffle([...moments]);
     const { point, when } = points.pop()!;
     const broker = await context.who(random.pick(['leader', 'follower', 'any']));
     const losesPower = random.chance(0.5);

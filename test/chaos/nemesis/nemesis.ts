@@ -10,12 +10,20 @@ import type { Recorder } from '../history/recorder.ts';
 import type { LakeServer } from '../lake/lake-server.ts';
 import type { ShrinkingTopic } from '../workload/shrinking-topic.ts';
 import type { TopicChurn } from '../workload/topic-churn.ts';
+import { TRANSACTIONAL_IDS, type TransactionalTopics } from '../workload/transactional-topics.ts';
 import { GROUP, TOPIC } from '../workload/workload.ts';
 
 /** Leaders learn of a lost replica after a moment: all have to say it several times in a row. */
 const WHOLE_LOOKS = 8;
 
-export type Role = 'leader' | 'follower' | 'metadata-leader' | 'coordinator' | 'exporter' | 'any';
+export type Role =
+  | 'leader'
+  | 'follower'
+  | 'metadata-leader'
+  | 'coordinator'
+  | 'transaction-coordinator'
+  | 'exporter'
+  | 'any';
 
 export interface FaultRecord {
   readonly kind: string;
@@ -42,6 +50,7 @@ export interface NemesisOptions {
   readonly churn?: TopicChurn;
   /** What deletes records, if the scenario has it. */
   readonly shrinking?: ShrinkingTopic;
+  readonly transactional?: TransactionalTopics | undefined;
   /** What the export needs, if the scenario has it. */
   readonly lakeServer?: LakeServer | undefined;
 }
@@ -85,6 +94,11 @@ export class NemesisContext {
   get shrinking(): ShrinkingTopic {
     if (this.#options.shrinking === undefined) throw new Error('This scenario has no topic whose records are deleted');
     return this.#options.shrinking;
+  }
+
+  get transactional(): TransactionalTopics {
+    if (this.#options.transactional === undefined) throw new Error('This scenario has no transactions');
+    return this.#options.transactional;
   }
 
   get lakeServer(): LakeServer {
@@ -169,6 +183,8 @@ export class NemesisContext {
         return this.#network.controllerId();
       case 'coordinator':
         return (await this.#network.coordinatorOf(GROUP))?.id;
+      case 'transaction-coordinator':
+        return (await this.#network.coordinatorOf(this.random.pick(TRANSACTIONAL_IDS), 1))?.id;
       case 'exporter':
         return (await this.#network.leaderIds(TOPIC))?.get(0);
       case 'leader':
