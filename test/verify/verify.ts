@@ -39,6 +39,8 @@ const KUBERNETES = [
   'for name in etcd kube-apiserver kube-controller-manager kubectl; do ln -sf ../kubernetes/bin/$name $TOOLS/bin/; done',
 ].join(' && ');
 
+const JAVA_PROGRAM = 'test/verify/install-java-program.sh';
+
 const CHECKS: Readonly<Record<string, Check>> = {
   s3: {
     tests: ['s3.verify.ts'],
@@ -54,6 +56,25 @@ const CHECKS: Readonly<Record<string, Check>> = {
     programs: {
       kcat: 'apt-get install -y --no-install-recommends kcat',
       'kafka-class': 'test/verify/security/install.sh',
+    },
+  },
+  /** Three minutes. Wants Java 17, Maven, Go and Python 3. */
+  clients: {
+    tests: ['clients.verify.ts'],
+    programs: {
+      'client-java-3.9': `${JAVA_PROGRAM} client-java-3.9 clients 3.9 JavaClient`,
+      'client-java-4.3': `${JAVA_PROGRAM} client-java-4.3 clients 4.3 JavaClient`,
+      'client-sarama': 'test/verify/clients/install.sh',
+    },
+  },
+  /** Four minutes. Wants Java 17 and Maven; the schema registry is skipped unless `karapace` is on the PATH. */
+  programs: {
+    tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],
+    programs: {
+      'streams-count-and-join': `${JAVA_PROGRAM} streams-count-and-join programs streams CountAndJoin`,
+      'connect-worker': `${JAVA_PROGRAM} connect-worker programs connect org.apache.kafka.connect.cli.ConnectDistributed`,
+      'flink-copy': `${JAVA_PROGRAM} flink-copy programs flink FlinkCopy`,
+      pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
     },
   },
   /** Two minutes. Wants micromamba, openssl and systemd's tools. */

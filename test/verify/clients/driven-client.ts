@@ -1,0 +1,33 @@
+/**
+ * A client library in another language that takes one command a line and answers `ok [VALUE...]` or `error REASON`.
+ *
+ *     open PRODUCER ID TIMEOUT_MS            a transactional producer, in place of the one with that name
+ *     begin|commit|abort PRODUCER
+ *     send PRODUCER TOPIC PARTITION VALUE    waits for the acknowledgement
+ *     copy ID FROM TO commit|abort           joins group ID; its next record and its offset are one transaction
+ *     read TOPIC PARTITION                   the committed values before the value `end`
+ */
+import { RunningProgram } from '../running-program.ts';
+
+export const LIBRARIES = ['librdkafka', 'java-3.9', 'java-4.3', 'franz-go', 'sarama'];
+
+export class DrivenClient {
+  readonly library: string;
+  readonly #program: RunningProgram;
+
+  constructor(library: string, bootstrap: string) {
+    this.library = library;
+    this.#program = new RunningProgram(`client-${library}`, [bootstrap]);
+  }
+
+  /** Resolves to the values of the last answer; rejects at the first error. */
+  async run(...commands: string[]): Promise<string[]> {
+    let answer = '';
+    for (const command of commands) {
+      this.#program.writeLine(command);
+      answer = (await this.#program.nextLine()).trim();
+      if (!answer.startsWith('ok')) throw new Error(`${this.library}, ${command}: ${answer}`);
+    }
+    return answer.split(' ').slice(1);
+  }
+}

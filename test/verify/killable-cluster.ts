@@ -1,0 +1,110 @@
+/** Three brokers as `cluster.sh` starts them, for programs of others to run against while they are killed. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, expect } from 'vitest';
+import { readCommitted, type TextRecord } from '../../scripts/bench/committed-records.ts';
+import { Router } from '../../scripts/bench/router.ts';
+import { TransactionalProducer } from '../../scripts/bench/transactional-producer.ts';
+import { ClientNetwork } from '../chaos/clients/network.ts';
+import { ChaosCluster } from '../chaos/cluster/chaos-cluster.ts';
+
+const TIMEOUT_MS = 120_000;
+/** For `expect.poll` and `vi.waitFor`. */
+export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
+
+/** Runs for the tests of the file that makes it. */
+export class KillableCluster {
+  /** Also for the files of the programs. */
+  readonly directory = mkdtempSync(join(tmpdir(), 'flotilla-programs-'));
+  #brokers!: ChaosCluster;
+  #network!: ClientNetwork;
+
+  constructor() {
+    beforeAll(async () => {
+      this.#brokers = await ChaosCluster.create({
+        directory: join(this.directory, 'cluster'),
+        chaosDirectory: join(this.directory, 'chaos'),
+        program: fileURLToPath(new URL('../../cluster.sh', import.meta.url)),
+        port: Number(process.env.FLOTILLA_PORT ?? 28_400),
+        nodes: 3,
+        properties: {
+          'group.initial.rebalance.delay.ms': '0',
+          // State is restored from topics that have been compacted.
+          'log.cleaner.backoff.ms': '1000',
+          'log.cleaner.max.compaction.lag.ms': '2000',
+        },
+        seed: 0,
+        shim: undefined,
+        journal: false,
+        brokerLinks: false,
+        clientLinks: false,
+      });
+      this.#network = new ClientNetwork(this.#brokers.bootstrap);
+      await this.#brokers.start();
+    });
+    afterAll(async () => {
+      const { diedUnasked } = this.#brokers;
+      await this.#brokers.destroy();
+      rmSync(this.directory, { recursive: true, force: true });
+      expect(diedUnasked).toEqual([]);
+    });
+  }
+
+  get bootstrap(): string {
+    return this.#brokers.bootstrap.map(({ host, port }) => `${host}:${port}`).join();
+  }
+
+  createTopics(partitions: number, ...names: string[]): Promise<void> {
+    return this.#network.createTopics(
+      names.map((name) => ({ name, partitions, replicationFactor: 3 })),
+      TIMEOUT_MS,
+    );
+  }
+
+  /** SIGKILL; the brokers are started again when `meanwhile` is done. */
+  async crash(ids: readonly number[], meanwhile?: () => Promise<unknown>): Promise<void> {
+    await this.#brokers.kill(...ids);
+    await meanwhile?.();
+    await this.#brokers.heal();
+  }
+
+  /** Exactly once, whatever happens to the brokers. */
+  write(topic: string, partition: number, records: readonly (readonly [key: string, value: string])[]): Promise<void> {
+    return this.#withRouter(async (router) => {
+      const options = { transactionalId: `writer-${topic}`, timeoutMs: TIMEOUT_MS, protocol: 1 } as const;
+      const producer = new TransactionalProducer(router, options);
+      const timestamp = Date.now();
+      const batch = records.map(([key, value]) => ({ timestamp, key: Buffer.from(key), value: Buffer.from(value) }));
+      await producer.init();
+      await producer.send(topic, partition, batch);
+      await producer.end('commit');
+    });
+  }
+
+  /** What is committed, one partition after the other. */
+  read(topic: string, partitions = 1): Promise<TextRecord[]> {
+    return this.#withRouter(async (router) => {
+      const reads = Array.from({ length: partitions }, (_, partition) => readCommitted(router, { topic, partition }));
+      return (await Promise.all(reads)).flatMap(({ records }) => records);
+    });
+  }
+
+  async values(topic: string, partitions = 1): Promise<(string | null)[]> {
+    return (await this.read(topic, partitions)).map(([, , value]) => value);
+  }
+
+  /** Resolves when more is committed in a topic than now. */
+  async untilGrown(topic: string, partitions = 1): Promise<void> {
+    const count = async () => (await this.read(topic, partitions)).length;
+    const before = await count();
+    await expect.poll(count, PATIENTLY).toBeGreaterThan(before);
+  }
+
+  async #withRouter<Result>(use: (router: Router) => Promise<Result>): Promise<Result> {
+    const { bootstrap } = this.#brokers;
+    const router = new Router({ bootstrap, requestTimeoutMs: 30_000, deliveryTimeoutMs: TIMEOUT_MS });
+    return use(router).finally(() => router.close());
+  }
+}

@@ -1,0 +1,43 @@
+import { type ChildProcessWithoutNullStreams, type SpawnOptionsWithoutStdio, spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { onTestFailed, onTestFinished } from 'vitest';
+
+const SHOWN_CHARACTERS = 6_000;
+
+/** `KEY=VALUE` for each setting. */
+export const pairsOf = (settings: Readonly<Record<string, string | number | boolean>>): string[] =>
+  Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+
+/** A process that ends with the current test. If that fails, the end of its log is shown. */
+export class RunningProgram {
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #lines: AsyncIterator<string>;
+  readonly #ended: Promise<unknown>;
+  #log = '';
+
+  constructor(command: string, args: readonly string[], options: SpawnOptionsWithoutStdio = {}) {
+    this.#child = spawn(command, args, options);
+    this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+    this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
+    this.#child.stderr.on('data', (text) => {
+      this.#log = (this.#log + text).slice(-SHOWN_CHARACTERS);
+    });
+    onTestFailed(() => console.error(`${command}: ${this.#log}`));
+    onTestFinished(() => this.kill());
+  }
+
+  async nextLine(): Promise<string> {
+    const { done, value } = await this.#lines.next();
+    if (done) throw new Error(`${this.#child.spawnfile} ended`);
+    return value;
+  }
+
+  writeLine(line: string): void {
+    this.#child.stdin.write(`${line}\n`);
+  }
+
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    this.#child.kill(signal);
+    await this.#ended;
+  }
+}
