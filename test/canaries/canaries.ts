@@ -4,6 +4,7 @@
  */
 
 import type { StoryName } from '../simulation/stories/stories.ts';
+import { COMPACTION_CANARIES } from './compaction-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 
 interface Edit {
@@ -1023,6 +1024,7 @@ export const CANARIES: readonly Canary[] = [
     find: 'isTombstone && offset < removeTo',
     replace: 'isTombstone',
   },
+  ...COMPACTION_CANARIES,
   {
     name: 'compacted-start-missing',
     bug: 'What compaction left out at the start of a log counts as missing on a replica that got everything from its leader',

@@ -3,6 +3,7 @@
  * went wrong; each is there for a canary that nothing else finds soon (test/canaries).
  */
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
+import { compactedReplicas } from './compacted-replicas.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
@@ -31,6 +32,7 @@ import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
   campaignBeforeCatchUp,
+  compactedReplicas,
   deletedUser,
   diskStaysFull,
   earlyCoordinator,

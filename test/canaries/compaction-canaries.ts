@@ -1,0 +1,59 @@
+import type { Canary } from './canaries.ts';
+
+const STORY = { harness: 'story', story: 'compactedReplicas' } as const;
+const CLEANING = { ...STORY, file: 'src/broker/partition/compaction/clean-log.ts' };
+const LEADER = { ...STORY, file: 'src/broker/partition/compaction/partition-compaction.ts' };
+const MACHINE = { ...STORY, file: 'src/broker/partition/partition-state-machine.ts' };
+
+export const COMPACTION_CANARIES: readonly Canary[] = [
+  {
+    name: 'deletion-removed-while-away',
+    bug: 'A deletion goes while a follower is away, which keeps the deleted key',
+    ...LEADER,
+    find: 'others !== undefined && others >= to && ',
+    replace: '',
+  },
+  {
+    name: 'abort-forgotten-early',
+    bug: 'An abort is forgotten while a replica still has its records (Redpanda 16295)',
+    ...MACHINE,
+    find: 'forgetBelow(this.#compaction.removeTo)',
+    replace: 'forgetBelow(this.#compaction.to)',
+  },
+  {
+    name: 'compacted-before-checkpoint',
+    bug: 'A replica reports a compaction as done before a checkpoint names the new files',
+    ...MACHINE,
+    find: 'this.#checkpoints.durable.compacted.to',
+    replace: 'this.#compacted.to',
+  },
+  {
+    name: 'compacted-under-old-name',
+    bug: 'A compacted file is written over the one that a crash falls back to',
+    ...CLEANING,
+    find: 'generation: 1 + Math.max(',
+    replace: 'generation: Math.max(',
+  },
+  {
+    name: 'full-key-table-ends-compaction',
+    bug: 'Keys that find no room in the table are taken for unique',
+    ...CLEANING,
+    find: 'if (!isTaken) end = storedBaseOffset(batch, at);',
+    replace: '',
+  },
+  {
+    name: 'compacted-gap-is-damage',
+    bug: 'A gap that compaction left is taken for damage',
+    ...STORY,
+    file: 'src/broker/partition/log/segment-reader.ts',
+    find: ' || (baseOffset > offset && baseOffset <= gapsTo)',
+    replace: '',
+  },
+  {
+    name: 'last-batch-compacted',
+    bug: 'The last batch of a log goes, and readers wait for the end (KAFKA-17076)',
+    ...LEADER,
+    find: 'log.endOffset - 1',
+    replace: 'log.endOffset',
+  },
+];

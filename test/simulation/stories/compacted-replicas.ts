@@ -1,0 +1,154 @@
+/**
+ * Three replicas of a compacted partition go at their own pace: they fall behind, are caught up from the leader's
+ * files, compact late with a tiny table, and lose power. Deletions are not kept for readers at all, so only the
+ * agreement between the replicas protects them. Each replica must hold the last committed value of every key.
+ */
+import { COMPACTION_FEATURE_LEVEL } from '../../../src/broker/partition/compaction/compaction-state.ts';
+import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
+import {
+  encodeEndTransactions,
+  encodeTransactionalHeader,
+} from '../../../src/broker/partition/transactions/transaction-command.ts';
+import { RecordBatch } from '../../../src/kafka-protocol/record-batch.ts';
+import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/records.ts';
+import type { StateCheckpoint } from '../../../src/raft/state-machine.ts';
+import { term } from '../../../src/std/brands.ts';
+import { SeededRandom } from '../../../src/std/seeded-random.ts';
+import { batchesCommand, PartitionFixture } from '../../support/partition-fixture.ts';
+import { Violation } from '../raft-oracle.ts';
+import { SimulatedTime } from '../simulated-clock.ts';
+
+const STEPS = 120;
+const KEYS = 40;
+const TABLE_BYTES = 16 * 24;
+const PRODUCER = { producerId: 1, producerEpoch: 0 };
+const EAGER = { dirtyShareMin: 0, lagMinMs: 0, lagMaxMs: 0, deleteRetentionMs: 0 };
+
+interface Upsert {
+  readonly offset: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+}
+
+class Replica extends PartitionFixture {
+  #durable: StateCheckpoint | undefined;
+
+  async makeDurable(checkpoint = this.machine.checkpoint()): Promise<void> {
+    this.#durable = await this.time.settle(checkpoint);
+    this.machine.checkpointDurable(this.#durable.index);
+    // Waits for the removal of what the checkpoint lets go.
+    await this.time.settle(this.machine.log.exclusive(async () => {}));
+  }
+
+  async losePower(random: SeededRandom): Promise<void> {
+    await this.time.settle(this.machine.close());
+    this.platter.crash(random);
+    await this.start(this.#durable);
+  }
+
+  follow(entries: readonly Uint8Array[]): void {
+    for (const entry of entries.slice(this.machine.appliedIndex)) this.apply(entry);
+  }
+
+  async catchUp(leader: Replica): Promise<void> {
+    if (this.machine.appliedIndex === leader.machine.appliedIndex) return;
+    const source = (await this.time.settle(leader.machine.openCatchUp(this.machine.catchUpPosition())))!;
+    async function* pieces() {
+      for (let piece = await source.next(); piece !== undefined; piece = await source.next()) yield piece;
+    }
+    await this.makeDurable(this.machine.installCatchUp({ index: source.index, term: source.term, pieces }));
+    await this.time.settle(source.close());
+  }
+
+  async check(committed: readonly Upsert[]): Promise<void> {
+    const { lastStableOffset, transactions } = this.machine;
+    const withdrawn = transactions.aborted.within(0, lastStableOffset);
+    const batches = (await this.readAll()).filter(({ bytes }) => !withdrawn.has(bytes, 0));
+    const records = batches
+      .map(({ bytes }) => RecordBatch.at(bytes)!)
+      .flatMap((batch) => (batch.isControl ? [] : readRecords(batch)));
+    const [found, expected] = [lastValues(records, lastStableOffset), lastValues(committed, lastStableOffset)];
+    const key = expected.findIndex((value, at) => value !== found[at]);
+    if (key !== -1) throw new Violation(`Key ${key} has value ${found[key]} instead of ${expected[key]}`);
+    for (const error of [...this.failures, ...this.damages]) throw error;
+  }
+}
+
+/** By key. */
+function lastValues(upserts: readonly Upsert[], end: number): (number | undefined)[] {
+  const values = Array.from<number | undefined>({ length: KEYS });
+  for (const { offset, key, value } of upserts.toSorted((a, b) => a.offset - b.offset)) {
+    if (offset < end) values[key![0]!] = value?.[0];
+  }
+  return values;
+}
+
+/** The partition's Raft log, and which of its records count. */
+class History {
+  readonly entries: Uint8Array[] = [];
+  readonly committed: Upsert[] = [];
+  #open: Upsert[] = [];
+  #number = 1;
+  #sequence = 0;
+
+  write(step: number, endOffset: number, random: SeededRandom): void {
+    const records = Array.from({ length: random.between(1, 6) }, (_, at) => ({
+      offset: endOffset + at,
+      timestamp: step,
+      key: Uint8Array.of(random.below(KEYS)),
+      value: random.chance(0.4) ? null : Uint8Array.of(step),
+    }));
+    if (this.#open.length > 0 && random.chance(0.5)) {
+      const isCommitted = random.chance(0.5);
+      const marker = { ...PRODUCER, number: this.#number++, isCommitted, coordinatorTerm: 1 };
+      this.entries.push(encodeEndTransactions(step, step, [marker]));
+      if (isCommitted) this.committed.push(...this.#open);
+      this.#open = [];
+    } else if (random.chance(0.4)) {
+      const batch = encodeRecordBatch(records, { ...PRODUCER, baseSequence: this.#sequence, isTransactional: true });
+      this.entries.push(Buffer.concat([encodeTransactionalHeader(step, [this.#number], false), batch]));
+      this.#sequence += records.length;
+      this.#open.push(...records);
+    } else {
+      this.entries.push(batchesCommand([encodeRecordBatch(records)], step));
+      this.committed.push(...records);
+    }
+  }
+}
+
+export async function compactedReplicas(seed: number): Promise<void> {
+  const random = new SeededRandom(seed);
+  const time = new SimulatedTime();
+  let replicas = [400, 900, 5_000].map((segmentBytes) => new Replica({ seed, time, settings: { segmentBytes } }));
+  for (const replica of replicas) await replica.start();
+  const history = new History();
+  const { entries } = history;
+  for (let step = 1; step <= STEPS; step++) {
+    if (random.chance(0.1)) replicas = random.shuffle(replicas);
+    const [leader, ...followers] = replicas as [Replica, ...Replica[]];
+    leader.follow(entries);
+    history.write(step, leader.machine.log.endOffset, random);
+    leader.follow(entries);
+    const compaction = new PartitionCompaction({
+      group: { currentTerm: term(1), propose: (pieces) => void entries.push(Buffer.concat(pieces)) },
+      replica: leader.machine,
+      settings: () => ({ cleanupPolicy: 'compact', compaction: EAGER, isExported: false }),
+      featureLevel: () => COMPACTION_FEATURE_LEVEL,
+      isReady: () => true,
+      exportedOffset: () => undefined,
+      nextTimeMs: () => step,
+    });
+    await compaction.maintain(step, async () =>
+      Math.min(...followers.map(({ machine }) => machine.durablyCompactedTo)),
+    );
+    leader.follow(entries);
+    for (const replica of replicas) {
+      if (random.chance(0.1)) await replica.catchUp(leader);
+      else if (random.chance(0.6)) replica.follow(entries);
+      if (random.chance(0.6)) await replica.compact(TABLE_BYTES);
+      if (random.chance(0.4)) await replica.makeDurable();
+      await replica.check(history.committed);
+    }
+    if (random.chance(0.3)) await random.pick(replicas).losePower(random);
+  }
+}
