@@ -137,7 +137,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       seed: random.uint32(),
       replicationFactor: 3,
       partitions: PARTITIONS,
-      stepsPerSecond: 15,
+      stepsPerSecond: scenario.transactional ? 5 : 15,
       requestTimeoutMs: 2_000,
       hasLargeRecords: scenario.hasLargeRecords ?? false,
       readsAgain: tier !== undefined,

@@ -1,5 +1,5 @@
 /** Three brokers as `cluster.sh` starts them, for programs of others to run against while they are killed. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -45,10 +45,13 @@ export class KillableCluster {
       await this.#brokers.start();
     });
     afterAll(async () => {
-      const { diedUnasked } = this.#brokers;
+      const { diedUnasked, ids } = this.#brokers;
+      const log = ids.flatMap((id) => readFileSync(this.#brokers.logFile(id), 'utf8').split('\n'));
       await this.#brokers.destroy();
       rmSync(this.directory, { recursive: true, force: true });
       expect(diedUnasked).toEqual([]);
+      // That is how a broker answers a request that it does not serve, and clients hide it by trying again.
+      expect(log.filter((line) => line.includes('Closing the connection of a client'))).toEqual([]);
     });
   }
 

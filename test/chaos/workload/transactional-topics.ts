@@ -27,7 +27,7 @@ interface Place {
 }
 
 /** Each is also the name of its producer's group. */
-export const TRANSACTIONAL_IDS = ['chaos-a', 'chaos-b', 'chaos-c', 'chaos-d'];
+export const TRANSACTIONAL_IDS = Array.from({ length: 8 }, (_, index) => `chaos-producer-${index}`);
 const PLAIN_TOPIC = 'chaos-transactions';
 export const COMPACTED_TOPIC = 'chaos-compacted';
 const PARTITIONS = 3;
@@ -91,7 +91,7 @@ export class TransactionalTopics {
   async finish(): Promise<string[]> {
     this.#isStopped = true;
     await Promise.all(this.#threads);
-    const router = this.#newRouter();
+    const router = this.#newRouter(END_TIMEOUT_MS);
     const deadlineMs = performance.now() + END_TIMEOUT_MS;
     try {
       for (const place of PLACES) {
@@ -122,14 +122,15 @@ export class TransactionalTopics {
       }
       router.close();
     };
-    this.#threads.push(run(this.#newRouter()));
+    // Every other client repeats nothing, and leaves the outcome of a commit to its successor.
+    this.#threads.push(run(this.#newRouter(this.#threads.length % 2 === 0 ? 8_000 : 0)));
   }
 
-  #newRouter(): Router {
+  #newRouter(deliveryTimeoutMs: number): Router {
     return new Router({
       bootstrap: this.#options.network.bootstrap,
       requestTimeoutMs: 2_000,
-      deliveryTimeoutMs: 5_000,
+      deliveryTimeoutMs,
       onRequest: ({ name }, broker) => this.requests.emit(name, broker),
     });
   }
