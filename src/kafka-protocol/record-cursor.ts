@@ -69,6 +69,10 @@ export class RecordCursor {
     return this.#keyLength !== -1;
   }
 
+  get hasValue(): boolean {
+    return this.#valueLength !== -1;
+  }
+
   get key(): Uint8Array | null {
     return this.#slice(this.#keyStart, this.#keyLength);
   }

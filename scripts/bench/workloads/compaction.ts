@@ -134,7 +134,7 @@ async function runBeside(context: Context): Promise<Outcome> {
   await context.system.start(PROMPT);
   const partition = await KeyedPartition.create(context, 100);
   const random = new SeededRandom(1);
-  const records = 100_000 * context.seconds;
+  const records = 80_000 * context.seconds;
   await partition.write(records, () => random.below(records / 2), 1);
   await syncDisks();
   const target = await context.createTopic(1, { ready: 'empty' });

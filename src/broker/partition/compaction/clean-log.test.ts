@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   batchesCommand,
   moveLogStartCommand,
@@ -121,6 +121,18 @@ describe('cleanLog()', () => {
     fixture.apply(compact(11, 0));
     expect(await fixture.compact()).toBe(true);
     expect((await fixture.readAll()).map(({ nextOffset }) => nextOffset)).toEqual([2, 11, 12]);
+  });
+
+  it('lets others have their turn within a large batch', async () => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    const records = Array.from({ length: 5_000 }, () => ({ timestamp: 0, key: Buffer.from('key'), value: null }));
+    fixture.apply(batchesCommand([encodeRecordBatch(records)]));
+    fixture.apply(compact(4_999, 0));
+    const turns = vi.spyOn(fixture.time, 'soon');
+    await fixture.compact();
+    expect(turns.mock.calls.length).toBeGreaterThan(50);
+    expect(recordsOf(await fixture.readAll()).map(({ offset }) => offset)).toEqual([4_998, 4_999]);
   });
 
   it('leaves what was committed of transactions, and nothing else', async () => {

@@ -20,12 +20,14 @@ import {
 } from '../log/stored-batch.ts';
 import type { AbortedRecords } from '../transactions/aborted-records.ts';
 import type { AbortedTransactions } from '../transactions/aborted-transactions.ts';
-import { eachKey, filterBatch } from './filter-batch.ts';
+import { eachKey, filterBatch, type Rest } from './filter-batch.ts';
 import { KeyTable } from './key-table.ts';
 
 const READ_BYTES = 128 * 1024;
 /** Records looked at before others have their turn. */
-const RECORDS_AT_A_TIME = 500;
+const RECORDS_AT_A_TIME = 128;
+/** What a record counts for the pace beside its size: else small or well compressed ones would take a whole core. */
+const RECORD_PACE_BYTES = 128;
 
 export interface CleaningTask {
   /** Below, only the last record of a key stays. */
@@ -68,7 +70,7 @@ export async function cleanLog(log: SegmentedLog, task: CleaningTask, tools: Cle
 }
 
 /** `aborted`: what is among the bytes. False: no more. */
-type Visit = (bytes: Uint8Array, at: number, aborted: AbortedRecords) => boolean;
+type Visit = (bytes: Uint8Array, at: number, aborted: AbortedRecords) => Promise<boolean>;
 
 class LogCleaning {
   readonly #log: SegmentedLog;
@@ -88,12 +90,10 @@ class LogCleaning {
     for (let bytes = this.#tools.tableBytes; ; bytes *= 2) {
       const table = new KeyTable(bytes, to - from, this.#tools.newSecret());
       let end = to;
-      const isRead = await this.#eachBatch(from, to, (batch, at, aborted) => {
+      const put = (key: Uint8Array, offset: number): boolean => offset < from || offset >= to || table.put(key, offset);
+      const isRead = await this.#eachBatch(from, to, async (batch, at, aborted) => {
         if (aborted.has(batch, at)) return true;
-        const isTaken = eachKey(batch, at, (key, offset) => {
-          this.#records++;
-          return offset < from || offset >= to || table.put(key, offset);
-        });
+        const isTaken = await eachKey(batch, at, put, this.#rest);
         if (!isTaken) end = storedBaseOffset(batch, at);
         return isTaken;
       });
@@ -141,7 +141,6 @@ class LogCleaning {
     });
     let isLess = false;
     const keeps = (key: Uint8Array, offset: number, isTombstone: boolean): boolean => {
-      this.#records++;
       if (offset >= to) return true;
       return !(isTombstone && offset < removeTo) && table.lastOffset(key) <= offset;
     };
@@ -154,10 +153,11 @@ class LogCleaning {
         pieces = [];
         return true;
       });
-    const visit: Visit = (bytes, at, aborted) => {
+    const visit: Visit = async (bytes, at, aborted) => {
       const sizeBytes = storedSizeBytes(bytes, at);
       const isWithdrawn = storedIsControl(bytes, at) || aborted.has(bytes, at);
-      const kept = isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : filterBatch(bytes, at, keeps);
+      const kept =
+        isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : await filterBatch(bytes, at, keeps, this.#rest);
       isLess ||= kept?.length !== sizeBytes;
       if (kept === undefined) return true;
       pieces.push(kept);
@@ -190,10 +190,14 @@ class LogCleaning {
     for (const segment of [...this.#log.segments]) {
       if (!isWanted || segment.baseOffset >= to) return true;
       if (segment.nextOffset <= from) continue;
-      const isRead = await this.#eachBatchOf(segment, Math.max(from, segment.baseOffset), (bytes, at, aborted) => {
-        isWanted &&= storedBaseOffset(bytes, at) < to && visit(bytes, at, aborted);
-        return isWanted;
-      });
+      const isRead = await this.#eachBatchOf(
+        segment,
+        Math.max(from, segment.baseOffset),
+        async (bytes, at, aborted) => {
+          isWanted &&= storedBaseOffset(bytes, at) < to && (await visit(bytes, at, aborted));
+          return isWanted;
+        },
+      );
       if (!isRead) return false;
     }
     return true;
@@ -216,8 +220,7 @@ class LogCleaning {
       await this.#tools.pace.take(bytes.length);
       const aborted = this.#task.aborted.within(offset, read.nextOffset);
       for (let at = 0; at < bytes.length; at += storedSizeBytes(bytes, at)) {
-        if (!visit(bytes, at, aborted)) return true;
-        if (this.#records >= RECORDS_AT_A_TIME) await this.#pause();
+        if (!(await visit(bytes, at, aborted))) return true;
       }
       if (!(await after())) return false;
       offset = read.nextOffset;
@@ -225,8 +228,11 @@ class LogCleaning {
     return true;
   }
 
-  #pause(): Promise<void> {
+  readonly #rest: Rest = () => (++this.#records < RECORDS_AT_A_TIME ? undefined : this.#pause());
+
+  async #pause(): Promise<void> {
     this.#records = 0;
-    return new Promise((resolve) => this.#tools.timers.soon(resolve));
+    await this.#tools.pace.take(RECORDS_AT_A_TIME * RECORD_PACE_BYTES);
+    await new Promise<void>((resolve) => this.#tools.timers.soon(resolve));
   }
 }

@@ -19,8 +19,16 @@ import { assert } from '../../../std/assert.ts';
 /** Whether a record with a key stays. */
 export type KeepsRecord = (key: Uint8Array, offset: number, isTombstone: boolean) => boolean;
 
+/** Called for each record, as one batch may have a hundred thousand. Gives a promise when others are to have a turn. */
+export type Rest = () => Promise<void> | undefined;
+
 /** A batch at `at` of `bytes`. Undefined: nothing of it stays. */
-export function filterBatch(bytes: Uint8Array, at: number, keeps: KeepsRecord): Uint8Array | undefined {
+export async function filterBatch(
+  bytes: Uint8Array,
+  at: number,
+  keeps: KeepsRecord,
+  rest: Rest,
+): Promise<Uint8Array | undefined> {
   const batch = RecordBatch.at(bytes, at);
   assert(batch !== undefined, 'A read of the log gives whole batches');
   const cursor = openRecords(batch);
@@ -29,20 +37,22 @@ export function filterBatch(bytes: Uint8Array, at: number, keeps: KeepsRecord): 
   let lastOffsetDelta = 0;
   let maxTimestampDelta = Number.NEGATIVE_INFINITY;
   let isWhole = true;
-  for (const record of each(cursor)) {
-    const { key } = record;
-    if (key !== null && !keeps(key, batch.baseOffset + record.offsetDelta, record.value === null)) {
+  const { baseOffset, leaderEpoch, isLogAppendTime, isTransactional, baseTimestamp } = batch;
+  while (cursor.next()) {
+    const resting = rest();
+    if (resting !== undefined) await resting;
+    const { key } = cursor;
+    if (key !== null && !keeps(key, baseOffset + cursor.offsetDelta, !cursor.hasValue)) {
       isWhole = false;
       continue;
     }
-    kept.push(record.bytes);
-    lastOffsetDelta = record.offsetDelta;
-    maxTimestampDelta = Math.max(maxTimestampDelta, record.timestampDelta);
+    kept.push(cursor.bytes);
+    lastOffsetDelta = cursor.offsetDelta;
+    maxTimestampDelta = Math.max(maxTimestampDelta, cursor.timestampDelta);
   }
   if (isWhole) return batch.bytes;
   if (kept.length === 0) return undefined;
   const filtered = Buffer.concat([batch.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES), ...kept]);
-  const { baseOffset, leaderEpoch, isLogAppendTime, isTransactional, baseTimestamp } = batch;
   const { producerId, producerEpoch, baseSequence } = batch;
   writeBatchHeader(filtered, {
     baseOffset,
@@ -63,13 +73,22 @@ export function filterBatch(bytes: Uint8Array, at: number, keeps: KeepsRecord): 
 }
 
 /** Calls back with each key of a batch, in the order of offsets. Nothing of a batch that can not be read covers anything. */
-export function eachKey(bytes: Uint8Array, at: number, visit: (key: Uint8Array, offset: number) => boolean): boolean {
+export async function eachKey(
+  bytes: Uint8Array,
+  at: number,
+  visit: (key: Uint8Array, offset: number) => boolean,
+  rest: Rest,
+): Promise<boolean> {
   const batch = RecordBatch.at(bytes, at);
   assert(batch !== undefined, 'A read of the log gives whole batches');
   const cursor = openRecords(batch);
   if (cursor === undefined) return true;
-  for (const { key, offsetDelta } of each(cursor)) {
-    if (key !== null && !visit(key, batch.baseOffset + offsetDelta)) return false;
+  const { baseOffset } = batch;
+  while (cursor.next()) {
+    const resting = rest();
+    if (resting !== undefined) await resting;
+    const { key, offsetDelta } = cursor;
+    if (key !== null && !visit(key, baseOffset + offsetDelta)) return false;
   }
   return true;
 }
@@ -82,15 +101,11 @@ function openRecords(batch: RecordBatch): RecordCursor | undefined {
     const open = (): RecordCursor => new RecordCursor(records, batch.recordCount);
     // What was written without compression was walked before it was taken.
     if (batch.codec !== Codec.none) {
-      for (const { offsetDelta, index } of each(open())) if (offsetDelta !== index) return undefined;
+      for (const cursor = open(); cursor.next(); ) if (cursor.offsetDelta !== cursor.index) return undefined;
     }
     return open();
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;
     throw error;
   }
-}
-
-function* each(cursor: RecordCursor): Generator<RecordCursor> {
-  while (cursor.next()) yield cursor;
 }
