@@ -74,6 +74,11 @@ export const WATCH: Readonly<Record<string, string>> = {
     'where `flotilla_partition_high_watermark` was minutes ago: the group is behind by more',
   flotilla_partitions_damaged: 'above 0',
   flotilla_scrub_mismatches_total: 'any growth',
+  flotilla_transactions_open: '`committing` or `aborting` for long: a partition has no quorum',
+  flotilla_transaction_oldest_age_seconds:
+    'more than your producers need: [it hangs](transactions.md#a-transaction-hangs)',
+  flotilla_transactions_total: '`timed_out` grows: producers die, or their `transaction.timeout.ms` is too short',
+  flotilla_partition_last_stable_offset_lag: 'growth',
   flotilla_log_cleaner_behind_seconds: 'hours: compacted topics grow. Raise `log.cleaner.io.max.bytes.per.second`',
   flotilla_request_duration_seconds: 'Produce; Fetch waits for new records, so see the next one',
   flotilla_fetch_duration_seconds: 'a 99th percentile that grows: readers of old records wait for the disk',

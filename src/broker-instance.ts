@@ -801,6 +801,7 @@ export class BrokerInstance {
       replacedReplicas: () => services.replacement.replaced,
       barredReplicas: () => this.#driver?.damagedReplicas().length ?? 0,
       groupPositions: () => groupPositions(coordinator),
+      transactions: this.#transactions,
       time,
       backup: this.#remote?.backup,
       tier: this.#remote?.tier,

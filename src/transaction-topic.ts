@@ -107,6 +107,7 @@ function addShard(
     environment,
     config: coordinator.config,
     markers: coordinator.markers,
+    outcomes: coordinator.outcomes,
     newProducerId: () => cluster.allocateProducerId(PRODUCER_ID_TIMEOUT_MS),
     stampMs: () => time.stampNowMs(),
     agreedMs: () => time.agreedMs(),

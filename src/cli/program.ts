@@ -14,6 +14,7 @@ import { addLakeCommands } from './lake.ts';
 import { addProduceCommand } from './produce.ts';
 import { addRestoreCommand } from './restore.ts';
 import { addTopicCommands } from './topics.ts';
+import { addTransactionCommands } from './transactions.ts';
 import { addUpgradeCommand } from './upgrade.ts';
 import { addUserCommands } from './users.ts';
 
@@ -28,6 +29,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addProduceCommand(program);
   addConsumeCommand(program);
   addGroupCommands(program);
+  addTransactionCommands(program);
   addConfigCommands(program);
   addClusterCommands(program);
   addConsoleCommand(program);

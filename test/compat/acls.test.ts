@@ -102,3 +102,29 @@ describe('a user', () => {
     await producer.disconnect();
   });
 });
+
+test('a transaction needs rights for its id, its topics and its group', async () => {
+  const root = superUser().admin();
+  const producer = alice().producer({ transactionalId: 'billing-1', idempotent: true, maxInFlightRequests: 1 });
+  const write = { operation: AclOperationTypes.WRITE };
+  await root.connect();
+  await root.createTopics({ topics: [{ topic: 'bills' }, { topic: 'prices' }] });
+  await root.createAcls({ acl: [acl({ ...write, resourceName: 'bills' }), acl({ resourceName: 'prices' })] });
+  await producer.connect();
+  await expect(producer.transaction()).rejects.toThrow(/coordinator/);
+
+  const ids = { resourceType: AclResourceTypes.TRANSACTIONAL_ID, resourcePatternType: ResourcePatternTypes.PREFIXED };
+  await root.createAcls({ acl: [acl({ ...ids, resourceName: 'billing-', operation: AclOperationTypes.DESCRIBE })] });
+  await expect(producer.transaction()).rejects.toThrow(/transactional id authorization/i);
+  const allowed = acl({ ...ids, ...write, resourceName: 'billing-' });
+  await root.createAcls({ acl: [allowed] });
+  const transaction = await producer.transaction();
+  const messages = [{ value: 'one' }];
+  await transaction.send({ topic: 'bills', messages });
+  await expect(transaction.send({ topic: 'prices', messages })).rejects.toThrow(/topic authorization/i);
+  const topics = [{ topic: 'prices', partitions: [{ partition: 0, offset: '0' }] }];
+  await expect(transaction.sendOffsets({ consumerGroupId: 'billing', topics })).rejects.toThrow(/group authorization/i);
+  await root.deleteAcls({ filters: [allowed] });
+  await expect(transaction.commit()).rejects.toThrow(/transactional id authorization/i);
+  await Promise.all([root.disconnect(), producer.disconnect()]);
+});

@@ -17,6 +17,7 @@ import { describeTransactionsApi } from '../../src/kafka-protocol/messages/descr
 import { listTransactionsApi } from '../../src/kafka-protocol/messages/list-transactions.ts';
 import { connectSocket } from '../../src/node/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
+import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
@@ -190,6 +191,35 @@ describe('tools', () => {
     ]);
     client.close();
     await transaction.abort();
+  });
+
+  test('find a transaction that hangs, and end it', async () => {
+    const flotilla = async (...args: string[]) => (await runFlotilla(cluster, 'transactions', ...args)).output;
+    const held = async () => [
+      await cluster.total('transactions_open'),
+      await cluster.total('partition_last_stable_offset_lag'),
+    ];
+    const topic = await newTopic(1);
+    const hanging = await (await newProducer('hanging')).transaction();
+    await hanging.send({ topic, messages: [{ value: 'never' }] });
+    const behind = await (await newProducer()).transaction();
+    await behind.send({ topic, messages: [{ value: 'behind' }] });
+    await behind.commit();
+    const values = await read(topic);
+    expect(await flotilla('list')).toMatch(/hanging +Ongoing +\d+ s +60 s +1 /);
+    expect(JSON.parse(await flotilla('producers', topic, '--json'))).toMatchObject([
+      { openOffset: 0 },
+      { openOffset: null },
+    ]);
+    expect(await flotilla('abort', 'hanging')).toContain('Dry run');
+    expect([values, await held()]).toEqual([[], [1, 3]]);
+
+    expect(await flotilla('abort', 'hanging', '--execute')).toContain('Done');
+    await until(() => values.length > 0);
+    expect([values, await held()]).toEqual([['behind'], [0, 0]]);
+    await expect(hanging.commit()).rejects.toMatchObject({ type: 'INVALID_PRODUCER_EPOCH' });
+    await expect(flotilla('abort', 'hanging')).rejects.toThrow('has no open transaction');
+    await expect(flotilla('describe', 'nobody')).rejects.toThrow('No coordinator knows');
   });
 });
 

@@ -35,6 +35,7 @@ export function fakeTransactions({
     environment: { clock, timers },
     config: CONFIG,
     markers: { send: (transaction) => timers.soon(() => transaction.confirmed()) },
+    outcomes: { committed: 0, aborted: 0, timed_out: 0 },
     newProducerId: () => cluster.allocateProducerId(1),
     stampMs: () => 0,
     agreedMs: () => undefined,

@@ -4,14 +4,23 @@ import { clusterFindings } from './cluster-findings.ts';
 import { bySeverity, type Finding } from './finding.ts';
 import { placementFindings } from './placement-findings.ts';
 import { storageFindings } from './storage-findings.ts';
+import { transactionFindings } from './transaction-findings.ts';
 
 export type ProblemSources = Parameters<typeof brokerFindings>[0] &
   Parameters<typeof clusterFindings>[0] &
   Parameters<typeof storageFindings>[0] &
+  Parameters<typeof transactionFindings>[0] &
   Parameters<typeof activityFindings>[0];
 
 /** All that is wrong as this broker sees it, the worst first. */
 export function findProblems(sources: ProblemSources): readonly Finding[] {
-  const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings, storageFindings];
+  const finders = [
+    clusterFindings,
+    placementFindings,
+    brokerFindings,
+    activityFindings,
+    storageFindings,
+    transactionFindings,
+  ];
   return finders.flatMap((find) => [...find(sources)]).sort(bySeverity);
 }

@@ -14,6 +14,7 @@ import { registerProblemMetrics } from './register-problem-metrics.ts';
 import { registerProcessMetrics } from './register-process-metrics.ts';
 import { registerSecurityMetrics } from './register-security-metrics.ts';
 import { registerTierMetrics } from './register-tier-metrics.ts';
+import { registerTransactionMetrics } from './register-transaction-metrics.ts';
 import { sumOf } from './sum-of.ts';
 
 const SECONDS_PER_MS = 0.001;
@@ -30,6 +31,7 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   'Raft groups': registerRaft,
   'Write-ahead log': registerWal,
   'Search for damage': registerScrub,
+  Transactions: registerTransactionMetrics,
   'Compacted topics': registerCompactionMetrics,
   'Tiered topics': registerTierMetrics,
   Backup: registerBackupMetrics,

@@ -11,6 +11,7 @@ import type { CleanerMetrics } from '../partition/compaction/log-cleaner.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
+import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 import type { DenialMetrics } from './denial-metrics.ts';
 import type { LoginMetrics } from './login-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
@@ -221,6 +222,7 @@ export interface MetricSources extends ProcessSources {
   replacedReplicas(): number;
   /** Of groups that this broker coordinates, and of those that nobody coordinates but that it knows. */
   groupPositions(): Iterable<GroupPosition>;
+  readonly transactions?: Pick<TransactionCoordinator, 'unfinished' | 'outcomes'> | undefined;
   readonly time: ClusterTimeFacts;
   /** Undefined: there is none. */
   readonly backup?: BackupSources | undefined;

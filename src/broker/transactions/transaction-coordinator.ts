@@ -15,6 +15,7 @@ import {
 import { ConnectionOrder } from './connection-order.ts';
 import { CoordinatorQuestions } from './coordinator-questions.ts';
 import { MarkerSender } from './marker-sender.ts';
+import type { TransactionOutcomes } from './transaction-endings.ts';
 import { decodeQuestions, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
 import type { TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
@@ -40,7 +41,14 @@ export interface TransactionCoordinatorOptions {
   readonly deletionTimeMs: () => number | undefined;
 }
 
+export interface UnfinishedTransaction extends TransactionalId {
+  readonly ageMs: number;
+  /** Of one that is ending: since its decision. */
+  readonly unchangedMs: number;
+}
+
 export class TransactionCoordinator {
+  readonly outcomes: TransactionOutcomes = { committed: 0, aborted: 0, timed_out: 0 };
   readonly config: TransactionConfig;
   readonly markers: MarkerSender;
   /** Of requests to the coordinators of transactions, and to those of groups: clients keep connections for each. */
@@ -118,8 +126,10 @@ export class TransactionCoordinator {
   }
 
   /** Transactions that this broker coordinates, and that are open or ending. */
-  unfinished(): TransactionalId[] {
-    return [...this.#shards.values()].flatMap((shard) => shard.unfinished());
+  unfinished(): UnfinishedTransaction[] {
+    const nowMs = this.nowMs();
+    const all = [...this.#shards.values()].flatMap((shard) => shard.unfinished());
+    return all.map((each) => ({ ...each, ageMs: nowMs - each.startedMs, unchangedMs: nowMs - each.touchedMs }));
   }
 
   #answer(questions: readonly TransactionQuestion[]): Promise<TransactionAnswer[]> {

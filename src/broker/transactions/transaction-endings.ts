@@ -12,7 +12,11 @@ import { isCommit, isEnding, isUnfinished, type TransactionalId } from './transa
 const TIME_LEFT_MIN_MS = 10_000;
 const RETRY_MS = 50;
 
+/** How many were decided so. */
+export type TransactionOutcomes = Record<'committed' | 'aborted' | 'timed_out', number>;
+
 export interface TransactionEndingsOptions {
+  readonly outcomes: TransactionOutcomes;
   readonly log: TransactionLog;
   readonly timers: Timers;
   readonly markers: Pick<MarkerSender, 'send'>;
@@ -56,6 +60,7 @@ export class TransactionEndings {
       ending?.cancelTimer();
       const sending: Ending = { number, isSending: true, cancelTimer: () => undefined };
       this.#endings.set(transactionalId, sending);
+      if (!isTakenOver) this.#options.outcomes[outcomeOf(known)]++;
       this.#sendMarkers(known, sending);
     }
   }
@@ -126,4 +131,9 @@ export class TransactionEndings {
     );
     waiters.release(number);
   }
+}
+
+function outcomeOf(known: TransactionalId): keyof TransactionOutcomes {
+  if (isCommit(known)) return 'committed';
+  return known.ended?.isTimedOut === true ? 'timed_out' : 'aborted';
 }

@@ -19,6 +19,7 @@ class Harness {
   readonly state = new TransactionState();
   /** Decided transactions whose partitions have not answered. */
   markers: DecidedTransaction[] = [];
+  readonly outcomes = { committed: 0, aborted: 0, timed_out: 0 };
   isReady = true;
   isLeader = true;
   term = 1;
@@ -50,6 +51,7 @@ class Harness {
       environment: { clock: this.time, timers: this.time },
       config: { timeoutMaxMs: 60_000, settleWaitMs: 1_000, idExpirationMs: 100_000 },
       markers: { send: (transaction) => void this.markers.push(transaction) },
+      outcomes: this.outcomes,
       newProducerId: () => Promise.resolve({ errorCode: ErrorCode.NONE, producerId: this.#nextId++ }),
       stampMs: () => 1_000_000 + Math.floor(this.time.monotonicMs()),
       agreedMs: () => this.agreedMs,
@@ -209,6 +211,7 @@ describe('TransactionShard', () => {
     harness.refusesProposals = false;
     await harness.time.runFor(100);
     expect(harness.markers).toMatchObject([{ end: { ...SECOND, isCommitted: false } }]);
+    expect(harness.outcomes).toEqual({ committed: 0, aborted: 0, timed_out: 1 });
     const joined = harness.join(FIRST);
     await harness.time.runFor(0);
     expect(joined.answer).toBe(ErrorCode.PRODUCER_FENCED);
@@ -271,6 +274,81 @@ describe('TransactionShard', () => {
     expect(waiting.answer).toEqual({ errorCode: ErrorCode.NONE, identity: FIRST });
     await harness.moveAway();
     expect(harness.join(FIRST).answer).toBe(ErrorCode.NOT_COORDINATOR);
+  });
+
+  it('does not propose a newcomer that was repeated while it waited for a producer id', async () => {
+    const [, second] = [harness.init(), harness.init()];
+    await harness.time.runFor(0);
+    expect(second.answer?.identity).toEqual(harness.state.get('t')?.current);
+    expect(harness.index).toBe(1);
+  });
+
+  it('lets a request go on whose command was just ahead of the one that settles', async () => {
+    await harness.open();
+    harness.end(FIRST, true);
+    await harness.time.runFor(0);
+    const joined = harness.join(FIRST);
+    harness.confirm();
+    await harness.time.runFor(0);
+    expect(joined.answer).toBe(ErrorCode.NONE);
+  });
+
+  it('adds the partitions that ask together with one entry, and has them ask again if that fails', async () => {
+    harness.init();
+    await harness.time.runFor(0);
+    const questions = [0, 1].map((partition) => ({
+      transactionalId: 't',
+      ...FIRST,
+      ...PLACE,
+      partition,
+      isJoining: true,
+      isConfirmed: false,
+    }));
+    const ask = () => harness.time.settle(Promise.all(harness.shard.partitionAnswers.answer(questions)));
+    harness.refusesProposals = true;
+    expect(await ask()).toEqual(new Array(2).fill({ kind: 'busy' }));
+    harness.refusesProposals = false;
+    expect(await ask()).toEqual(new Array(2).fill({ kind: 'open', number: 2 }));
+    expect([harness.index, harness.state.get('t')?.partitions.length]).toEqual([2, 2]);
+  });
+
+  it.each([
+    { waitMs: 100, confirmsReads: true, status: 'ongoing', wasHeld: true },
+    { waitMs: 300, confirmsReads: true, status: 'committing', wasHeld: false },
+    { waitMs: 100, confirmsReads: false, status: 'ongoing', wasHeld: false },
+  ])(
+    'holds a commit back for a backup, and says if that is not certain: %o',
+    async ({ waitMs, confirmsReads, status, wasHeld }) => {
+      await harness.open();
+      await new Promise((resolve) => harness.shard.holdCommits('round', 250, resolve));
+      harness.end(FIRST, true);
+      await harness.time.runFor(waitMs);
+      expect(harness.state.get('t')?.status).toBe(status);
+      harness.confirmsReads = confirmsReads;
+      expect(await harness.time.settle(new Promise((resolve) => harness.shard.releaseCommits('round', resolve)))).toBe(
+        wasHeld,
+      );
+      expect(harness.state.get('t')?.status).toBe('committing');
+    },
+  );
+
+  it('takes no more than 20,000 ids until some were idle for an hour, and expires any number in one round', async () => {
+    for (let freshId = 1; freshId <= 20_000; freshId++) {
+      const init = { transactionalId: `${freshId}`, identity: undefined, timeoutMs: 1, freshId, timeMs: 1_000_000 };
+      harness.state.apply({ kind: 'init', ...init }, ++harness.index);
+    }
+    const init = async () => {
+      const asked = harness.init();
+      await harness.time.runFor(0);
+      return [asked.answer?.errorCode, harness.state.size];
+    };
+    expect(await init()).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE, 20_000]);
+    harness.agreedMs = 5_000_000;
+    expect(await init()).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE, 19_000]);
+    expect(await init()).toEqual([ErrorCode.NONE, 19_001]);
+    harness.shard.expire(5_000_000);
+    await harness.time.runFor(0);
+    expect(harness.state.size).toBe(0);
   });
 
   it('forgets transactional ids that nobody used for long', async () => {

@@ -10,7 +10,7 @@ import type { MarkerSender } from './marker-sender.ts';
 import { PartitionAnswers } from './partition-answers.ts';
 import { SettlementWaiters } from './settlement-waiters.ts';
 import type { ProducerIdentity, TransactionPartition } from './transaction-command.ts';
-import { TransactionEndings } from './transaction-endings.ts';
+import { TransactionEndings, type TransactionOutcomes } from './transaction-endings.ts';
 import {
   type NewProducerId,
   type NextCommand,
@@ -41,6 +41,7 @@ export interface TransactionShardOptions {
   readonly environment: { readonly clock: Clock; readonly timers: Timers };
   readonly config: TransactionConfig;
   readonly markers: Pick<MarkerSender, 'send'>;
+  readonly outcomes: TransactionOutcomes;
   readonly newProducerId: NewProducerId;
   /** What changes are stamped with. An integer. */
   readonly stampMs: () => number;

@@ -268,7 +268,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
 }
 
 function drawTransactions(random: SeededRandom): ClusterPlan['transactions'] {
-  const isTransactional = random.chance(0.5);
+  const isTransactional = random.chance(0.33);
   return isTransactional ? { seed: random.below(2 ** 31) } : undefined;
 }
 

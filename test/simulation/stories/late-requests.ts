@@ -2,6 +2,7 @@
 import { TRANSACTION_STATE_TOPIC } from '../../../src/broker/transactions/transaction-coordinator.ts';
 import { JOIN_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { AGED } from '../cluster/transactions/aged-ids.ts';
 import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
 import { playScenes, type TransactionScene } from './transaction-scene.ts';
 
@@ -48,14 +49,18 @@ async function lateFirstBatch(scene: TransactionScene): Promise<void> {
   await scene.expectValues([]);
 }
 
+/** Also the one with which the epochs of its producer id are used up. */
 async function repeatedEnd(scene: TransactionScene): Promise<void> {
-  const producer = await scene.producer({ isRenewing: true });
-  await scene.write(producer, 1);
-  await producer.endAttempt(true)(await scene.connect(TRANSACTION_STATE_TOPIC));
-  await scene.commit(producer);
-  await scene.write(producer, 2);
-  await scene.commit(producer);
-  await scene.expectValues([1, 2]);
+  const producer = await scene.producer({ transactionalId: `${AGED}writer`, isRenewing: true });
+  const { producerId } = producer.identity;
+  const values = [1, 2, 3, 4];
+  for (const value of values) {
+    await scene.write(producer, value);
+    await producer.endAttempt(true)(await scene.connect(TRANSACTION_STATE_TOPIC));
+    await scene.commit(producer);
+  }
+  if (producer.identity.producerId === producerId) throw new Error('The epochs were not used up');
+  await scene.expectValues(values);
 }
 
 /** The rest of a transaction that was aborted for its age is no new one, and its producer goes on without a restart. */

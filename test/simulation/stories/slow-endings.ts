@@ -3,9 +3,10 @@ import { TRANSACTION_STATE_TOPIC } from '../../../src/broker/transactions/transa
 import { END_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { playScenes, type TransactionScene } from './transaction-scene.ts';
+import { intercept } from './transaction-stage.ts';
 
 export function slowEndings(seed: number): Promise<void> {
-  return playScenes(seed, { nextEpoch, zombieAborts, twoNewcomers, deletedTopic, slowDisks });
+  return playScenes(seed, { nextEpoch, zombieAborts, twoNewcomers, takeOver, deletedTopic, slowDisks });
 }
 
 /** The next transaction's batch meets the last one still open in its partition. */
@@ -41,6 +42,19 @@ async function twoNewcomers(scene: TransactionScene): Promise<void> {
   await scene.write(producer, 2);
   await scene.commit(producer);
   await scene.expectValues([2]);
+}
+
+/** The producer has its answer and asks for nothing more. */
+async function takeOver(scene: TransactionScene): Promise<void> {
+  const { cluster } = scene;
+  const producer = await scene.producer();
+  await scene.write(producer, 1);
+  const old = cluster.leaderOf(TRANSACTION_STATE_TOPIC)!;
+  intercept(old, (service, send) => (service === END_SERVICE ? Promise.reject(new Error('Lost')) : send()));
+  await scene.commit(producer);
+  await scene.moveLeader(TRANSACTION_STATE_TOPIC, cluster.nodes.find((node) => node !== old)!);
+  await scene.expectValues([1]);
+  intercept(old, (_, send) => send());
 }
 
 async function deletedTopic(scene: TransactionScene): Promise<void> {

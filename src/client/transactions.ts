@@ -1,0 +1,141 @@
+import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
+import { describeProducersApi } from '../kafka-protocol/messages/describe-producers.ts';
+import { describeTransactionsApi } from '../kafka-protocol/messages/describe-transactions.ts';
+import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
+import { listTransactionsApi } from '../kafka-protocol/messages/list-transactions.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { expectNone } from './request-error.ts';
+import { byName, nameOf, type TopicPartition } from './topic-partition.ts';
+
+const UNFINISHED = ['Ongoing', 'PrepareCommit', 'PrepareAbort'];
+const DESCRIBED_AT_ONCE = 1_000;
+
+export interface Transaction {
+  readonly transactionalId: string;
+  /** By Kafka's names. */
+  readonly state: string;
+  readonly coordinator: number;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly timeoutMs: number;
+  /** Null: none is open or ending. */
+  readonly startedMs: number | null;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface KnownProducer extends TopicPartition {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly lastSequence: number;
+  /** Of the first record of its open transaction; null: it has none here. */
+  readonly openOffset: number | null;
+}
+
+/** The oldest first. `all`: also the ids that have no transaction now. */
+export async function listTransactions(client: KafkaClient, all: boolean): Promise<Transaction[]> {
+  const found = await askCoordinators(client, async (broker) => {
+    const { errorCode, transactionStates } = await client.askBroker(broker, {
+      api: listTransactionsApi,
+      body: { stateFilters: all ? [] : UNFINISHED, producerIdFilters: [] },
+      codeOf: (response) => response.errorCode,
+    });
+    expectNone('List of transactions', errorCode);
+    return transactionStates.map(({ transactionalId }) => transactionalId);
+  });
+  const startOf = ({ startedMs }: Transaction): number => startedMs ?? Number.MAX_SAFE_INTEGER;
+  return found
+    .filter(({ startedMs }) => all || startedMs !== null)
+    .sort((a, b) => startOf(a) - startOf(b) || (a.transactionalId < b.transactionalId ? -1 : 1));
+}
+
+/** All brokers are asked: to look for the coordinator would create its topic in a cluster without transactions. */
+export async function describeTransaction(client: KafkaClient, transactionalId: string): Promise<Transaction> {
+  const [found] = await askCoordinators(client, () => Promise.resolve([transactionalId]));
+  if (found !== undefined) return found;
+  throw new Error(
+    `No coordinator knows the transactional id ${transactionalId}: flotilla transactions list --all shows which there are`,
+  );
+}
+
+/** Takes the place of the producer, which aborts what that has open. Resolves when all partitions know. */
+export async function fenceProducer(
+  client: KafkaClient,
+  { transactionalId, coordinator, timeoutMs }: Transaction,
+): Promise<void> {
+  const { errorCode } = await client.askBroker(coordinator, {
+    api: initProducerIdApi,
+    body: { transactionalId, transactionTimeoutMs: timeoutMs },
+    codeOf: ({ errorCode }) => (errorCode === ErrorCode.NOT_COORDINATOR ? undefined : errorCode),
+  });
+  const advice = isRetriable(errorCode) ? 'flotilla transactions describe says how far it got' : undefined;
+  expectNone(`Transactional id ${transactionalId}`, errorCode, advice);
+}
+
+export async function describeProducers(client: KafkaClient, place: TopicPartition): Promise<KnownProducer[]> {
+  const { topic, partition } = place;
+  const { topics } = await client.askLeader(topic, partition, {
+    api: describeProducersApi,
+    body: { topics: [{ name: topic, partitionIndexes: [partition] }] },
+    codeOf: (response) => response.topics[0]?.partitions[0]?.errorCode,
+  });
+  const { errorCode, activeProducers } = topics[0]!.partitions[0]!;
+  expectNone(`Partition ${nameOf(place)}`, errorCode);
+  return activeProducers.map(({ producerId, producerEpoch, lastSequence, currentTxnStartOffset }) => ({
+    topic,
+    partition,
+    producerId,
+    producerEpoch,
+    lastSequence,
+    openOffset: currentTxnStartOffset < 0 ? null : currentTxnStartOffset,
+  }));
+}
+
+/** Has each broker describe those of some ids that it coordinates. */
+async function askCoordinators(
+  client: KafkaClient,
+  idsFor: (broker: number) => Promise<string[]>,
+): Promise<Transaction[]> {
+  const { brokers } = await client.metadata([]);
+  const found = await Promise.all(
+    brokers.map(async ({ nodeId }) => {
+      const ids = await idsFor(nodeId);
+      const described: Transaction[] = [];
+      while (ids.length > 0) described.push(...(await describeAt(client, nodeId, ids.splice(0, DESCRIBED_AT_ONCE))));
+      return described;
+    }),
+  );
+  return found.flat();
+}
+
+async function describeAt(
+  client: KafkaClient,
+  coordinator: number,
+  transactionalIds: readonly string[],
+): Promise<Transaction[]> {
+  const { transactionStates } = await client.askBroker(coordinator, {
+    api: describeTransactionsApi,
+    body: { transactionalIds },
+    codeOf: (response) =>
+      response.transactionStates
+        .map(({ errorCode }) => errorCode)
+        .find((code) => code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS),
+  });
+  return transactionStates.flatMap(
+    ({ errorCode, transactionalId, producerId, producerEpoch, topics, ...described }) => {
+      if (errorCode === ErrorCode.NOT_COORDINATOR || errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) return [];
+      expectNone(`Transactional id ${transactionalId}`, errorCode);
+      return {
+        transactionalId,
+        state: described.transactionState,
+        coordinator,
+        producerId,
+        producerEpoch,
+        timeoutMs: described.transactionTimeoutMs,
+        startedMs: UNFINISHED.includes(described.transactionState) ? described.transactionStartTimeMs : null,
+        partitions: topics
+          .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+          .sort(byName),
+      };
+    },
+  );
+}
