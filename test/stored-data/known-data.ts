@@ -144,7 +144,7 @@ export async function sendBatch(port: number, { topic, batch }: Omit<SentBatch, 
   return partition.baseOffset;
 }
 
-async function ask<A extends AnyApi>(
+export async function ask<A extends AnyApi>(
   port: number,
   api: A,
   version: number,
@@ -193,15 +193,20 @@ async function readRecords(kafka: Kafka, topics: KnownData['topics']): Promise<v
   await consumer.connect();
   await consumer.subscribe({ topics: Object.keys(topics), fromBeginning: true });
   const partitions = Object.values(topics).flatMap((topic) => topic.partitions);
-  let missing = partitions.reduce((sum, { start, end }) => sum + end - start, 0);
+  let missing = partitions.filter(({ start, end }) => end > start).length;
   await new Promise<void>((resolve, reject) => {
     consumer.on('consumer.crash', ({ payload }) => reject(payload.error));
     const eachMessage: Parameters<typeof consumer.run>[0] = {
       eachMessage: ({ topic, partition, message: { offset, timestamp, key, value, headers } }) => {
         const texts = Object.entries(headers ?? {}).map(([name, header]) => [name, `${header}`]);
         const record = [offset, timestamp, key?.toString() ?? null, value?.toString() ?? null] as const;
-        topics[topic]!.partitions[partition]!.records.push([...record, Object.fromEntries(texts)]);
-        if (--missing === 0) resolve();
+        const { records, end } = topics[topic]!.partitions[partition]!;
+        // How far compaction has come is a matter of time.
+        const isCompacted = topics[topic]!.configs['cleanup.policy'] === 'compact';
+        const older = isCompacted ? records.findIndex(([, , other]) => other === record[2]) : -1;
+        if (older >= 0) records.splice(older, 1);
+        if (!isCompacted || value !== null) records.push([...record, Object.fromEntries(texts)]);
+        if (Number(offset) === end - 1 && --missing === 0) resolve();
         return Promise.resolve();
       },
     };

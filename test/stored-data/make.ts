@@ -1,8 +1,9 @@
 /**
- * `npx tsx test/stored-data/make.ts BUILD NAME`: lets the broker that is built in the directory BUILD (a work tree of another commit) store known data, and keeps it here: NAME.br is its data directory after
- * kill -9, NAME.json what clients read from it. stored-data.test.ts opens it with this version.
+ * `npx tsx test/stored-data/make.ts BUILD LEVEL`: lets the broker that is built in the directory BUILD, whose highest
+ * feature level is LEVEL, store known data, and keeps it here. version-LEVEL.br is its data directory after kill -9,
+ * .bucket its backup and tiered records, .json what clients read from it. stored-data.test.ts opens them.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,10 +13,14 @@ import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { packDirectory } from './data-archive.ts';
 import { readData, writeFirst, writeLast } from './known-data.ts';
+import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
-const [build, name] = process.argv.slice(2);
-if (build === undefined || name === undefined) throw new Error('Usage: make.ts BUILD NAME');
+/** For copies into the bucket, and compaction. */
+const HOUSEKEEPING_MS = 3_000;
+const build = process.argv[2];
+const level = Number(process.argv[3]);
+if (build === undefined || !(level >= 1)) throw new Error('Usage: make.ts BUILD LEVEL');
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-stored-'));
 const file = join(directory, 'broker.properties');
@@ -32,6 +37,16 @@ const properties = {
   'wal.segment.bytes': 2 ** 20,
   'wal.max.bytes': 2 ** 22,
   'disk.reserve.bytes': 0,
+  'transaction.state.log.replication.factor': 1,
+  'transaction.state.log.num.partitions': 1,
+  'remote.storage.url': `file://${directory}/bucket`,
+  'remote.log.manager.task.interval.ms': 100,
+  'log.retention.check.interval.ms': 100,
+  'log.cleaner.backoff.ms': 100,
+  ...(level >= SINCE.security && {
+    ...AUTHORIZER,
+    'sasl.bootstrap.credentials': `SCRAM-SHA-512=[name=${USER.username},password=${USER.password}]`,
+  }),
 };
 writeFileSync(
   file,
@@ -69,15 +84,26 @@ async function end(broker: ChildProcess, signal: NodeJS.Signals): Promise<void> 
 
 const first = await start();
 const sent = await writeFirst(kafka, PORT);
+await writeLater(kafka, PORT, { level, part: 'first' });
+await setTimeout(HOUSEKEEPING_MS);
 await end(first, 'SIGTERM');
 const second = await start();
 await writeLast(kafka, PORT);
-const data = await readData(kafka);
+await writeLater(kafka, PORT, { level, part: 'last' });
+await setTimeout(HOUSEKEEPING_MS);
+const backUp = [join(build, 'dist', 'src', 'flotilla.cjs'), 'backup', 'now', '--bootstrap-server', `127.0.0.1:${PORT}`];
+if (level >= SINCE.bucket) execFileSync(process.execPath, backUp);
 await end(second, 'SIGKILL');
 
-const here = fileURLToPath(new URL('.', import.meta.url));
-writeFileSync(join(here, `${name}.br`), packDirectory(join(directory, 'data')));
+const name = fileURLToPath(new URL(`version-${level}`, import.meta.url));
+writeFileSync(`${name}.br`, packDirectory(join(directory, 'data')));
+if (level >= SINCE.bucket) writeFileSync(`${name}.bucket`, packDirectory(join(directory, 'bucket')));
+
+const third = await start();
+if (level >= SINCE.transactions) await endTransactions(kafka);
+const data = await readData(kafka);
+const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
+await end(third, 'SIGKILL');
 // A record a line.
-const text = JSON.stringify({ sent, data }).replaceAll('],["', '],\n["');
-writeFileSync(join(here, `${name}.json`), `${text}\n`);
+writeFileSync(`${name}.json`, `${JSON.stringify({ sent, data, security }).replaceAll('],["', '],\n["')}\n`);
 rmSync(directory, { recursive: true });

@@ -1,30 +1,76 @@
 /** What an older version stored opens whole: one version a file, made by make.ts. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
-import { expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 import { TestCluster } from '../compat/test-cluster.ts';
+import { runFlotilla } from '../support/run-flotilla.ts';
 import { unpackDirectory } from './data-archive.ts';
 import { type KnownData, readData, type SentBatch, sendBatch } from './known-data.ts';
+import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER } from './later-data.ts';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
-const names = readdirSync(HERE).flatMap((file) => (file.endsWith('.br') ? file.slice(0, -3) : []));
+const levels = readdirSync(HERE)
+  .flatMap((file) => /^version-(\d+)\.br$/.exec(file)?.[1] ?? [])
+  .map(Number);
+const SECURED = {
+  ...AUTHORIZER,
+  'listener.security.protocol.map': 'EXTERNAL:SASL_PLAINTEXT',
+  'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+};
+const logLevel = kafkajs.logLevel.NOTHING;
+const clientOf = ({ bootstrap }: TestCluster) => new kafkajs.Kafka({ brokers: bootstrap, logLevel });
 
-test.each(names)(
-  '%s: every record, offset and config is there, before and after the feature level is raised',
-  async (name) => {
-    const { sent, data } = JSON.parse(readFileSync(`${HERE}${name}.json`, 'utf8')) as {
-      sent: SentBatch;
-      data: KnownData;
+/** The end of transactions that were open takes offsets, unless a restore ended them. */
+function comparable({ topics: { transactions, ...topics }, ...rest }: KnownData) {
+  return { ...rest, topics, transactions: transactions?.partitions[0]?.records.slice(0, -1) };
+}
+
+describe.each(levels)('version %i', (level) => {
+  const stored = (ending: string): Buffer => readFileSync(`${HERE}version-${level}.${ending}`);
+  const { sent, data, security } = JSON.parse(`${stored('json')}`) as {
+    sent: SentBatch;
+    data: KnownData;
+    security?: string[];
+  };
+
+  async function start(prepare?: (dataDirectory: string) => void) {
+    const folder = mkdtempSync(join(tmpdir(), 'flotilla-stored-'));
+    const bucket = `file://${folder}`;
+    const hasBucket = level >= SINCE.bucket;
+    if (hasBucket) unpackDirectory(stored('bucket'), folder);
+    const properties = {
+      ...(hasBucket && { 'remote.storage.url': bucket, 'remote.log.manager.task.interval.ms': 100 }),
+      ...(security && SECURED),
     };
-    const cluster = await TestCluster.start(1, {}, (directory) =>
-      unpackDirectory(readFileSync(`${HERE}${name}.br`), directory),
-    );
-    const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING });
-    expect(await readData(kafka)).toEqual(data);
+    const cluster = await TestCluster.start(1, properties, prepare);
+    onTestFinished(async () => {
+      await cluster.close();
+      rmSync(folder, { recursive: true });
+    });
+    return { cluster, bucket };
+  }
+
+  async function expectEverything(cluster: TestCluster): Promise<void> {
+    expect(comparable(await readData(clientOf(cluster)))).toEqual(comparable(data));
+    expect(cluster.failures).toEqual([]);
+    if (security === undefined) return;
+    expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);
+    const user = new kafkajs.Kafka({ brokers: cluster.externalBootstrap, sasl: USER, logLevel }).admin();
+    await user.connect();
+    expect(await user.listTopics()).toEqual([]);
+    await user.disconnect();
+  }
+
+  test('everything is there, before and after the feature level is raised', async () => {
+    const { cluster } = await start((directory) => unpackDirectory(stored('br'), directory));
+    if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
+    await expectEverything(cluster);
     const port = cluster.kafkaPort(1);
     // The producer did not hear of it and sends it again.
     expect(await sendBatch(port, sent)).toBe(sent.offset);
@@ -34,8 +80,14 @@ test.each(names)(
     await cluster.stopBroker(1);
     await cluster.startBroker(1);
     await cluster.untilReady(1);
-    expect(await readData(kafka)).toEqual(data);
-    expect(cluster.failures).toEqual([]);
-    await cluster.close();
-  },
-);
+    await expectEverything(cluster);
+  });
+
+  if (level < SINCE.bucket) return;
+  test('everything comes back from its backup', async () => {
+    const { cluster, bucket } = await start();
+    await runFlotilla(cluster, 'restore', '--from', bucket);
+    if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
+    await expectEverything(cluster);
+  });
+});

@@ -1,0 +1,114 @@
+/** What versions after the first store: tiered and compacted topics, users, ACLs, quotas and transactions. */
+import kafkajs, { type Kafka } from 'kafkajs';
+import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
+import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
+import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
+import { describeAclsApi } from '../../src/kafka-protocol/messages/describe-acls.ts';
+import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/describe-client-quotas.ts';
+import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
+import { ask } from './known-data.ts';
+
+/** Feature levels from which on there are these. */
+export const SINCE = { bucket: 5, security: 6, compaction: 6, transactions: 8 };
+export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
+export const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+};
+
+const PRODUCER = { createPartitioner: kafkajs.Partitioners.DefaultPartitioner };
+const SMALL_SEGMENTS = { 'segment.bytes': '16384' };
+
+/** Called before and after a restart, so that each kind is both in checkpoints and in the WAL. */
+export async function writeLater(
+  kafka: Kafka,
+  port: number,
+  { level, part }: { level: number; part: 'first' | 'last' },
+): Promise<void> {
+  if (level >= SINCE.bucket) {
+    await fill(kafka, 'tiered', { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.ms': '1' });
+  }
+  if (level >= SINCE.compaction) await fill(kafka, 'compacted', { ...SMALL_SEGMENTS, 'cleanup.policy': 'compact' });
+  if (level >= SINCE.security) await restrict(port, part);
+  if (level >= SINCE.transactions) await transact(kafka, part);
+}
+
+async function fill(kafka: Kafka, topic: string, configs: Record<string, string>): Promise<void> {
+  const [admin, producer] = [kafka.admin(), kafka.producer(PRODUCER)];
+  await Promise.all([admin.connect(), producer.connect()]);
+  const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
+  await admin.createTopics({ topics: [{ topic, configEntries }] });
+  for (let number = 0; number < 12; number++) {
+    const messages = [
+      { key: `key ${number % 9}`, value: number === 9 ? null : `${number}`.padEnd(2_000, '.') },
+      { key: 'newest', value: `${number}` },
+    ];
+    await producer.send({ topic, messages });
+  }
+  await Promise.all([admin.disconnect(), producer.disconnect()]);
+}
+
+async function restrict(port: number, name: string): Promise<void> {
+  const acl = {
+    resourceType: RESOURCE_TYPE.topic,
+    resourceName: name,
+    principal: `User:${USER.username}`,
+    operation: OPERATION.read,
+  };
+  const creations = [
+    { ...acl, resourcePatternType: PATTERN_TYPE.prefixed, host: '*', permissionType: PERMISSION.allow },
+    { ...acl, resourcePatternType: PATTERN_TYPE.literal, host: '10.0.0.0/8', permissionType: PERMISSION.deny },
+  ];
+  await ask(port, createAclsApi, 2, { creations });
+  const entity = [
+    { entityType: 'user', entityName: null },
+    { entityType: 'client-id', entityName: name },
+  ];
+  const ops = [{ key: 'request_percentage', value: 12.5, remove: false }];
+  await ask(port, alterClientQuotasApi, 1, { entries: [{ entity, ops }], validateOnly: false });
+}
+
+/** One transaction is committed, one aborted, and one stays open. */
+async function transact(kafka: Kafka, transactionalId: string): Promise<void> {
+  const topic = 'transactions';
+  const producer = kafka.producer({ ...PRODUCER, transactionalId, transactionTimeout: 900_000 });
+  await producer.connect();
+  for (const [offset, end] of (['commit', 'abort', undefined] as const).entries()) {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic, messages: [{ value: `${transactionalId} ${end ?? 'open'}` }] });
+    const topics = [{ topic, partitions: [{ partition: 0, offset: `${offset}` }] }];
+    await transaction.sendOffsets({ consumerGroupId: 'readers', topics });
+    if (end !== undefined) await transaction[end]();
+  }
+  await producer.disconnect();
+}
+
+/** Their producers start again, which aborts what they left open. */
+export async function endTransactions(kafka: Kafka): Promise<void> {
+  for (const transactionalId of ['first', 'last']) {
+    const producer = kafka.producer({ ...PRODUCER, transactionalId, retry: { retries: 20 } });
+    await producer.connect();
+    await producer.transaction();
+    await producer.disconnect();
+  }
+  const producer = kafka.producer(PRODUCER);
+  await producer.connect();
+  await producer.send({ topic: 'transactions', messages: [{ value: 'the end', timestamp: '1765000000000' }] });
+  await producer.disconnect();
+}
+
+/** Users, ACLs and quotas, one a line. */
+export async function readSecurity(port: number): Promise<string[]> {
+  const { results } = await ask(port, describeUserScramCredentialsApi, 0, { users: null });
+  const { entries } = await ask(port, describeClientQuotasApi, 1, { components: [], strict: false });
+  const { resources } = await ask(port, describeAclsApi, 2, {
+    resourceTypeFilter: ANY,
+    resourceNameFilter: null,
+    patternTypeFilter: ANY,
+    principalFilter: null,
+    hostFilter: null,
+    operation: ANY,
+    permissionType: ANY,
+  });
+  return [...results, ...(entries ?? []), ...resources].map((each) => JSON.stringify(each)).sort();
+}
