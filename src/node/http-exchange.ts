@@ -31,8 +31,6 @@ export interface HttpRequest {
   readonly deadline: Deadline;
   /** Longest answer that is taken. */
   readonly answerBytesMax: number;
-  /** For the body of the answer, if it fits. */
-  readonly memory?: Uint8Array | undefined;
 }
 
 export interface HttpAnswer {
@@ -103,7 +101,7 @@ function send(outgoing: ClientRequest, body: readonly Uint8Array[]): void {
 }
 
 function collect(incoming: IncomingMessage, request: HttpRequest): Promise<Uint8Array> {
-  const { deadline, answerBytesMax, memory } = request;
+  const { deadline, answerBytesMax } = request;
   const announced = request.method === 'HEAD' ? 0 : Number(incoming.headers['content-length'] ?? 0);
   return new Promise((resolve, reject) => {
     const refuse = (): void => {
@@ -112,8 +110,7 @@ function collect(incoming: IncomingMessage, request: HttpRequest): Promise<Uint8
     };
     if (announced > answerBytesMax) return refuse();
     deadline.allowFor(announced);
-    const isRoomy = memory !== undefined && memory.length >= announced;
-    let bytes = announced === 0 ? EMPTY : isRoomy ? memory.subarray(0, announced) : new Uint8Array(announced);
+    let bytes = announced === 0 ? EMPTY : new Uint8Array(announced);
     let size = 0;
     incoming.on('data', (chunk: Buffer) => {
       if (size + chunk.length > bytes.length) {

@@ -23,12 +23,12 @@ export class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
     this.#places.delete(key);
   }
 
-  async read(key: string, range: ByteRange = { from: 0 }): Promise<Uint8Array | undefined> {
+  async read(key: string, range: ByteRange = { from: 0 }, memory?: Uint8Array): Promise<Uint8Array | undefined> {
     const extent = this.#places.get(key);
     if (extent === undefined) return undefined;
     const { folder, place } = extent;
     const from = place.position + range.from;
     const to = place.position + Math.min(place.sizeBytes, range.to ?? place.sizeBytes);
-    return folder.store.read(folder.keyOf(place.key), { from, to });
+    return folder.store.read(folder.keyOf(place.key), { from, to }, memory);
   }
 }

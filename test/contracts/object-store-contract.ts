@@ -61,8 +61,10 @@ export function itKeepsTheObjectStoreContract(make: () => Promise<StoreUnderTest
       [{ from: -100 }, '0123456789'],
     ] as const;
     for (const [range, expected] of cases) {
-      expect(text(await settle(store.read('digits', range))), JSON.stringify(range)).toBe(expected);
-      expect(await settle(store.read('absent', range)), JSON.stringify(range)).toBeUndefined();
+      for (const memory of [undefined, new Uint8Array(4)]) {
+        expect(text(await settle(store.read('digits', range, memory))), JSON.stringify(range)).toBe(expected);
+        expect(await settle(store.read('absent', range, memory)), JSON.stringify(range)).toBeUndefined();
+      }
     }
   });
 

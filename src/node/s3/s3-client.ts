@@ -6,11 +6,12 @@ import { Agent as PlainAgent } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
 import type { Deadline } from '../deadline.ts';
-import { exchange, type HttpAnswer } from '../http-exchange.ts';
+import { exchange, type HttpAnswer, type HttpRequest } from '../http-exchange.ts';
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock } from '../node-time.ts';
 import { type BucketAddress, type BucketLocation, bucketAddress } from './bucket-address.ts';
 import { type Credentials, type CredentialsSource, withoutSecrets } from './credentials.ts';
+import { RangeConnection } from './range-connection.ts';
 import { encodePath, encodeQuery, signRequest } from './sign-request.ts';
 import type { UploadBody } from './upload-body.ts';
 import { textOf } from './xml.ts';
@@ -54,7 +55,7 @@ export interface S3Request {
   readonly body?: UploadBody;
   /** Statuses that are answers and no errors, besides those of success. */
   readonly expects?: readonly number[];
-  /** For the body of the answer, if it fits. */
+  /** For the answer to a GET of a range, if it fits. */
   readonly memory?: Uint8Array | undefined;
 }
 
@@ -107,6 +108,7 @@ export class S3Client {
   readonly #settings: S3Settings;
   readonly #address: BucketAddress;
   readonly #agent: PlainAgent;
+  #unusedConnections: RangeConnection[] = [];
   /** What the store's clock is ahead of ours. It refuses signatures that are a quarter of an hour off. */
   #aheadMs = 0;
 
@@ -123,7 +125,7 @@ export class S3Client {
     const payloadHash = this.#address.origin.protocol === 'https:' ? 'UNSIGNED-PAYLOAD' : await hashOf(request.body);
     let credentials = await this.#credentials(deadline);
     for (let attempt = 1; ; attempt++) {
-      const answer = await this.#attempt(request, { payloadHash, credentials, deadline });
+      const answer = await this.#attempt(request, { payloadHash, credentials, deadline, attempt });
       if ('body' in answer && isSettled(request, answer)) return { ...answer, attempts: attempt };
       const problem = 'body' in answer ? readProblem(answer) : answer;
       const isTransient = TRANSIENT_STATUSES.includes(problem.status) || TRANSIENT_CODES.includes(problem.code);
@@ -147,7 +149,7 @@ export class S3Client {
 
   async #attempt(
     request: S3Request,
-    call: { payloadHash: string; credentials: Credentials; deadline: Deadline },
+    call: { payloadHash: string; credentials: Credentials; deadline: Deadline; attempt: number },
   ): Promise<HttpAnswer | Problem> {
     const { method, key, body } = request;
     const address = this.#address;
@@ -159,18 +161,20 @@ export class S3Client {
       { region: this.#settings.region, service: 's3', timeMs: nodeClock.wallMs() + this.#aheadMs },
     );
     try {
-      const answer = await exchange({
-        origin: address.origin,
-        method,
-        path: query === '' ? path : `${path}?${query}`,
-        headers,
-        body: body?.pieces ?? [],
-        agent: this.#agent,
-        idleMs: this.limits.idleMs,
-        deadline: call.deadline,
-        answerBytesMax: READ_BYTES_MAX,
-        memory: request.memory,
-      });
+      const answer = await this.#exchange(
+        {
+          origin: address.origin,
+          method,
+          path: query === '' ? path : `${path}?${query}`,
+          headers,
+          body: body?.pieces ?? [],
+          agent: this.#agent,
+          idleMs: this.limits.idleMs,
+          deadline: call.deadline,
+          answerBytesMax: READ_BYTES_MAX,
+        },
+        call.attempt === 1 ? request.memory : undefined,
+      );
       // The completion of a long upload begins its answer before it knows the end.
       const isError = method === 'POST' && answer.status === 200 && textOf(textIn(answer), 'Error') !== undefined;
       return isError ? { ...answer, status: STATUS_OF_CODE[readProblem(answer).code] ?? 500 } : answer;
@@ -178,6 +182,15 @@ export class S3Client {
       if (error instanceof ObjectStoreError) throw error;
       return { status: 0, code: '', message: error instanceof Error ? error.message : String(error) };
     }
+  }
+
+  async #exchange(request: HttpRequest, memory: Uint8Array | undefined): Promise<HttpAnswer> {
+    if (memory === undefined || request.headers.range === undefined) return exchange(request);
+    this.#unusedConnections = this.#unusedConnections.filter(({ isOpen }) => isOpen);
+    const connection = this.#unusedConnections.pop() ?? new RangeConnection(request.origin);
+    const answer = await connection.get(request, memory);
+    this.#unusedConnections.push(connection);
+    return answer ?? exchange(request);
   }
 
   /** Never longer than the call may take, whoever gives them out. */

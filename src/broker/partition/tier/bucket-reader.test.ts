@@ -205,4 +205,15 @@ describe('BucketReader', () => {
     bucket.change(fixture.keyOf(log.extents[1]!), undefined);
     expect(await fixture.read(log.extents[1]!.base + 1)).toBeUndefined();
   });
+
+  it('still reads ahead after readers left the memory full of what was fetched for them', async () => {
+    const { bucket, chunks, time } = new Fixture();
+    bucket.change('object', Buffer.alloc(30_000));
+    const placeOf = (index: number) => ({ key: 'object', from: 1_000 * index, to: 1_000 * (index + 1) });
+    for (let index = 0; index < 20; index++) chunks.readAhead(placeOf(index));
+    await time.runFor(60_000);
+    chunks.readAhead(placeOf(25));
+    await time.runFor(1_000);
+    expect(chunks.has(placeOf(25))).toBe(true);
+  });
 });

@@ -47,6 +47,8 @@ interface Chunk extends ChunkPlace {
 const REQUESTS_MAX = 8;
 /** Consumers that go on ask again sooner. */
 const KEEP_MS = 3_000;
+/** After so much longer its reader has left, and it is not worth more than what is read ahead for others. */
+const ABANDONED_MS = 30_000;
 /** For a request, besides the time that its bytes take on a connection that is good enough. */
 const REQUEST_MS = 30_000;
 const BYTES_PER_MS = 512;
@@ -191,7 +193,7 @@ export class ChunkCache {
     const unused: Chunk[] = [];
     for (const chunk of this.#chunks.values()) {
       if (chunk.bytes === undefined) continue;
-      if (chunk.isRead) this.#drop(chunk);
+      if (chunk.isRead || chunk.keptUntilMs + ABANDONED_MS <= nowMs) this.#drop(chunk);
       else if (chunk.keptUntilMs <= nowMs) unused.push(chunk);
       else nextMs = Math.min(nextMs, chunk.keptUntilMs);
       if (hasRoom()) return true;
@@ -212,6 +214,10 @@ export class ChunkCache {
   #drop(chunk: Chunk): void {
     this.#chunks.delete(chunk.id);
     this.#usedBytes -= chunk.to - chunk.from;
+    this.#freeMemory(chunk);
+  }
+
+  #freeMemory(chunk: Chunk): void {
     if (chunk.memory !== undefined && this.#free.length < FREE_MAX) this.#free.push(chunk.memory);
     chunk.memory = undefined;
   }
@@ -237,6 +243,7 @@ export class ChunkCache {
       this.#options.onFetched();
       chunk.keptUntilMs = this.#keptUntilMs();
       chunk.bytes = bytes;
+      if (bytes?.buffer !== chunk.memory?.buffer) this.#freeMemory(chunk);
       if (bytes === undefined) this.#drop(chunk);
       chunk.arrive(bytes);
     } catch (error) {
