@@ -498,6 +498,45 @@ export const CANARIES: readonly Canary[] = [
     replace: '    void before;\n',
   },
   {
+    name: 'move-final-too-early',
+    bug: 'A move counts as done when its last configuration is appended, so replicas are deleted whose votes are still needed',
+    harness: 'story',
+    story: 'uncommittedMove',
+    file: 'src/broker/cluster/reassignment.ts',
+    find: '    if (target === undefined || this.#changing.get(groupId) === target.version) return undefined;\n',
+    replace: `    if (target === undefined) return undefined;
+    if (isMoving(target) && group.membership.votersOutgoing.length === 0 && sameReplicas(group.membership.voters, target.replicas))
+      void this.#options.changes.execute({ kind: 'replicasFinal', partitions: [{ topicId, partition, version: target.version }] }, TIMEOUT_MS);
+    if (this.#changing.get(groupId) === target.version) return undefined;\n`,
+  },
+  {
+    name: 'move-by-old-metadata',
+    bug: 'A new leader carries out a move that was cancelled, onto a replica that has its tombstone',
+    harness: 'story',
+    story: 'cancelledMove',
+    file: 'src/broker/cluster/reassignment.ts',
+    find: ' || !(await cluster.refresh(TIMEOUT_MS))',
+    replace: '',
+  },
+  {
+    name: 'joint-without-quorum',
+    bug: 'A group enters a joint configuration whose new half has no live majority, and never has a leader again',
+    harness: 'story',
+    story: 'movedOntoAbsent',
+    file: 'src/raft/driver/membership-change.ts',
+    find: ' || !this.#hasTargetQuorum()',
+    replace: '',
+  },
+  {
+    name: 'move-to-lost-broker',
+    bug: 'A partition that is on its way to a broker that is lost waits for it for ever',
+    harness: 'story',
+    story: 'grownAndShrunk',
+    file: 'src/broker/cluster/next-moves.ts',
+    find: '[...resting, ...moving]',
+    replace: 'resting',
+  },
+  {
     name: 'removal-forgets-its-reason',
     bug: 'A removal is durable before the deletion that it follows from is known committed, so a restart creates the replica again, empty (found by this simulation)',
     harness: 'story',

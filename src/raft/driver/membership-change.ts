@@ -3,10 +3,12 @@
  * leaves it (thesis, section 4.3). One at a time; if leadership is lost the change ends and whoever asked asks the new leader, which continues from where it was.
  */
 import type { LogIndex } from '../../std/brands.ts';
+import { majority } from '../core/quorum.ts';
 import type { Member, Membership } from '../core/types.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { GroupReplica } from './group-replica.ts';
+import { activeReplicas } from './in-sync.ts';
 
 /** How often a step that the core refused, or the catch-up of the new members, is looked at again. */
 const RETRY_MS = 50;
@@ -48,9 +50,8 @@ export class MembershipChange {
     learners: readonly Member[],
     done: (changed: boolean) => void,
   ): void {
-    if (replica.role !== 'leader' || replica.removed || replica.change !== undefined || target.length === 0) {
-      return done(false);
-    }
+    if (replica.role !== 'leader' || replica.removed || target.length === 0) return done(false);
+    replica.change?.end(false);
     replica.change = new MembershipChange(context, replica, target, learners, done);
     replica.change.advance();
   }
@@ -100,8 +101,14 @@ export class MembershipChange {
     if (missing.length > 0) {
       return { voters, votersOutgoing: [], learners: [...membership.learners, ...missing] };
     }
-    if (!this.#areCaughtUp(joining)) return undefined;
+    if (!this.#areCaughtUp(joining) || !this.#hasTargetQuorum()) return undefined;
     return { voters: this.#target, votersOutgoing: voters, learners: this.#learners };
+  }
+
+  /** A joint configuration acts at once: without a majority of its new half, the group could not even take it back. */
+  #hasTargetQuorum(): boolean {
+    const active = activeReplicas(this.#context, this.#replica);
+    return this.#target.filter(({ replicaId }) => active.has(replicaId)).length >= majority(this.#target.length);
   }
 
   /** All new voters have what the leader had a moment ago, so that the joint configuration commits at once. */

@@ -3,15 +3,18 @@
  * went wrong; each is there for a canary that nothing else finds soon (test/canaries).
  */
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
+import { cancelledMove } from './cancelled-move.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
 import { followerAhead } from './follower-ahead.ts';
+import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { largeRecord } from './large-record.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
+import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { officeLost } from './office-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
@@ -27,20 +30,24 @@ import { staleCoordinator } from './stale-coordinator.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
+import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
   campaignBeforeCatchUp,
   compactedReplicas,
+  cancelledMove,
   deletedUser,
   diskStaysFull,
   earlyCoordinator,
   followerAhead,
   idleProducers,
+  grownAndShrunk,
   largeRecord,
   lateRequests,
   leaderBeginsAgain,
+  movedOntoAbsent,
   officeLost,
   pendingPositions,
   pipelinedProducer,
@@ -57,6 +64,7 @@ export const STORIES = {
   takenOver,
   transactionSteps,
   uninformedCoordinator,
+  uncommittedMove,
   wrongClocks,
 } as const satisfies Record<string, (seed: number) => Promise<void>>;
 

@@ -52,13 +52,15 @@ export class StoryCluster {
   readonly time: SimulatedTime;
   readonly random: SeededRandom;
   readonly network: SimulatedNetwork;
-  readonly nodes: readonly SimulatedNode[];
+  readonly nodes: SimulatedNode[];
   readonly clients: SimulatedClientNetwork;
   readonly client: VirtualClient;
   readonly oracle: ClusterOracle;
   readonly backups: SimulatedBucket;
   /** A replica came to be, or a broker that starts finds it. */
   onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
+  readonly #createNode: (id: number) => SimulatedNode;
+  readonly #bootstrap: number[];
   #failure: { readonly error: unknown } | undefined;
 
   /** `clockRates`: how fast the clocks of each broker run. `properties`: beside those of all stories. `users`: with an authorizer. */
@@ -88,47 +90,47 @@ export class StoryCluster {
     });
     this.network.onSend = (_from, _to, channel, bytes) => this.oracle.sent(channel, bytes);
     const peers = new SimulatedPeerPorts(this.network);
-    this.nodes = IDS.map(
-      (id) =>
-        new SimulatedNode({
-          time,
-          peers,
-          clients,
-          random: random.fork(),
-          brokerId: id,
-          properties: {
-            ...PROPERTIES,
-            ...stage?.backup.plan.properties,
-            ...stage?.lake?.plan.properties,
-            ...properties,
-          },
-          overrides: {
-            'wal.segment.bytes': 128 * KIB,
-            'wal.max.bytes': 768 * KIB,
-            'log.segment.bytes': 8 * KIB,
-            ...stage?.backup.plan.overrides,
-          },
-          voters: IDS,
-          users,
-          clockRate: clockRates[id - 1]!,
-          backups: this.backups,
-          backup: stage?.backup,
-          lake: stage?.lake,
-          log: (own, _level, message) => {
-            if (isDamageLine(message)) fail(new Violation(`Broker ${own} has damage that nobody did: ${message}`));
-          },
-          watch: (node, group, machine) => {
-            this.oracle.watch(node.brokerId, group, machine);
-            this.onReplica(node, group);
-          },
-          failed: (_node, error) => fail(error),
-        }),
-    );
+    this.#createNode = (id) =>
+      new SimulatedNode({
+        time,
+        peers,
+        clients,
+        random: random.fork(),
+        brokerId: id,
+        properties: {
+          ...PROPERTIES,
+          ...stage?.backup.plan.properties,
+          ...stage?.lake?.plan.properties,
+          ...properties,
+        },
+        overrides: {
+          'wal.segment.bytes': 128 * KIB,
+          'wal.max.bytes': 768 * KIB,
+          'log.segment.bytes': 8 * KIB,
+          ...stage?.backup.plan.overrides,
+        },
+        voters: IDS,
+        users,
+        clockRate: clockRates[id - 1] ?? 1,
+        backups: this.backups,
+        backup: stage?.backup,
+        lake: stage?.lake,
+        log: (own, _level, message) => {
+          if (isDamageLine(message)) fail(new Violation(`Broker ${own} has damage that nobody did: ${message}`));
+        },
+        watch: (node, group, machine) => {
+          this.oracle.watch(node.brokerId, group, machine);
+          this.onReplica(node, group);
+        },
+        failed: (_node, error) => fail(error),
+      });
+    this.nodes = IDS.map(this.#createNode);
+    this.#bootstrap = this.nodes.map(({ port }) => port);
     this.client = new VirtualClient({
       time,
       network: clients,
       random: random.fork(),
-      bootstrap: this.nodes.map(({ port }) => port),
+      bootstrap: this.#bootstrap,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       tempo: new Tempo(),
       broken: fail,
@@ -141,6 +143,17 @@ export class StoryCluster {
     const isFormed = (): boolean =>
       this.nodes.every((node) => node.state === 'running' && imageOf(node)?.brokers.size === IDS.length);
     await this.until(isFormed, FORM_MS, 'The cluster does not form');
+  }
+
+  /** One more broker, which is registered when this resolves. */
+  async join(): Promise<SimulatedNode> {
+    const node = this.#createNode(this.nodes.length + 1);
+    this.nodes.push(node);
+    this.#bootstrap.push(node.port);
+    node.start();
+    const isIn = (): boolean => imageOf(node)?.brokers.has(brokerId(node.brokerId)) === true;
+    await this.until(isIn, 2 * FORM_MS, `Broker ${node.brokerId} does not join`);
+    return node;
   }
 
   /** Virtual time goes on until `condition` holds. Rejects with {@link Violation} `otherwise` if that takes too long, and with whatever a broker did wrong meanwhile. */
@@ -248,16 +261,18 @@ export class StoryCluster {
   }
 
   /** Whose leader is ready; of brokers among `some`. */
-  leaderOf(topic = CONSUMER_OFFSETS_TOPIC, some = this.nodes): SimulatedNode | undefined {
+  leaderOf(topic = CONSUMER_OFFSETS_TOPIC, some: readonly SimulatedNode[] = this.nodes): SimulatedNode | undefined {
     return some.find((node) => this.replicaOf(node, topic)?.isReady === true);
   }
 
   /** Both ways. Clients reach it still. */
   isolate(node: SimulatedNode): void {
-    for (const other of this.nodes) {
-      if (other === node) continue;
-      this.network.block(brokerId(node.brokerId), brokerId(other.brokerId));
-      this.network.block(brokerId(other.brokerId), brokerId(node.brokerId));
-    }
+    for (const other of this.nodes) if (other !== node) this.cut(node, other);
+  }
+
+  /** Both ways. */
+  cut(some: SimulatedNode, other: SimulatedNode): void {
+    this.network.block(brokerId(some.brokerId), brokerId(other.brokerId));
+    this.network.block(brokerId(other.brokerId), brokerId(some.brokerId));
   }
 }
