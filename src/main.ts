@@ -154,6 +154,7 @@ async function run(path: string): Promise<void> {
       processFacts: () => ({
         ...nodeProcessFacts(),
         descriptorsMax: descriptorLimit,
+        isLogBlocked: output.isBlocked,
         logLinesDropped: output.dropped + (auditFile?.dropped ?? 0),
       }),
     },

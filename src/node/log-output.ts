@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 
 const WAITING_BYTES_MAX = 2 ** 20;
 const RETRY_MS = 100;
+const BLOCKED_RETRIES = 20;
 /** A reader that is alive takes the last lines within this time. */
 const LAST_LINES_MS = 250;
 const LAST_LINES_PAUSE_MS = 10;
@@ -19,6 +20,7 @@ export class LogOutput {
   #timer: NodeJS.Timeout | undefined;
   /** Of them, how many were not spoken of yet. */
   #untold = 0;
+  #retries = 0;
   dropped = 0;
 
   private constructor(fd: number) {
@@ -27,6 +29,11 @@ export class LogOutput {
 
   static open(fd = 1): LogOutput {
     return new LogOutput(withoutWaiting(fd));
+  }
+
+  /** Lines have been waiting for seconds. A quiet broker may take days from here to the first that is dropped. */
+  get isBlocked(): boolean {
+    return this.#retries >= BLOCKED_RETRIES;
   }
 
   /** A line with its end. */
@@ -56,7 +63,8 @@ export class LogOutput {
 
   #flush(): void {
     this.#timer = undefined;
-    if (this.#writeWaiting()) return;
+    this.#retries = this.#writeWaiting() ? 0 : this.#retries + 1;
+    if (this.#retries === 0) return;
     this.#timer = setTimeout(() => this.#flush(), RETRY_MS);
     // A process that has nothing else to do ends.
     this.#timer.unref();

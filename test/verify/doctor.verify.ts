@@ -165,7 +165,7 @@ test('a drain without brokers to take over', async () => {
 });
 
 test('a log that can not be written', async () => {
-  await expectNamed(/Broker 3 dropped \d+ lines? of its log/, async () => {
+  await expectNamed(/Broker 3 can not write its log/, async () => {
     await cluster.stop(3);
     rmSync(cluster.logFile(3));
     symlinkSync('/dev/full', cluster.logFile(3));

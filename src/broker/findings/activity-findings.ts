@@ -3,7 +3,7 @@ import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
 import { counted, type Finding } from './finding.ts';
 import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
 
-type Sources = Pick<MetricSources, 'cluster' | 'lastMinute' | 'isDiskStalled'>;
+type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled'>;
 
 // Fewer than these in a minute happen on any busy machine.
 const SLOW_FLUSHES_MIN = 20;
@@ -18,12 +18,13 @@ const PRODUCE_REMEDIES: Readonly<Record<string, string>> = {
   TOPIC_AUTHORIZATION_FAILED: 'If the user is meant to write: flotilla acls add --user NAME --producer --topic TOPIC',
 };
 
-export function* activityFindings({ cluster: { brokerId }, lastMinute, isDiskStalled }: Sources): Generator<Finding> {
+export function* activityFindings({ cluster, process, lastMinute, isDiskStalled }: Sources): Generator<Finding> {
+  const { brokerId } = cluster;
   const activity = lastMinute();
   const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled())];
   yield* ofMachine;
   if (ofMachine.length === 0) yield* slowReplication(activity, brokerId);
-  yield* lossFindings(activity, brokerId);
+  yield* lossFindings(activity, brokerId, process().isLogBlocked === true);
   yield* clientFindings(activity, brokerId);
 }
 
@@ -73,7 +74,7 @@ function* slowReplication({ counts: { commits = 0, slowCommits = 0 } }: Activity
   };
 }
 
-function* lossFindings({ counts }: Activity, id: number): Generator<Finding> {
+function* lossFindings({ counts }: Activity, id: number, isLogBlocked: boolean): Generator<Finding> {
   const { linksBroken = 0, damageFound = 0, logLinesDropped = 0 } = counts;
   if (linksBroken >= LINKS_BROKEN_MIN) {
     yield {
@@ -95,13 +96,13 @@ function* lossFindings({ counts }: Activity, id: number): Generator<Finding> {
       remedy: `Look at the disk (dmesg, smartctl). To replace it: flotilla drain ${id}`,
     };
   }
-  if (logLinesDropped > 0) {
+  if (isLogBlocked || logLinesDropped > 0) {
     yield {
-      code: 'log-dropped',
+      code: 'log-blocked',
       severity: 'warning',
-      problem: `Broker ${id} dropped ${counted(logLinesDropped, 'line')} of its log in the last minute`,
+      problem: `Broker ${id} can not write its log`,
       cause: 'The disk of the log is full, or nothing reads its standard output',
-      consequence: 'Records are safe, but the log will not explain the next failure',
+      consequence: 'Records are safe, but lines are dropped, and the log will not explain the next failure',
       remedy: 'Make room for the log, or restart the program that collects it',
     };
   }

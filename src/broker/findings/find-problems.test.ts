@@ -64,7 +64,7 @@ describe('findProblems()', () => {
     [{ stalls: 9, linksBroken: 9 }, ['stalls', 'links-break']],
     [
       { damageFound: 1, logLinesDropped: 1, connectionsRefused: 1 },
-      ['log-dropped', 'connections-refused', 'damage-found'],
+      ['log-blocked', 'connections-refused', 'damage-found'],
     ],
   ])('judges a minute with %j', (counts, expected) => {
     expect(codes({ ...healthy().sources, lastMinute: () => ({ counts, produceErrors: {} }) })).toEqual(expected);

@@ -36,6 +36,7 @@ export interface ProcessFacts {
   readonly cpuSeconds: number;
   /** Absent where lines of the log can not be lost. */
   readonly logLinesDropped?: number;
+  readonly isLogBlocked?: boolean;
   /** Since 1970. */
   readonly startTimeSeconds?: number;
   /** Files and connections that may be open. */
