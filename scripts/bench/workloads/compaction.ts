@@ -157,9 +157,9 @@ async function runBeside(context: Context): Promise<Outcome> {
   };
 }
 
-/** Every second, one in a hundred keys is written again. The first 100 seconds do not count. */
+/** Every second, one in a hundred keys is written again. The first 40 seconds do not count. */
 async function runUpserts(context: Context): Promise<Outcome> {
-  const [keys, seconds] = [100_000, 500];
+  const [keys, seconds] = [100_000, 260];
   await context.system.start();
   const partition = await KeyedPartition.create(context, 1024);
   await partition.compact();
@@ -168,7 +168,7 @@ async function runUpserts(context: Context): Promise<Outcome> {
   const shares: number[] = [];
   for (let second = 0; second < seconds; second++) {
     await Promise.all([partition.write(keys / 100, () => random.below(keys), second), sleep(1_000)]);
-    if (second >= 100) shares.push(partition.diskBytes() / liveBytes);
+    if (second >= 40) shares.push(partition.diskBytes() / liveBytes);
   }
   const mean = shares.reduce((sum, share) => sum + share) / shares.length;
   const spread = { least: Math.min(...shares), mean, most: Math.max(...shares) };
