@@ -130,7 +130,7 @@ export class ChaosCluster {
   async start(): Promise<void> {
     const { nodes, properties } = this.options;
     const pairs = Object.entries(properties).map(([key, value]) => `${key}=${value}`);
-    await this.#command('start', '--nodes', `${nodes}`, ...pairs);
+    await this.#command('start', '--no-console', '--nodes', `${nodes}`, ...pairs);
   }
 
   /** Starts one broker again, in the control group of `processesFile` if given; returns when it serves, or where there is no quorum, when it accepts connections. */
@@ -353,7 +353,7 @@ export class ChaosCluster {
     this.healLinks();
     for (const control of this.controls.values()) control.heal();
     for (const id of this.ids) if (this.isPaused(id)) this.resume(id);
-    await this.#command('start');
+    await this.#command('start', '--no-console');
     this.#expectedDead.clear();
   }
 
