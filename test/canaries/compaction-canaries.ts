@@ -17,8 +17,8 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     name: 'abort-forgotten-early',
     bug: 'An abort is forgotten while a replica still has its records (Redpanda 16295)',
     ...MACHINE,
-    find: 'forgetBelow(this.#compaction.removeTo)',
-    replace: 'forgetBelow(this.#compaction.to)',
+    find: 'this.log.gapsTo = this.#compaction.to;',
+    replace: 'this.log.gapsTo = this.#compaction.to;\nthis.#transactions.aborted.forgetBelow(this.#compaction.to);',
   },
   {
     name: 'compacted-before-checkpoint',
