@@ -153,12 +153,14 @@ class LogCleaning {
         pieces = [];
         return true;
       });
-    const visit: Visit = async (bytes, at, aborted) => {
-      const sizeBytes = storedSizeBytes(bytes, at);
+    const filter = (bytes: Uint8Array, at: number, aborted: AbortedRecords) => {
+      if (storedBaseOffset(bytes, at) >= to) return bytes.subarray(at, at + storedSizeBytes(bytes, at));
       const isWithdrawn = storedIsControl(bytes, at) || aborted.has(bytes, at);
-      const kept =
-        isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : await filterBatch(bytes, at, keeps, this.#rest);
-      isLess ||= kept?.length !== sizeBytes;
+      return isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : filterBatch(bytes, at, keeps, this.#rest);
+    };
+    const visit: Visit = async (bytes, at, aborted) => {
+      const kept = await filter(bytes, at, aborted);
+      isLess ||= kept?.length !== storedSizeBytes(bytes, at);
       if (kept === undefined) return true;
       pieces.push(kept);
       const nextOffset = storedNextOffset(kept, 0);
