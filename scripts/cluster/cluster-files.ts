@@ -97,12 +97,17 @@ export class ClusterFiles {
   /** The cluster as it shall be from this start on; nothing is written yet. */
   static plan(
     environment: NodeJS.ProcessEnv,
-    wish: { nodes: number | undefined; properties: Readonly<Record<string, string>>; secure?: boolean },
+    wish: {
+      nodes: number | undefined;
+      properties: Readonly<Record<string, string>>;
+      secure?: boolean;
+      mayShrink?: boolean;
+    },
   ): ClusterFiles {
     const existing = ClusterFiles.find(environment);
-    if (existing !== undefined && wish.nodes !== undefined && wish.nodes < existing.nodes) {
+    if (existing !== undefined && wish.nodes !== undefined && wish.nodes < existing.nodes && !wish.mayShrink) {
       throw new ClusterError(
-        `The cluster in ${existing.directory} has ${existing.nodes} brokers, and it can only get more; ./cluster.sh wipe deletes it with its data`,
+        `The cluster in ${existing.directory} has ${existing.nodes} brokers, and it can only get more, unless it runs and flotilla decommission has removed the last ones; ./cluster.sh wipe deletes it with its data`,
       );
     }
     if (existing !== undefined && wish.secure === true && existing.secure === undefined) {
@@ -125,7 +130,7 @@ export class ClusterFiles {
 
   /** Brokers that voted on metadata at first: 1, 3 or 5. Those that are added find the cluster there. */
   get voters(): number[] {
-    return this.ids.slice(0, this.#firstNodes >= 5 ? 5 : this.#firstNodes >= 3 ? 3 : 1);
+    return [1, 2, 3, 4, 5].slice(0, this.#firstNodes >= 5 ? 5 : this.#firstNodes >= 3 ? 3 : 1);
   }
 
   get bootstrapServers(): string {

@@ -4,6 +4,7 @@ import { join, relative } from 'node:path';
 import { unknownProperties } from '../../src/broker/config/set-values.ts';
 import { type ConnectionOptions, withClient } from '../../src/cli/connection-options.ts';
 import { brokers, capital, confirm, print, progress, seconds, style } from '../../src/cli/terminal.ts';
+import { askDoctor } from '../../src/client/examine-cluster.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import type { DirectoryLock } from '../../src/node/directory-lock.ts';
 import { BrokerProcess } from './broker-process.ts';
@@ -30,8 +31,10 @@ export async function start(options: {
 }): Promise<void> {
   const begin = performance.now();
   if (isInPackage(process.env, REPOSITORY)) await leavePackage();
-  const before = ClusterFiles.plan(process.env, { ...options, properties: {} });
-  const files = ClusterFiles.plan(process.env, options);
+  const retired = await retiredBrokers(options.nodes);
+  const wish = { ...options, mayShrink: retired.length > 0 };
+  const before = ClusterFiles.plan(process.env, { ...wish, properties: {} });
+  const files = ClusterFiles.plan(process.env, wish);
   const all = files.ids.map((id) => new BrokerProcess(files, id));
   const paused = all.filter((broker) => broker.live()?.stopped === true);
   if (paused.length > 0) {
@@ -42,7 +45,8 @@ export async function start(options: {
     throw new ClusterError('Properties are given, but brokers are running that would not take them; stop them first');
   }
   for (const broker of missing) await broker.checkFree();
-  if (missing.length > 0) files.write();
+  if (missing.length > 0 || wish.mayShrink) files.write();
+  for (const id of retired) print(`Broker ${id} has left the cluster; ${files.brokerDirectory(id)} can be deleted`);
   try {
     await startBrokers(missing);
     await waitUntilReady(all, 'in the cluster');
@@ -65,6 +69,19 @@ export async function start(options: {
   });
   for (const warning of unknownProperties(Object.keys(files.properties))) print(`  ${style('yellow', warning)}\n`);
   if (!options.keepsLevel) await raiseLevel(files);
+}
+
+/** Those above `nodes`, if all of them are stopped and the cluster has forgotten them. */
+async function retiredBrokers(nodes: number | undefined): Promise<number[]> {
+  const files = ClusterFiles.find(process.env);
+  if (files === undefined || nodes === undefined || nodes >= files.nodes) return [];
+  const running = idsOf(runningBrokers(files));
+  if (!running.includes(1)) return [];
+  const status = await withClient(connectionTo(files), (client) =>
+    askDoctor<{ brokers: { id: number }[] }>(client, 1, 'status'),
+  ).catch(() => undefined);
+  const isForgotten = status?.brokers.every(({ id }) => id <= nodes) && running.every((id) => id <= nodes);
+  return isForgotten ? files.ids.slice(nodes) : [];
 }
 
 function connectionTo(files: ClusterFiles): ConnectionOptions {

@@ -86,7 +86,7 @@ export class SecureCluster {
     return existsSync(this.#file('acls.created'));
   }
 
-  /** Lets the user write and read all topics, in any group. Once: what is changed later stays. */
+  /** Lets the user write and read all topics, in any group and transaction. Once: what is changed later stays. */
   async allowUser(client: KafkaClient): Promise<void> {
     const rule = {
       principal: `User:${USER}`,
@@ -99,6 +99,7 @@ export class SecureCluster {
     const creations = [
       ...onTopics.map((operation) => ({ ...rule, resourceType: RESOURCE_TYPE.topic, operation })),
       { ...rule, resourceType: RESOURCE_TYPE.group, operation: OPERATION.read },
+      { ...rule, resourceType: RESOURCE_TYPE.transactionalId, operation: OPERATION.write },
     ];
     const { results } = await client.ask({ api: createAclsApi, body: { creations } });
     for (const { errorCode, errorMessage } of results) expectNone(`ACLs of ${USER}`, errorCode, errorMessage);
