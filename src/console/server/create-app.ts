@@ -23,6 +23,7 @@ import { ACTIONS } from '../actions/actions.ts';
 import { STREAMS } from '../actions/streams.ts';
 import type { Context, Settings } from '../context.ts';
 import { parseLink } from '../links.ts';
+import { sentenceOf } from '../sentence-of.ts';
 import { firstFrame } from '../views/frame.ts';
 import { viewOf } from '../views/views.ts';
 import { refuseForeign } from './refuse-foreign.ts';
@@ -83,7 +84,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
   }
 
   const app = new Hono();
-  app.onError((error, c) => c.text(error.message, error instanceof HTTPException ? error.status : 422));
+  app.onError((error, c) => c.text(sentenceOf(error), error instanceof HTTPException ? error.status : 422));
   app.use(
     secureHeaders({
       contentSecurityPolicy: CONTENT_POLICY,
@@ -118,7 +119,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
           if (context.signal.aborted || sessionOf(c) === undefined) break;
           await lines.writeln(JSON.stringify({ item }));
         }
-      }).catch(async ({ message }: Error) => void (await lines.writeln(JSON.stringify({ error: message })))),
+      }).catch(async (error: Error) => void (await lines.writeln(JSON.stringify({ error: sentenceOf(error) })))),
     );
   });
 

@@ -1,6 +1,7 @@
 /** A frame is all that a browser shows at one moment: the data of its page, and what surrounds every page. */
 import type { Context, Settings } from '../context.ts';
 import { parseLink } from '../links.ts';
+import { sentenceOf } from '../sentence-of.ts';
 import { Wakeup } from '../wakeup.ts';
 import { LOOK_MS } from '../watch/look.ts';
 import { viewOf } from './views.ts';
@@ -60,7 +61,7 @@ async function frameOf(href: string, context: Context): Promise<Frame> {
     const data = picture && (await viewOf(page)?.data({ ...context, ...picture, query }));
     return { href, shell: shellOf(context), data };
   } catch (error) {
-    return { href, shell: shellOf(context), error: (error as Error).message };
+    return { href, shell: shellOf(context), error: sentenceOf(error as Error) };
   }
 }
 
@@ -75,7 +76,11 @@ function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell
       groups: picture?.history.groups.size,
       brokers: picture?.look.brokers.length,
     },
-    outage: outage && { sinceMs: outage.sinceMs, retryMs: LOOK_MS, reason: outage.error.message },
+    outage: outage && {
+      sinceMs: outage.sinceMs,
+      retryMs: LOOK_MS,
+      reason: `${sentenceOf(outage.error)}. Check that brokers run, --bootstrap-server, and --command-config if they want TLS or a login.`,
+    },
     gaps: silent.map(
       ({ id }) => `Broker ${id} did not answer: the numbers of its partitions and groups are old or missing`,
     ),

@@ -1,6 +1,6 @@
 import type { ViewContext } from './view.ts';
 
 export function problemsView({ look, problems, journal }: ViewContext) {
-  const hasDoctor = look.brokers.some(({ findings }) => findings !== undefined);
+  const hasDoctor = look.findings !== undefined;
   return { atMs: look.atMs, hasDoctor, problems, solved: journal.solved };
 }

@@ -14,23 +14,20 @@ const STOPS_WRITES = new Set(['no-leader', 'too-few-replicas', 'taken-over', 'di
 const TO_BROKERS = [{ text: 'Look at the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Look, history: History): Problem[] {
-  const hasDoctor = look.brokers.some(({ findings }) => findings !== undefined);
-  const findings = hasDoctor ? look.brokers.flatMap((broker) => broker.findings ?? []) : findingsInMetadata(look);
-  const problems = [...findings, ...silentBrokers(look)].map(problemOf);
-  return [
-    ...new Map(problems.map((each) => [each.title, each])).values(),
-    ...[...history.brokers].flatMap(fillingDisk),
-  ];
+  const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))];
+  const distinct = new Map(findings.map((each) => [each.problem, problemOf(each)]));
+  return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
 }
 
 function problemOf({ code, severity, problem, cause, consequence, remedy }: Finding): Problem {
+  const [title = problem, names] = problem.split(/: (.*)/);
   return {
     // Counts and lists change while a problem lasts; the broker that it is about does not.
     key: `${code} ${/broker (\d+)/i.exec(problem)?.[1]}`,
     level: RECOVERING.has(code) ? 'watch' : severity === 'notice' ? 'fine' : 'act',
     stopsWrites: STOPS_WRITES.has(code),
-    title: problem,
-    cause,
+    title,
+    cause: names === undefined ? cause : `${cause} (${names})`,
     consequence,
     remedy,
     buttons: /broker/i.test(problem) && severity !== 'notice' ? TO_BROKERS : [],

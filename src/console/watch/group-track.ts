@@ -1,7 +1,7 @@
 import { nameOf, perTopic, type TopicPartition } from '../../client/topic-partition.ts';
 import { HOUR_MS } from '../format.ts';
 import { sum } from '../sum.ts';
-import { type Group, LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
+import { type Group, givesRate, LOOK_MS, type Look } from './look.ts';
 import { PositionTrack } from './position-track.ts';
 import { Series } from './series.ts';
 import type { Storage } from './storage.ts';
@@ -64,7 +64,7 @@ export class GroupTrack {
       this.#partitions.set(name, { topic, partition, track });
     }
     const elapsedMs = atMs - this.#atMs;
-    if (elapsedMs > 0 && elapsedMs < UNWATCHED_MS) {
+    if (givesRate(elapsedMs)) {
       this.written.add(atMs, (1000 * written) / elapsedMs);
       // Without members, offsets move only by a reset.
       this.read.add(atMs, group.isRunning || this.group.isRunning ? (1000 * read) / elapsedMs : 0);

@@ -2,7 +2,7 @@ import { HOUR_MS } from '../format.ts';
 import { sum } from '../sum.ts';
 import { BrokerTrack } from './broker-track.ts';
 import { GroupTrack } from './group-track.ts';
-import { LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
+import { givesRate, LOOK_MS, type Look } from './look.ts';
 import { Series } from './series.ts';
 
 const RATE_MS = 3 * LOOK_MS;
@@ -34,7 +34,7 @@ export class History {
       [...topics.keys()].map((name) => [name, this.topics.get(name) ?? new Series(LOOK_MS, HOUR_MS)]),
     );
     const elapsedMs = atMs - (this.#last?.atMs ?? atMs);
-    if (elapsedMs <= 0 || elapsedMs >= UNWATCHED_MS) return;
+    if (!givesRate(elapsedMs)) return;
     let total = 0;
     for (const { name, partitions } of topics.values()) {
       const before = this.#last!.topics.get(name)?.partitions;

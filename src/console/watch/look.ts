@@ -1,4 +1,5 @@
 /** One look at a cluster through Kafka's protocol: a few requests to each broker, however many topics and groups. */
+import { diagnoseCluster } from '../../client/diagnose-cluster.ts';
 import { askDoctor, type Problem as Finding, problemsOf } from '../../client/examine-cluster.ts';
 import { readFeatureLevel } from '../../client/feature-level.ts';
 import { type CommittedOffset, committedOffsetsAt } from '../../client/group-positions.ts';
@@ -12,6 +13,9 @@ import type { BrokerLoad } from '../../std/broker-load.ts';
 export const LOOK_MS = 5000;
 /** Two looks that are further apart say nothing of the time between them. */
 export const UNWATCHED_MS = 60_000;
+
+/** Whether two looks give a rate. One right after a change comes too soon. */
+export const givesRate = (elapsedMs: number): boolean => elapsedMs >= 1000 && elapsedMs < UNWATCHED_MS;
 
 export interface Partition extends TopicPartition {
   readonly leader: number | undefined;
@@ -63,6 +67,8 @@ export interface Look {
   readonly topics: ReadonlyMap<string, Topic>;
   readonly partitions: readonly Partition[];
   readonly groups: readonly Group[];
+  /** Those of `flotilla doctor`. Undefined: no broker gives any. */
+  readonly findings: readonly Finding[] | undefined;
 }
 
 /** Rejects only if no broker answers. */
@@ -96,6 +102,7 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
   for (const [i, end] of (await listOffsets(client, led, 'latest')).entries()) led[i]!.end = end ?? undefined;
   return {
     atMs: client.clock.wallMs(),
+    findings: await findingsOf(client, [...brokers.values()]),
     isFlotilla,
     controller: metadata.controllerId,
     brokers: [...brokers.values()].sort((a, b) => a.id - b.id),
@@ -103,6 +110,13 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
     partitions,
     groups: [...new Map(answers.flatMap(({ groups = [] }) => groups).map((group) => [group.name, group])).values()],
   };
+}
+
+async function findingsOf(client: KafkaClient, brokers: readonly Broker[]): Promise<Look['findings']> {
+  if (brokers.every(({ findings }) => findings === undefined)) return undefined;
+  const own = brokers.flatMap(({ findings = [] }) => findings);
+  // Only a visit tells whether a broker that is missed is dead, frozen or cut off.
+  return own.some(({ code }) => code === 'broker-away') ? (await diagnoseCluster(client)).problems : own;
 }
 
 function topicOf({

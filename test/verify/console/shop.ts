@@ -4,6 +4,7 @@ import { commitOffsets } from '../../../src/client/group-positions.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
+import { HOUR_MS } from '../../../src/console/format.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 
 export const ORDERS = 'orders.placed';
@@ -37,6 +38,7 @@ export class Shop {
       `{"orderId":${POISON.id},"status":"held","total":"1,940.00"}`,
     );
     await producer.send(old);
+    await this.#writePayments();
     await commitOffsets(this.#client, 'monthly-report', [{ topic: ORDERS, partition: 0, offset: 100 }]);
     await Promise.all([this.start('billing-worker'), this.start('warehouse-sync')]);
     this.#writing = this.#write(producer, old.length);
@@ -72,6 +74,18 @@ export class Shop {
 
   async close(): Promise<void> {
     await Promise.all([this.stopWriting(), ...[...this.#consumers.keys()].map((group) => this.stop(group))]);
+  }
+
+  /** In the last hour, and around the same hour yesterday. */
+  async #writePayments(): Promise<void> {
+    const producer = await Producer.open(this.#client, 'payments.settled');
+    const value = Buffer.from('paid');
+    for (const endMs of [Date.now() - 23.8 * HOUR_MS, Date.now()]) {
+      const records = [];
+      for (let ms = endMs - 1.3 * HOUR_MS; ms < endMs; ms += 90 + 25 * Math.sin(ms / 400_000))
+        records.push({ partition: 0, value, timestamp: Math.round(ms) });
+      await producer.send(records);
+    }
   }
 
   async #write(producer: Producer, count: number): Promise<void> {

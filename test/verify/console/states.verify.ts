@@ -19,7 +19,7 @@ const LONG_TOPIC = `${'north-coast.warehouse-automation.'.repeat(7)}retry.0`;
 const ODD_GROUP = `</script><b>$& ${'a/../'.repeat(30)}`;
 
 const EXPECTED: Record<PageName, Expected> = {
-  overview: { empty: 'wait for a first record', normal: 'One thing needs you', huge: /29\d others/ },
+  overview: { empty: 'wait for a first record', normal: /has been stuck.*yesterday/s, huge: /29\d others/ },
   problems: { empty: 'Nothing needs you', normal: 'If nothing is done', huge: 'Checked at' },
   topics: { empty: 'There are no topics yet', normal: 'stuck', huge: /1,00\d topics/ },
   topic: {
@@ -30,7 +30,7 @@ const EXPECTED: Record<PageName, Expected> = {
     huge: '{"lines"',
   },
   messages: {
-    query: { text: 'held' },
+    query: { topic: ORDERS, text: 'held' },
     hugeQuery: { topic: LONG_TOPIC },
     empty: 'no topic to read',
     normal: 'of JSON',

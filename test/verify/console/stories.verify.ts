@@ -6,12 +6,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { createTopic } from '../../../src/client/topics.ts';
+import { HOUR_MS } from '../../../src/console/format.ts';
 import { lookOver } from './look-over.ts';
 import { order, Shop } from './shop.ts';
 import { Stage, screenshot, sees, tabTo } from './stage.ts';
 import { skipStuckRecord } from './stuck-record.ts';
-
-const HOUR_MS = 3_600_000;
 
 async function press(page: Page, text: string): Promise<void> {
   await tabTo(page, text);
@@ -114,7 +113,7 @@ describe('an open cluster', () => {
     const page = await stage.open('/topics');
     await find(page, 'Create a topic');
     await page.keyboard.type('brief!\n');
-    await sees(page, 'INVALID_TOPIC');
+    await sees(page, 'is illegal');
     await screenshot(page, 'story-create');
     await page.keyboard.press('Backspace');
     await page.keyboard.press('Enter');
@@ -158,6 +157,7 @@ describe('an open cluster', () => {
     await page.getByLabel('Change retention.ms').press('Enter');
     await page.keyboard.type('2');
     await sees(page, /12 of 60 records.*not read them\s+late/s);
+    await page.getByLabel('Value').press('Enter');
     await lookOver(page, 'story-retention');
     await press(page, 'Delete 12 records');
     await sees(page, 'kept 2 days');
@@ -229,7 +229,7 @@ describe('a secure cluster', () => {
     expect(await page.evaluate(() => document.cookie)).toBe('');
     await press(page, 'Delete…');
     await page.keyboard.type('secret\n');
-    await sees(page, 'TOPIC_AUTHORIZATION_FAILED');
+    await sees(page, 'your rights do not allow this');
     await page.keyboard.press('Escape');
     for (const entry of await page.locator('nav a').all()) {
       await entry.press('Enter');

@@ -33,7 +33,8 @@ export async function skipStuckRecord(page: Page, shop: Shop, name: string): Pro
   expect(shop.billed).toEqual(shop.billed.map((_, i) => (i < POISON.offset ? i : i + 1)));
 
   await page.keyboard.type('gp');
-  await sees(page, /Nothing needs you.*Solved.*billing-worker has been stuck/s);
+  await sees(page, /Solved.*billing-worker has been stuck/s);
+  expect(await page.locator('.todo', { hasText: 'billing-worker' }).count()).toBe(0);
   await page.goto(dryRun);
   await sees(page, 'There is nothing to skip');
 }

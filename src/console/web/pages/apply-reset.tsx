@@ -54,8 +54,9 @@ export function ApplyReset({
       <>
         <p role="status">
           <Mark level="watch" />
-          <b>Now stop the application, and start it again.</b> The offset moves at the first moment when all of its
-          members are gone. Keep this page open; it waits for 4 min.
+          <b>Now stop the application. Start it again when this page has changed.</b> The offset moves as soon as all
+          members are gone; one that is killed counts until its session ends, often 45 s. Keep this page open: it waits
+          for 4 min.
         </p>
         <div class="row">
           <button type="button" class="b" onClick={() => setState({})}>

@@ -44,7 +44,7 @@ export function Group({ data, query }: PageProps<'group'>) {
             <Outlook {...data} />
           </b>,
           `${counted(lag, 'record')} behind`,
-          members && counted(members, 'member'),
+          members === 0 ? 'goes on when its application starts' : members && counted(members, 'member'),
           `led by broker ${data.coordinator}`,
         ]}
       >

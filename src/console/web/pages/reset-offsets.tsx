@@ -59,7 +59,7 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
   });
   return (
     <div id="reset" tabIndex={-1}>
-      <Section title="Reset offsets" aside="Dry run: nothing changes yet" class="steps">
+      <Section title="Reset offsets" aside={appliedAtMs === undefined && 'Dry run: nothing changes yet'} class="steps">
         <div class="ask">
           <Choice label="What" value={scope} set={setScope} of={[['', 'All that it reads'], ...scopes]} />
           <Choice label="To" value={to} set={setTo} of={Object.entries(TARGETS)} />

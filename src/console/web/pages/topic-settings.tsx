@@ -83,7 +83,7 @@ export function TopicSettings({ version, ...topic }: Props & { version: number }
 }
 
 /** Kafka's documentation has markup in it. */
-const meaningOf = ({ documentation }: Setting): string => (documentation ?? '').replace(/<\/?[a-z][^>]*>/g, '');
+const meaningOf = ({ documentation }: Setting): string => (documentation ?? '').replace(/<\/?[a-z][^>]*>|`/g, '');
 
 function valueCell({ name, value, isSensitive }: Setting) {
   const unit = name.endsWith('.ms') ? duration : name.endsWith('.bytes') ? bytes : undefined;
@@ -119,6 +119,8 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
       confirm={loss?.records ? `Delete ${counted(loss.records, 'record')}` : 'Change the setting'}
       submit={plan && submit}
     >
+      {/* As the first button of the form it keeps Enter in a field from deleting anything. */}
+      {mayDelete && <button type="submit" disabled hidden />}
       <p class="note">{meaningOf(setting)}</p>
       <div class="fields">
         {name === 'retention.ms' && <Choice label="Kept for" value={typed} set={setTyped} of={RETENTIONS} />}

@@ -66,7 +66,7 @@ export function Topic({ data }: PageProps<'topic'>) {
     >
       <Effects
         of={{
-          'Records deleted': [short(records), size].filter(Boolean).join(', '),
+          'Records deleted': size === undefined ? short(records) : `${short(records)} (${size})`,
           'Groups that read it now':
             listed(readers.filter(({ members }) => members !== 0).map(({ name }) => name)) || 'none',
           'Last written': newest?.[0] ? moment(newest[0].timeMs, 'seconds') : 'not known',
