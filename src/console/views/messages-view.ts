@@ -7,7 +7,7 @@ export function messagesView(context: ViewContext) {
   const { query, look, history } = context;
   const written = ({ partitions }: Topic): number => sum(partitions, ({ end }) => end);
   const topic =
-    query.topic === undefined
+    query.topic === undefined || look.topics.size === 0
       ? [...look.topics.values()].sort((a, b) => written(b) - written(a))[0]
       : requireTopic(context, query.topic);
   return {

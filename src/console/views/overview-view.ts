@@ -4,18 +4,21 @@ import type { ViewContext } from './view.ts';
 import { writing } from './writing.ts';
 
 export function overviewView(context: ViewContext) {
-  const { look, history, problems, journal } = context;
+  const { look, storage, history, problems, journal } = context;
   const groups = groupRows(history);
   const rates = [...history.topics].map(([name, series]) => ({ name, rate: history.rateOf(series) ?? 0 }));
+  const lackingCopy = look.partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length);
   const worries = problems.filter(({ level }) => level !== 'fine');
   return {
     isEmpty: worries.length === 0 && look.partitions.every(({ end }) => !end),
-    stopsWrites: problems.some(({ stopsWrites }) => stopsWrites),
+    stopsWrites:
+      problems.some(({ stopsWrites }) => stopsWrites) ||
+      lackingCopy.some(({ topic, inSync }) => inSync.length < (storage.inSyncMin.get(topic) ?? 1)),
     isChecking: groups.some(({ outlook }) => outlook.kind === 'checking'),
     problems: worries.slice(0, 3),
     partitions: look.partitions.length,
     leaderless: look.partitions.filter(({ leader }) => leader === undefined).length,
-    lackingCopy: look.partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length,
+    lackingCopy: lackingCopy.length,
     groups: groups.slice(0, 5),
     otherGroups: groups.slice(5).length,
     events: journal.events.slice(0, 6),

@@ -15,7 +15,7 @@ export function topicView(context: ViewContext) {
     readers: groupRows(history, topic.name),
     partitions: topic.partitions.map((each) => ({
       ...each,
-      start: storage.starts.get(nameOf(each)) ?? undefined,
+      start: each.end && (storage.starts.get(nameOf(each)) ?? undefined),
       bytes: storage.sizes.get(nameOf(each)),
       reader: readers.get(nameOf(each)),
     })),

@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { sum } from '../sum.ts';
 import { brokerProblems } from './broker-problems.ts';
 import { groupProblems } from './group-problems.ts';
 import { History } from './history.ts';
@@ -18,9 +19,10 @@ export interface Picture {
   readonly problems: readonly Problem[];
 }
 
-/** Rates need two looks, so the second one comes early. */
+const OUTDATED_MS = 6 * LOOK_MS;
 const SECOND_LOOK_MS = 1000;
-const OUTDATED_MS = 3 * LOOK_MS;
+const STILL_LOOK_MS = 4 * LOOK_MS;
+const MANY_PARTITIONS = 200;
 const HEAD_READS_MAX = 16;
 const HEAD_READS_MS = 1000;
 
@@ -50,9 +52,9 @@ export class ClusterWatch {
   /** Calls `looked` after each look until the returned function is called. */
   follow(looked: () => void): () => void {
     this.#listeners.add(looked);
-    if (this.#looking === undefined && (this.#timer === undefined || this.outage !== undefined)) {
-      const isOutdated = this.#client.clock.monotonicMs() - this.#lookedAtMs > OUTDATED_MS;
-      if (isOutdated) [this.picture, this.outage] = [undefined, undefined];
+    const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
+    if (this.#looking === undefined && (this.#timer === undefined || ageMs > LOOK_MS || this.outage !== undefined)) {
+      if (ageMs > OUTDATED_MS) [this.picture, this.outage] = [undefined, undefined];
       void this.#look();
     }
     return () => this.#listeners.delete(looked);
@@ -78,7 +80,7 @@ export class ClusterWatch {
 
   async #lookOnce(): Promise<void> {
     const { clock } = this.#client;
-    const [startedMs, isFirst] = [clock.wallMs(), this.picture === undefined];
+    const [startedMs, before] = [clock.wallMs(), this.picture];
     this.#timer?.cancel();
     try {
       [this.picture, this.outage] = [await this.#takePicture(), undefined];
@@ -86,7 +88,7 @@ export class ClusterWatch {
       this.outage = { sinceMs: this.outage?.sinceMs ?? this.picture?.look.atMs ?? startedMs, error: error as Error };
     }
     [this.#looking, this.#lookedAtMs] = [undefined, clock.monotonicMs()];
-    this.#timer = this.#timers.after(isFirst && this.outage === undefined ? SECOND_LOOK_MS : LOOK_MS, () => {
+    this.#timer = this.#timers.after(this.outage ? LOOK_MS : pauseMs(this.picture!, before), () => {
       this.#timer = undefined;
       if (this.#listeners.size > 0) void this.#look();
     });
@@ -141,4 +143,13 @@ export class ClusterWatch {
       }),
     );
   }
+}
+
+/** Rates need two looks, so the second comes early. A large cluster in which nothing happens is asked less often. */
+function pauseMs({ look, problems }: Picture, before: Picture | undefined): number {
+  if (before === undefined) return SECOND_LOOK_MS;
+  const progress = ({ partitions, groups }: Look): number =>
+    sum(partitions, ({ end = 0 }) => end + 1) + sum(groups, ({ offsets }) => sum(offsets, ({ offset }) => offset + 1));
+  const isStill = progress(look) === progress(before.look) && problems.every(({ level }) => level === 'fine');
+  return isStill && look.partitions.length > MANY_PARTITIONS ? STILL_LOOK_MS : LOOK_MS;
 }

@@ -54,7 +54,13 @@ function* changes(before: Look, now: Look): Generator<string> {
   yield* added('Topic', now.topics.keys(), before.topics.keys(), 'created');
   yield* added('Topic', before.topics.keys(), now.topics.keys(), 'deleted');
   yield* added('Group', running(now, true), running(before, true), 'started reading');
-  yield* added('Group', running(now, false), running(before, false), 'stopped reading');
+  const ran = new Set(running(before, true));
+  yield* added(
+    'Group',
+    running(now, false).filter((name) => ran.has(name)),
+    [],
+    'stopped reading',
+  );
 }
 
 function added(noun: string, names: Iterable<string>, others: Iterable<string>, verb: string): string[] {

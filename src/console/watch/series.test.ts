@@ -7,10 +7,10 @@ it('averages within a step, bridges a late look, and leaves a hole for a pause',
     [0, 1],
     [5, 3],
     [20, 4],
-    [70, 5],
+    [80, 5],
   ] as const)
     series.add(ms, value);
-  expect(series.spark()).toEqual([2, 4, 4, null, null, null, null, 5]);
+  expect(series.spark()).toEqual([2, 4, 4, null, null, null, null, null, 5]);
 });
 
 it('forgets what is older than its span, and begins again when the clock is set back', () => {

@@ -5,8 +5,8 @@ export interface Curve {
   readonly values: readonly (number | null)[];
 }
 
-/** A look that comes a little late leaves no hole. */
-const BRIDGED_STEPS = 3;
+/** A look that comes late leaves no hole. */
+const BRIDGED_STEPS = 5;
 const CURVE_STEPS_MIN = 24;
 const SPARK_POINTS = 24;
 

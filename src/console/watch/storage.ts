@@ -47,7 +47,7 @@ export async function lookAtStorage(client: KafkaClient, look: Look): Promise<St
     if (totalBytes > 0)
       disks.set(id, { totalBytes, freeBytes: sum(results, (each) => each.usableBytes), bytesByTopic });
   }
-  const led = look.partitions.filter(({ end }) => end !== undefined);
+  const led = look.partitions.filter(({ end }) => end);
   const [offsets, settings] = await Promise.all([
     listOffsets(client, led, 'earliest'),
     settingsOf(client, [...new Set(look.partitions.map(({ topic }) => topic))]),

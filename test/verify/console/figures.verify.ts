@@ -111,7 +111,7 @@ describe.each([20, 1000])('cost with %i topics', (count) => {
   const WINDOW_MS = 60_000;
 
   /** In percent of a core. */
-  async function measure(what: string): Promise<void> {
+  async function measure(what: string, durationMs: number): Promise<void> {
     const pids = ['broker-1/broker', 'broker-2/broker', 'broker-3/broker', 'console'].map((name) =>
       Number.parseInt(readFileSync(`${stage.directory}/${name}.pid`, 'utf8'), 10),
     );
@@ -121,9 +121,9 @@ describe.each([20, 1000])('cost with %i topics', (count) => {
         (task) => Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10) / 1e6,
       );
     const before = pids.map(cpuMs);
-    await sleep(WINDOW_MS);
+    await sleep(durationMs);
     console.log(
-      `${count} topics, ${what}; three brokers and the console: ${pids.map((pid, i) => `${((100 * (cpuMs(pid) - before[i]!)) / WINDOW_MS).toFixed(2)} %`).join(', ')}`,
+      `${count} topics, ${what}; three brokers and the console: ${pids.map((pid, i) => `${((100 * (cpuMs(pid) - before[i]!)) / durationMs).toFixed(2)} %`).join(', ')}`,
     );
   }
 
@@ -136,8 +136,13 @@ describe.each([20, 1000])('cost with %i topics', (count) => {
     await sees(page, 'Writes are safe');
     // Until the brokers have compiled what they do and cleaned up after their start.
     await sleep(WINDOW_MS);
-    await measure('the overview is open');
+    // Before and after, because brokers go on getting cheaper.
+    await page.goto('about:blank');
+    await measure('no page is open', WINDOW_MS / 2);
+    await page.goto('/');
+    await sleep(10_000);
+    await measure('the overview is open', WINDOW_MS);
     await page.close();
-    await measure('no page is open');
+    await measure('no page is open', WINDOW_MS / 2);
   });
 });
