@@ -62,8 +62,9 @@ export class ColdReads {
       };
       const timer = timers.after(config['remote.fetch.max.wait.ms'], finish);
       const unsubscribe = context.onClosed(finish);
-      // Others come at the same time.
-      this.#oneCame = () => timers.soon(finish);
+      // Soon, because others come at the same time. No function literal: V8 puts one that is assigned to a property
+      // into the old generation, from where it would keep every answer alive until a full collection.
+      this.#oneCame = timers.soon.bind(timers, finish);
     });
   }
 }
