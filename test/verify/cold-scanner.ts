@@ -1,0 +1,31 @@
+/** The process that reads for cold-scan.ts: all of a source, again and again for some time. Answers in MB/s. */
+import { readAll } from '../../scripts/bench/consume-throughput.ts';
+import type { TopicLeaders } from '../../scripts/bench/raw-client.ts';
+import { tuneGarbageCollector } from '../../src/node/garbage-collector.ts';
+import { staticCredentials } from '../../src/node/s3/credentials.ts';
+import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';
+import { VERSITYGW_KEYS } from './versitygw.ts';
+
+export interface ScanOrder {
+  /** A topic through its broker, or its objects over one connection to the bucket. */
+  readonly source: (TopicLeaders & { readonly topic: string }) | { readonly endpoint: string; readonly bucket: string };
+  readonly durationMs: number;
+}
+
+async function readOnce({ source }: ScanOrder): Promise<number> {
+  if ('topic' in source) return (await readAll(source, source.topic)).bytes;
+  const store = new S3ObjectStore({ ...source, region: 'us-east-1', credentials: staticCredentials(VERSITYGW_KEYS) });
+  let bytes = 0;
+  for (const { key } of (await store.list('')).objects) {
+    if (key.includes('/tier/')) bytes += (await store.read(key))!.length;
+  }
+  return bytes;
+}
+
+tuneGarbageCollector();
+process.on('message', async (order: ScanOrder) => {
+  const beganMs = performance.now();
+  let bytes = 0;
+  while (performance.now() - beganMs < order.durationMs) bytes += await readOnce(order);
+  process.send!(bytes / 1e3 / (performance.now() - beganMs));
+});
