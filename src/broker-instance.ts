@@ -632,7 +632,7 @@ export class BrokerInstance {
       remote: this.#remote,
       reports: {
         events: ({ after }) => replicas.events.page(Number.isSafeInteger(after) ? Number(after) : 0),
-        raft: () => raftReport(replicas.driver, services.controller.image),
+        raft: () => raftReport(replicas.driver, services.controller.image, replicas.events.state),
         tiers: () => tieredTopics({ tier: this.#remote?.tier, cluster: services.controller }),
       },
       findProblems: () => this.#findProblems?.(),

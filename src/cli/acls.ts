@@ -1,27 +1,17 @@
 /** `flotilla acls`: who may do what. */
 import type { Command } from 'commander';
+import { type Acl, findAcls, namedAcl } from '../client/acls.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone } from '../client/request-error.ts';
-import { ANY, codeName, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../kafka-protocol/acl-codes.ts';
+import { ANY, PATTERN_TYPE } from '../kafka-protocol/acl-codes.ts';
 import { createAclsApi } from '../kafka-protocol/messages/create-acls.ts';
 import { deleteAclsApi } from '../kafka-protocol/messages/delete-acls.ts';
-import { describeAclsApi } from '../kafka-protocol/messages/describe-acls.ts';
 import { type AclOptions, type Creation, creationsOf, filtersOf } from './acl-options.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { commaList } from './option-values.ts';
 import { type Column, print, show } from './terminal.ts';
 
-interface Row {
-  readonly principal: string;
-  readonly permission: string;
-  readonly operation: string;
-  readonly resource: string;
-  readonly pattern: string;
-  readonly name: string;
-  readonly host: string;
-}
-
-const COLUMNS: readonly Column<Row>[] = [
+const COLUMNS: readonly Column<Acl>[] = [
   { title: 'USER', text: ({ principal }) => principal.replace(/^User:/, '') },
   {
     title: 'MAY',
@@ -62,14 +52,8 @@ export function addAclCommands(program: Command): void {
   );
 }
 
-async function list(client: KafkaClient, options: AclOptions): Promise<Row[]> {
-  const found = await Promise.all(
-    filtersOf(options).map(async (filter) => {
-      const { errorCode, errorMessage, resources } = await client.ask({ api: describeAclsApi, body: filter });
-      expectNone('ACLs', errorCode, errorMessage);
-      return resources.flatMap(({ acls, ...resource }) => acls.map((acl) => toRow({ ...resource, ...acl })));
-    }),
-  );
+async function list(client: KafkaClient, options: AclOptions): Promise<Acl[]> {
+  const found = await Promise.all(filtersOf(options).map((filter) => findAcls(client, filter)));
   return sorted(found.flat());
 }
 
@@ -80,7 +64,7 @@ async function add(client: KafkaClient, creations: readonly Creation[]): Promise
     expectNone(`ACL of ${principal} on ${resourceName}`, errorCode, errorMessage);
   }
   const rows = creations.map(({ resourcePatternType = PATTERN_TYPE.literal, ...creation }) =>
-    toRow({ ...creation, patternType: resourcePatternType }),
+    namedAcl({ ...creation, patternType: resourcePatternType }),
   );
   show({ json: false }, sorted(rows), COLUMNS);
 }
@@ -93,34 +77,14 @@ async function remove(client: KafkaClient, options: AclOptions): Promise<void> {
   if (isEverything) throw new Error('Say whose ACLs, or on what: --user, --topic, --group, --cluster');
   const { filterResults } = await client.ask({ api: deleteAclsApi, body: { filters } });
   for (const { errorCode, errorMessage } of filterResults) expectNone('ACLs', errorCode, errorMessage);
-  const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls.map(toRow));
+  const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls.map(namedAcl));
   if (removed.length === 0) throw new Error('There are no such ACLs');
   print('Removed:');
   show({ json: false }, sorted(removed), COLUMNS);
 }
 
-function toRow(acl: {
-  readonly resourceType: number;
-  readonly resourceName: string;
-  readonly patternType: number;
-  readonly principal: string;
-  readonly host: string;
-  readonly operation: number;
-  readonly permissionType: number;
-}): Row {
-  return {
-    principal: acl.principal,
-    permission: codeName(PERMISSION, acl.permissionType),
-    operation: codeName(OPERATION, acl.operation),
-    resource: codeName(RESOURCE_TYPE, acl.resourceType),
-    pattern: codeName(PATTERN_TYPE, acl.patternType),
-    name: acl.resourceName,
-    host: acl.host,
-  };
-}
-
-function sorted(rows: readonly Row[]): Row[] {
-  const keyOf = ({ principal, resource, name, operation }: Row): string =>
+function sorted(rows: readonly Acl[]): Acl[] {
+  const keyOf = ({ principal, resource, name, operation }: Acl): string =>
     [principal, resource, name, operation].join('\0');
   return [...rows].sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
 }

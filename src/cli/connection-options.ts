@@ -1,5 +1,6 @@
 /** The options by which every command finds its cluster, and the client that they make. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { CLOSED } from '../client/connection.ts';
 import { type Endpoint, KafkaClient } from '../client/kafka-client.ts';
 import { connectSocket } from '../node/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
@@ -65,6 +66,9 @@ export async function withClient<T>(options: ConnectionOptions, use: (client: Ka
   const client = createClient(options);
   try {
     return await use(client);
+  } catch (error) {
+    if (options.commandConfig || !(error instanceof Error) || !error.message.endsWith(CLOSED.message)) throw error;
+    throw new Error(`${error.message}. If that listener wants TLS or a login, give --command-config FILE`);
   } finally {
     client.close();
   }

@@ -2,24 +2,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { alterConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { expectNone } from '../client/request-error.ts';
-import { ErrorCode } from '../kafka-protocol/error-codes.ts';
-import { lakeApi } from '../kafka-protocol/messages/lake.ts';
-import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
+import { askLake, askLakeLong, type Export, exportsOf, notExported, rejectsOf, replayRejects } from '../client/lake.ts';
+import type { RejectReason } from '../std/rejects-summary.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { type Column, print, show, style } from './terminal.ts';
+import { type Column, print, show, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
-
-interface Export {
-  readonly topic: string;
-  readonly location?: string;
-  readonly state: 'running' | 'paused' | 'failing';
-  readonly problem?: string;
-  readonly lagRecords: number;
-  readonly lagMs: number;
-  readonly completeUntilMs?: number;
-}
 
 interface Verified {
   readonly partition: number;
@@ -48,7 +36,7 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
-        await ask(client, 'trigger', topic);
+        await askLake(client, 'trigger', topic);
         say(options, { topic }, `${topic} is being exported`);
       }),
     );
@@ -73,6 +61,15 @@ export function addLakeCommands(program: Command): void {
     .action((topic: string, options: Shown & { to: unknown; yes: boolean }) =>
       withClient(options, (client) => rewind(client, topic, options)),
     );
+  command('rejects', 'counts the records that did not fit the table, by reason')
+    .argument('<TOPIC>')
+    .action((topic: string, options: Shown) =>
+      withClient(options, async (client) => {
+        const { reasons, isComplete } = await rejectsOf(client, topic);
+        const text = reasons.length === 0 && isComplete ? `${topic} has no rejects` : table(REJECTS, reasons);
+        say(options, { topic, reasons, isComplete }, isComplete ? text : `${text}\nThere are more than were counted`);
+      }),
+    );
   command(
     'replay',
     'takes in what was rejected and fits now; each record is in the table once, however often it is tried',
@@ -80,7 +77,7 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
-        const result = (await askLong(client, 'replay', topic)) as { replayed: number; rejects: number };
+        const result = await replayRejects(client, topic);
         const { replayed, rejects } = result;
         say(
           options,
@@ -93,6 +90,12 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) => withClient(options, (client) => verify(client, topic, options)));
 }
+
+const REJECTS: readonly Column<RejectReason>[] = [
+  { title: 'RECORDS', align: 'right', text: ({ records }) => `${records}` },
+  { title: 'OLDEST', text: ({ partition, offset }) => `${partition}@${offset}` },
+  { title: 'REASON', text: ({ reason }) => reason },
+];
 
 const EXPORTS: readonly Column<Export>[] = [
   { title: 'TOPIC', text: ({ topic }) => topic },
@@ -112,19 +115,11 @@ const EXPORTS: readonly Column<Export>[] = [
 ];
 
 async function status(client: KafkaClient, options: Shown): Promise<void> {
-  const { brokers } = await client.ask({ api: metadataApi, body: { topics: [] } });
-  const answers = await Promise.all(
-    brokers.map(async ({ nodeId }) => {
-      const question = { api: lakeApi, body: { command: 'status', topic: null, options: toBytes({}) } };
-      const { errorCode, errorMessage, result } = await client.askBroker(nodeId, question);
-      if (errorCode === ErrorCode.NONE) return (fromBytes(result) as { exports: Export[] }).exports;
-      return new Error(errorMessage ?? `Broker ${nodeId} does not say`);
-    }),
-  );
-  const exports = answers
+  const { brokers } = await client.metadata([]);
+  const exports = (await Promise.all(brokers.map(({ nodeId }) => exportsOf(client, nodeId))))
     .flatMap((answer) => {
-      if (answer instanceof Error) throw answer;
-      return answer;
+      if (answer.obstacle !== undefined) throw new Error(answer.obstacle);
+      return answer.exports;
     })
     .sort((some, other) => (some.topic < other.topic ? -1 : 1));
   if (exports.length === 0 && !options.json) {
@@ -143,7 +138,10 @@ async function rewind(
   options: Shown & { to: unknown; yes: boolean },
 ): Promise<void> {
   const { to, yes: isConfirmed } = options;
-  const meaning = (await ask(client, 'rewind', topic, { to, isConfirmed })) as { repeated: number; skipped: number };
+  const meaning = (await askLake(client, 'rewind', topic, { to, isConfirmed })) as {
+    repeated: number;
+    skipped: number;
+  };
   const { repeated, skipped } = meaning;
   const consequences = [
     repeated > 0
@@ -175,7 +173,7 @@ const VERIFIED: readonly Column<Verified>[] = [
 ];
 
 async function verify(client: KafkaClient, topic: string, options: Shown): Promise<void> {
-  const { partitions } = (await askLong(client, 'verify', topic)) as { partitions: Verified[] };
+  const { partitions } = (await askLakeLong(client, 'verify', topic)) as { partitions: Verified[] };
   show(options, partitions, VERIFIED);
   const isWrong = partitions.some(({ duplicates, missing }) => duplicates + missing > 0);
   if (isWrong) process.exitCode = 1;
@@ -188,39 +186,6 @@ async function verify(client: KafkaClient, topic: string, options: Shown): Promi
       `Partition ${partition}: other engines deleted ${perhapsDeleted} rows of the table that may be among these; which ones is not known`,
     );
   }
-}
-
-/** As {@link ask}, for what may take longer than an answer. */
-async function askLong(client: KafkaClient, command: string, topic: string): Promise<object> {
-  for (;;) {
-    const answer = await ask(client, command, topic, { asksAgain: true });
-    if (!('isDone' in answer) || answer.isDone !== false) return answer;
-  }
-}
-
-/** Of the broker that exports the topic: the one that leads partition 0. */
-async function ask(client: KafkaClient, command: string, topic: string, options: object = {}): Promise<object> {
-  const { errorCode, errorMessage, result } = await client.askLeader(topic, 0, {
-    api: lakeApi,
-    body: { command, topic, options: toBytes(options) },
-    codeOf: (response) => response.errorCode,
-  });
-  if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) throw notExported(topic);
-  if (errorMessage !== null) throw new Error(`Topic ${topic}: ${errorMessage}`);
-  expectNone(`Topic ${topic}`, errorCode);
-  return fromBytes(result);
-}
-
-function toBytes(value: object): Uint8Array {
-  return Buffer.from(JSON.stringify(value));
-}
-
-function fromBytes(bytes: Uint8Array): object {
-  return JSON.parse(Buffer.from(bytes).toString());
-}
-
-function notExported(topic: string): Error {
-  return new Error(`Topic ${topic} is not exported: flotilla topics alter ${topic} iceberg.enable=true`);
 }
 
 function say(options: Shown, result: object, text: string): void {

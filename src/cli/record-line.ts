@@ -2,10 +2,9 @@
 import { bufferOf, textOf } from '../client/bytes-as-text.ts';
 import type { TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
-import { style } from './terminal.ts';
+import { printable, style } from './terminal.ts';
 
 const BINARY_BYTES_SHOWN = 32;
-const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /** `placeWidth`: the room for partition and offset. */
 export function recordLine({ partition }: TopicPartition, record: LogRecord, placeWidth: number): string {
@@ -30,11 +29,4 @@ function readable(bytes: Uint8Array | null): string {
   if (text !== undefined) return printable(text);
   const hex = `0x${bufferOf(bytes).toString('hex', 0, BINARY_BYTES_SHOWN)}`;
   return bytes.length > BINARY_BYTES_SHOWN ? `${hex}… (${bytes.length} bytes)` : hex;
-}
-
-function printable(text: string): string {
-  return text.replace(
-    /\p{Cc}/gu,
-    (control) => ESCAPES[control] ?? `\\x${Buffer.from(control, 'latin1').toString('hex')}`,
-  );
 }

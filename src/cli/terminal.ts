@@ -19,6 +19,16 @@ export function progress(text: string): void {
   if (isTerminal) process.stdout.write(`\r\u001b[2K${style('dim', text)}`);
 }
 
+const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/** What clients chose, such as values and names of groups, must not steer the terminal. */
+export function printable(text: string): string {
+  return text.replace(
+    /\p{Cc}/gu,
+    (control) => ESCAPES[control] ?? `\\x${Buffer.from(control, 'latin1').toString('hex')}`,
+  );
+}
+
 export interface Column<Row> {
   readonly title: string;
   readonly align?: 'right';
@@ -27,7 +37,9 @@ export interface Column<Row> {
 }
 
 export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string {
-  const widths = columns.map((column) => Math.max(column.title.length, ...rows.map((row) => column.text(row).length)));
+  const widths = columns.map((column) =>
+    Math.max(column.title.length, ...rows.map((row) => printable(column.text(row)).length)),
+  );
   const pad = (text: string, i: number): string =>
     columns[i]?.align === 'right' ? text.padStart(widths[i] as number) : text.padEnd(widths[i] as number);
   const lines = [
@@ -42,7 +54,7 @@ export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]
   for (const row of rows) {
     const cells = columns.map((column, i) => {
       const format = column.format?.(row);
-      const text = pad(column.text(row), i);
+      const text = pad(printable(column.text(row)), i);
       return format === undefined ? text : style(format, text);
     });
     lines.push(cells.join('  ').trimEnd());

@@ -1,10 +1,10 @@
 /** `flotilla users`: who can log in with SCRAM. Passwords come from a terminal or a file, as those of a command line are in the list of processes, and leave this machine salted. */
 import type { Command } from 'commander';
+import { findUsers, type User } from '../client/find-users.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { alterUserScramCredentialsApi } from '../kafka-protocol/messages/alter-user-scram-credentials.ts';
-import { describeUserScramCredentialsApi } from '../kafka-protocol/messages/describe-user-scram-credentials.ts';
 import { PRINTABLE_RANDOM_BYTES, printableRandom } from '../kafka-protocol/sasl/printable-random.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism, saltPassword } from '../kafka-protocol/sasl/scram-keys.ts';
 import { nodeRandom } from '../node/node-random.ts';
@@ -14,12 +14,6 @@ import { oneMechanism, wholeNumber } from './option-values.ts';
 import { askSecret, type Column, print, show } from './terminal.ts';
 
 const ITERATIONS_DEFAULT = 4_096;
-
-interface User {
-  readonly user: string;
-  readonly mechanism: string;
-  readonly iterations: number;
-}
 
 const COLUMNS: readonly Column<User>[] = [
   { title: 'USER', text: ({ user }) => user },
@@ -90,20 +84,6 @@ function addPasswordOptions(command: Command): Command {
     .option('--password-file <FILE>', 'has the password in its first line; without, it is asked for');
 }
 
-async function findUsers(client: KafkaClient, name?: string): Promise<User[]> {
-  const { errorCode, errorMessage, results } = await client.ask({
-    api: describeUserScramCredentialsApi,
-    body: { users: name === undefined ? null : [{ name }] },
-  });
-  expectNone('Users', errorCode, errorMessage);
-  return results.flatMap(({ user, credentialInfos, ...result }) => {
-    if (result.errorCode !== ErrorCode.RESOURCE_NOT_FOUND) {
-      expectNone(`User ${user}`, result.errorCode, result.errorMessage);
-    }
-    return credentialInfos.map(({ mechanism, iterations }) => ({ user, mechanism: nameOf(mechanism), iterations }));
-  });
-}
-
 async function setPassword(
   client: KafkaClient,
   name: string,
@@ -138,10 +118,6 @@ function readPassword(path: string): string {
   const [password = ''] = readTextFile(path).split(/\r?\n/, 1);
   if (password === '') throw new Error(`The first line of ${path} has no password`);
   return password;
-}
-
-function nameOf(code: number): string {
-  return SCRAM_MECHANISMS.find((each) => each.code === code)?.name ?? `${code}`;
 }
 
 function codeOf(name: string): number {

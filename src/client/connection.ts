@@ -12,7 +12,7 @@ import type { Socket } from '../std/network.ts';
 const SILENCE_MAX_MS = 90_000;
 
 /** Made once: in a simulation thousands of connections end, and a stack costs more than all else about it. */
-const CLOSED = new Error('The broker closed the connection');
+export const CLOSED = new Error('The broker closed the connection');
 const CLOSED_HERE = new Error('The client closed the connection');
 const NO_ANSWER = new Error('No answer in time');
 

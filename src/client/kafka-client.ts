@@ -231,7 +231,8 @@ export class KafkaClient {
         }
       } catch (error) {
         if (isRefusal(error)) throw error;
-        problem = (error as Error).message;
+        // The last attempt has so little time that its failure would hide the real cause.
+        if (!isLast || attempt === 0) problem = (error as Error).message;
       }
       if (isLast) {
         const servers = bootstrap.map(addressOf).join(', ');

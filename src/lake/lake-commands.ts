@@ -13,6 +13,7 @@ const TOPIC_COMMANDS: Readonly<Record<string, TopicCommand>> = {
     exporter.trigger();
     return {};
   },
+  rejects: (exporter) => exporter.rejects(),
   replay: (exporter) => exporter.replay(),
   verify: async (exporter) => ({ partitions: await exporter.verify() }),
   async rewind(exporter, options) {

@@ -5,10 +5,12 @@
  */
 import { TableError } from '../iceberg/export-table.ts';
 import type { TimerHandle, Timers } from '../std/environment.ts';
+import type { RejectsSummary } from '../std/rejects-summary.ts';
 import { errorTypeOf } from './export-error.ts';
 import type { Committed, ExportRun, Moment } from './export-run.ts';
 import { type ExportCounters, type ExportStatus, newCounters } from './export-status.ts';
 import type { Rewind, RewindTarget } from './plan-rewind.ts';
+import { summarizeRejects } from './summarize-rejects.ts';
 import { type Mismatch, mismatchOf, type Replay, TableRepairs } from './table-repairs.ts';
 import { TaskGate } from './task-gate.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
@@ -99,6 +101,10 @@ export class TableExporter {
       { ...this.#names, duplicates, missing },
       `The table does not have what was exported: flotilla lake verify ${this.#options.source.topic} says which records`,
     );
+  }
+
+  rejects(): Promise<RejectsSummary> {
+    return this.#inTurn(() => summarizeRejects(this.#options.readFiles('rejects')));
   }
 
   /** Tries records again that did not fit the table. */

@@ -23,14 +23,14 @@ export type ClusterChange = { readonly broker: number } & (
 /** Numbers begin at 1 with each start of the observing broker, and times are by its clock. */
 export type ClusterEvent = { readonly number: number; readonly timeMs: number } & ClusterChange;
 
-export interface EventPage {
+export interface EventLogState {
   /** Counts the starts of the broker. */
   readonly session: number;
-  /** From when on it has every event. */
+  /** From when until when it has every event. */
   readonly sinceMs: number;
-  /** The number of the newest event, which may be on a later page. */
+  readonly nowMs: number;
+  /** The number of the newest event. */
   readonly last: number;
-  readonly events: readonly ClusterEvent[];
 }
 
 export interface CatchUp extends NamedGroup {
@@ -42,6 +42,7 @@ export interface CatchUp extends NamedGroup {
 
 /** Raft at this moment, as one broker sees it. */
 export interface RaftReport {
+  readonly log: EventLogState;
   readonly metadata: { readonly leader: number; readonly term: number } | undefined;
   readonly peers: readonly { readonly broker: number; readonly heardAgoMs: number }[];
   /** In the groups that it leads. */

@@ -91,7 +91,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** Four minutes. Leaves a screenshot of every page in every state in dist/screenshots. */
   console: {
-    tests: ['console/states.verify.ts', 'console/stories.verify.ts'],
+    tests: ['states', 'stories', 'cluster', 'lake', 'access'].map((name) => `console/${name}.verify.ts`),
     programs: { chromium: CHROMIUM },
   },
   /** A minute. Wants what `security` wants. */

@@ -1,5 +1,5 @@
 /** The newest events, in a ring. Readers keep their own positions, so a slow one holds no memory. */
-import type { ClusterChange, ClusterEvent, EventPage } from '../../std/cluster-event.ts';
+import type { ClusterChange, ClusterEvent, EventLogState } from '../../std/cluster-event.ts';
 import type { Clock } from '../../std/environment.ts';
 
 const EVENTS_MAX = 10_000;
@@ -19,6 +19,10 @@ export class EventLog {
     this.#sinceMs = clock.wallMs();
   }
 
+  get state(): EventLogState {
+    return { session: this.session, sinceMs: this.#sinceMs, nowMs: this.#clock.wallMs(), last: this.#last };
+  }
+
   add(change: ClusterChange): void {
     const slot = this.#last % EVENTS_MAX;
     this.#sinceMs = this.#ring[slot]?.timeMs ?? this.#sinceMs;
@@ -27,11 +31,10 @@ export class EventLog {
   }
 
   /** The oldest events that are kept of those after number `after`. */
-  page(after: number): EventPage {
+  page(after: number): ClusterEvent[] {
     const from = Math.max(0, after, this.#last - EVENTS_MAX);
     const length = Math.min(PAGE_EVENTS, this.#last - from);
-    const events = Array.from({ length }, (_, index) => this.#ring[(from + index) % EVENTS_MAX]!);
-    return { session: this.session, sinceMs: this.#sinceMs, last: this.#last, events };
+    return Array.from({ length }, (_, index) => this.#ring[(from + index) % EVENTS_MAX]!);
   }
 
   /** Returns what ends the listening. */

@@ -14,9 +14,9 @@ export interface StreamOptions {
 
 export async function* eventStream(log: EventLog, options: StreamOptions): AsyncGenerator<string> {
   const [, session, number] = /^(\d+)-(\d+)$/.exec(options.lastEventId ?? '') ?? [];
-  let after = Number(session) === log.session && Number(number) <= log.page(0).last ? Number(number) : 0;
+  let after = Number(session) === log.session && Number(number) <= log.state.last ? Number(number) : 0;
   while (!options.closed.aborted) {
-    const { events } = log.page(after);
+    const events = log.page(after);
     if (events.length === 0) {
       if (await staysQuiet(log, options)) yield ':\n\n';
       continue;

@@ -16,9 +16,11 @@ const NO_LAKE = 'Neither iceberg.warehouse nor iceberg.catalog.uri is set, so no
 export function lakeHandler(lake: LakeCommands | undefined, audit: AuditLog): AnyHandler {
   return defineHandler({
     api: lakeApi,
-    access: [CLUSTER.describe, TOPIC.alter],
+    access: [CLUSTER.describe, TOPIC.read, TOPIC.alter],
     async handle({ command, topic, options }, context) {
-      const right = command === 'status' ? CLUSTER.describe : TOPIC.alter;
+      // The reasons of rejects quote from records.
+      const onTopic = command === 'rejects' ? TOPIC.read : TOPIC.alter;
+      const right = command === 'status' ? CLUSTER.describe : onTopic;
       if (!context.isAllowed(right, command === 'status' ? undefined : (topic ?? ''))) return forbiddenCommand(right);
       const answer = await lake?.command(command, topic ?? undefined, Buffer.from(options).toString());
       if (right === TOPIC.alter && answer?.kind === 'done') audit.commanded(context, 'lake', { command, topic });

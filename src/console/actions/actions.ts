@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { question } from './action.ts';
 import { BROKER_ACTIONS } from './broker-actions.ts';
 import { GROUP_ACTIONS } from './group-actions.ts';
+import { LAKE_ACTIONS } from './lake-actions.ts';
 import { RECORD_ACTIONS } from './record-actions.ts';
 import { TOPIC_ACTIONS } from './topic-actions.ts';
 
@@ -14,6 +15,7 @@ export const ACTIONS = {
   })),
   ...BROKER_ACTIONS,
   ...GROUP_ACTIONS,
+  ...LAKE_ACTIONS,
   ...RECORD_ACTIONS,
   ...TOPIC_ACTIONS,
 };

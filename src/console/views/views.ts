@@ -1,6 +1,9 @@
+import { accessView } from './access-view.ts';
 import { brokersView } from './brokers-view.ts';
+import { clusterView } from './cluster-view.ts';
 import { groupView } from './group-view.ts';
 import { groupsView } from './groups-view.ts';
+import { lakeView } from './lake-view.ts';
 import { messagesView } from './messages-view.ts';
 import { overviewView } from './overview-view.ts';
 import { problemsView } from './problems-view.ts';
@@ -18,6 +21,9 @@ export const VIEWS = {
   groups: { data: groupsView },
   group: { data: groupView },
   brokers: { data: brokersView },
+  cluster: { data: clusterView, everyMs: 1000 },
+  lake: { data: lakeView },
+  access: { data: accessView },
 } satisfies Record<string, View>;
 
 export type PageName = keyof typeof VIEWS;

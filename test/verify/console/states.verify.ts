@@ -45,6 +45,14 @@ const EXPECTED: Record<PageName, Expected> = {
     huge: ODD_GROUP,
   },
   brokers: { empty: '3 of 3 up', normal: 'Yes, without an outage', huge: '3 of 3 up' },
+  cluster: {
+    empty: 'There are no partitions yet',
+    normal: /All \d+ partitions have a leader/,
+    huge: /All 1,\d+ partitions/,
+  },
+  // Clusters that have a lake, and users, are in lake.verify.ts and access.verify.ts.
+  lake: { empty: 'iceberg.warehouse', normal: 'iceberg.warehouse', huge: 'iceberg.warehouse' },
+  access: { empty: 'Anyone who can connect', normal: 'Anyone who can connect', huge: 'Anyone who can connect' },
 };
 const PAGES = Object.entries(EXPECTED);
 

@@ -1,8 +1,11 @@
 import type { FunctionComponent } from 'preact';
 import type { PageName } from '../../views/views.ts';
+import { Access } from './access.tsx';
 import { Brokers } from './brokers.tsx';
+import { Cluster } from './cluster.tsx';
 import { Group } from './group.tsx';
 import { Groups } from './groups.tsx';
+import { Lake } from './lake.tsx';
 import { Messages } from './messages.tsx';
 import { Overview } from './overview.tsx';
 import type { PageProps } from './page-props.ts';
@@ -30,6 +33,9 @@ export const PAGES: { readonly [Name in PageName]: Page<Name> } = {
   groups: { title: 'Groups', View: Groups, rail: { section: 2, letter: 'r' } },
   group: { title: 'Group', View: Group, under: 'groups', hasColumns: true },
   brokers: { title: 'Brokers', View: Brokers, rail: { section: 3, letter: 'b' } },
+  cluster: { title: 'Cluster', View: Cluster, rail: { section: 3, letter: 'c' }, hasColumns: true },
+  lake: { title: 'Lake and tiering', View: Lake, rail: { section: 3, letter: 'l' } },
+  access: { title: 'Access', View: Access, rail: { section: 4, letter: 'a' } },
 };
 
 export const RAIL = Object.entries(PAGES).flatMap(([page, { title, rail }]) =>

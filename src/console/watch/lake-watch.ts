@@ -1,0 +1,104 @@
+/** Follows exports and tiered topics while the page Lake is open. */
+import { askDoctor } from '../../client/examine-cluster.ts';
+import { type BrokerExports, type Export, exportsOf, rejectsOf } from '../../client/lake.ts';
+import type { RejectsSummary } from '../../std/rejects-summary.ts';
+import type { TieredTopic } from '../../std/tiered-topic.ts';
+import type { Context } from '../context.ts';
+import { entryOf } from '../entry-of.ts';
+import { HOUR_MS, MINUTE_MS } from '../format.ts';
+import type { ClusterWatch } from './cluster-watch.ts';
+import { LatestAnswer } from './latest-answer.ts';
+import { LOOK_MS, type Look } from './look.ts';
+import { Series } from './series.ts';
+
+interface BrokerLake extends BrokerExports {
+  readonly tiers: readonly TieredTopic[];
+}
+
+interface Track {
+  readonly lag: Series;
+  rejects?: RejectsSummary;
+  rejectsError?: string | undefined;
+  /** When the rejects were last counted, and what the exporter's own count was then. */
+  counted?: { readonly atMs: number; readonly rejects: number } | undefined;
+}
+
+/** Counting reads files in the object store, so it is rare unless there are new rejects. */
+const RECOUNT_MS = 10 * MINUTE_MS;
+const RECOUNT_CHANGED_MS = 20_000;
+const COUNTS_A_LOOK = 20;
+
+const watches = new WeakMap<ClusterWatch, LakeWatch>();
+
+export class LakeWatch {
+  readonly #brokers = new Map<number, LatestAnswer<BrokerLake>>();
+  readonly #counting = new LatestAnswer<number>();
+  readonly #tracks = new Map<string, Track>();
+
+  static of({ watch }: Context): LakeWatch {
+    return entryOf(watches, watch, () => new LakeWatch());
+  }
+
+  async look(context: Context & { readonly look: Look }) {
+    const { look } = context;
+    const brokers = await Promise.all(
+      look.brokers.filter(({ state }) => state !== 'away').map(({ id }) => this.#ask(id, context)),
+    );
+    const answers = brokers.flatMap(({ latest }) => latest.answer ?? []);
+    if (answers.length === 0) throw brokers[0]?.latest.error ?? new Error('No broker has said yet what it exports');
+    // While an export moves, two brokers may name it.
+    const byTopic = new Map(answers.flatMap((answer) => answer.exports).map((each) => [each.topic, each]));
+    for (const topic of this.#tracks.keys())
+      if (!byTopic.has(topic) && !look.topics.has(topic)) this.#tracks.delete(topic);
+    const exports = [...byTopic.values()].map((each) => {
+      const track = entryOf(this.#tracks, each.topic, () => ({ lag: new Series(LOOK_MS, HOUR_MS) }));
+      track.lag.add(look.atMs, each.lagMs);
+      return { ...each, track };
+    });
+    await this.#counting.renew(context, 0, () => countRejects(context, exports));
+    return {
+      exports,
+      tiers: answers.flatMap(({ tiers }) => tiers),
+      hasLake: answers.some(({ obstacle }) => obstacle === undefined),
+      unheard: brokers.filter(({ latest }) => !latest.isCurrent).map(({ id }) => id),
+    };
+  }
+
+  recount(topic: string): void {
+    const track = this.#tracks.get(topic);
+    if (track !== undefined) track.counted = undefined;
+  }
+
+  async #ask(id: number, context: Context) {
+    const latest = entryOf(this.#brokers, id, () => new LatestAnswer<BrokerLake>());
+    await latest.renew(context, 0, async () => ({
+      ...(await exportsOf(context.client, id)),
+      tiers: await askDoctor<TieredTopic[]>(context.client, id, 'tiers'),
+    }));
+    return { id, latest };
+  }
+}
+
+/** Of the topics that have waited longest for it. Gives their number. */
+async function countRejects({ client }: Context, exports: readonly (Export & { track: Track })[]): Promise<number> {
+  const atMs = client.clock.monotonicMs();
+  const ageOf = ({ counted }: Track): number => (counted === undefined ? Number.MAX_VALUE : atMs - counted.atMs);
+  const due = exports
+    .filter(({ rejects, track }) => {
+      const isSettled = rejects === track.counted?.rejects && track.rejectsError === undefined;
+      return ageOf(track) >= (isSettled ? RECOUNT_MS : RECOUNT_CHANGED_MS);
+    })
+    .sort((a, b) => ageOf(b.track) - ageOf(a.track))
+    .slice(0, COUNTS_A_LOOK);
+  const patient = client.fork();
+  for (const { topic, rejects, track } of due) {
+    track.counted = { atMs, rejects };
+    try {
+      [track.rejects, track.rejectsError] = [await rejectsOf(patient, topic), undefined];
+    } catch (error) {
+      track.rejectsError = (error as Error).message;
+    }
+  }
+  patient.close();
+  return due.length;
+}

@@ -1,0 +1,44 @@
+import type { Context } from '../context.ts';
+import { Wakeup } from '../wakeup.ts';
+
+/** How long a page waits for an answer before it goes on with the one before, or without a first one. */
+const PATIENCE_MS = 700;
+const FIRST_PATIENCE_MS = 3000;
+
+/** A question that is asked again and again, never twice at a time, and never holds up a page for long. */
+export class LatestAnswer<Answer> {
+  /** The last one that came. */
+  answer: Answer | undefined;
+  /** Of the last attempt. */
+  error: Error | undefined;
+  #asking: Promise<void> | undefined;
+  #askedAtMs = Number.NEGATIVE_INFINITY;
+  #isLate = false;
+
+  get isCurrent(): boolean {
+    return this.answer !== undefined && this.error === undefined && !this.#isLate;
+  }
+
+  /** Asks unless that was done within `ageMs`, as for another open page. */
+  async renew(context: Context, ageMs: number, ask: () => Promise<Answer>): Promise<void> {
+    const nowMs = context.client.clock.monotonicMs();
+    if (this.#asking === undefined && nowMs - this.#askedAtMs >= ageMs) {
+      this.#askedAtMs = nowMs;
+      this.#asking = this.#take(ask());
+    }
+    if (this.#asking === undefined || this.#isLate) return;
+    const wakeup = new Wakeup();
+    void this.#asking.then(wakeup.ring);
+    await wakeup.wait((this.answer ?? this.error) === undefined ? FIRST_PATIENCE_MS : PATIENCE_MS, context);
+    this.#isLate = this.#asking !== undefined && !context.signal.aborted;
+  }
+
+  async #take(asked: Promise<Answer>): Promise<void> {
+    try {
+      [this.answer, this.error] = [await asked, undefined];
+    } catch (error) {
+      this.error = error as Error;
+    }
+    [this.#asking, this.#isLate] = [undefined, false];
+  }
+}

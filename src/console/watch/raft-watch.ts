@@ -1,0 +1,98 @@
+/**
+ * Follows Raft while the page Cluster is open. Each broker is asked one small question a second; events and the leaders
+ * of all partitions are fetched when its answer shows that something happened.
+ */
+import { askDoctor } from '../../client/examine-cluster.ts';
+import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
+import type { CatchUp, ClusterEvent, RaftReport } from '../../std/cluster-event.ts';
+import type { Context } from '../context.ts';
+import { entryOf } from '../entry-of.ts';
+import { LatestAnswer } from './latest-answer.ts';
+import { LOOK_MS, type Look } from './look.ts';
+
+/** Every broker sees the whole cluster, so the events are those of one. */
+export interface Witness {
+  readonly broker: number;
+  readonly report: RaftReport;
+  readonly events: readonly ClusterEvent[];
+}
+
+export interface Progress extends CatchUp {
+  /** Of the largest distance that was seen. */
+  readonly share: number;
+  readonly leftMs: number | undefined;
+}
+
+const REPORT_MS = 800;
+const EVENTS_MAX = 10_000;
+
+export class RaftWatch {
+  readonly #reports = new Map<number, LatestAnswer<RaftReport>>();
+  readonly #witness = new LatestAnswer<Witness>();
+  readonly #metadata = new LatestAnswer<Metadata>();
+  /** The newest event when the metadata was asked for. */
+  #metadataAsOf: ClusterEvent | undefined;
+  #worst = new Map<string, { readonly entriesBehind: number; readonly atMs: number }>();
+
+  async look(context: Context & { readonly look: Look }) {
+    const { client, look } = context;
+    // A broker without a status is no Flotilla, or would refuse this user.
+    const asked = look.brokers.filter(({ status }) => status !== undefined);
+    const reports = (await Promise.all(asked.map(({ id }) => this.#reportOf(id, context)))).flat();
+    const chosen =
+      reports.find(({ broker, report }) => this.#eventsOf(broker, report) !== undefined) ??
+      reports.toSorted((a, b) => a.report.log.sinceMs - b.report.log.sinceMs)[0];
+    if (chosen !== undefined) await this.#witness.renew(context, 0, () => this.#hear(client, chosen));
+    const witness = this.#witness.answer;
+    const newest = witness?.events.at(-1);
+    await this.#metadata.renew(context, newest === this.#metadataAsOf ? LOOK_MS : 0, () => {
+      this.#metadataAsOf = newest;
+      return client.metadata(null);
+    });
+    const catchUps = reports.flatMap(({ report }) => report.catchUps);
+    return {
+      metadata: this.#metadata.answer ?? (await client.metadata(null)),
+      witness,
+      catchUps: this.#progressOf(catchUps, client.clock.monotonicMs()),
+    };
+  }
+
+  async #reportOf(broker: number, context: Context): Promise<Omit<Witness, 'events'>[]> {
+    const latest = entryOf(this.#reports, broker, () => new LatestAnswer<RaftReport>());
+    await latest.renew(context, REPORT_MS, () => askDoctor(context.client, broker, 'raft'));
+    return latest.isCurrent ? [{ broker, report: latest.answer! }] : [];
+  }
+
+  /** Undefined unless this broker has been the witness since it last started. */
+  #eventsOf(broker: number, { log }: RaftReport): readonly ClusterEvent[] | undefined {
+    const known = this.#witness.answer;
+    const isSame =
+      known?.broker === broker && known.report.log.session === log.session && known.report.log.last <= log.last;
+    return isSame ? known.events : undefined;
+  }
+
+  async #hear(client: KafkaClient, { broker, report }: Omit<Witness, 'events'>): Promise<Witness> {
+    let events = this.#eventsOf(broker, report) ?? [];
+    for (let after = events.at(-1)?.number ?? 0; after < report.log.last; ) {
+      const page = await askDoctor<ClusterEvent[]>(client, broker, 'events', { after });
+      events = [...events, ...page].slice(-EVENTS_MAX);
+      after = page.at(-1)?.number ?? report.log.last;
+    }
+    return { broker, report, events };
+  }
+
+  #progressOf(catchUps: readonly CatchUp[], nowMs: number): Progress[] {
+    const before = this.#worst;
+    this.#worst = new Map();
+    return catchUps.map((catchUp) => {
+      const { topic, partition, broker, entriesBehind } = catchUp;
+      const key = `${topic} ${partition} ${broker}`;
+      const known = before.get(key);
+      const worst = known !== undefined && known.entriesBehind > entriesBehind ? known : { entriesBehind, atMs: nowMs };
+      this.#worst.set(key, worst);
+      const gained = worst.entriesBehind - entriesBehind;
+      const leftMs = gained > 0 ? ((nowMs - worst.atMs) * entriesBehind) / gained : undefined;
+      return { ...catchUp, share: gained / worst.entriesBehind, leftMs };
+    });
+  }
+}

@@ -1,0 +1,65 @@
+/** The page Access on a cluster with users. */
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { alterClientQuotasApi } from '../../../src/kafka-protocol/messages/alter-client-quotas.ts';
+import { lookOver } from './look-over.ts';
+import { Stage, sees } from './stage.ts';
+
+const stage = new Stage('--secure', '--nodes', '1');
+const allow = (words: string) => stage.flotilla('acls', 'add', ...words.split(' '));
+
+async function openAs(user: string) {
+  const passwords = JSON.parse(readFileSync(`${stage.directory}/secure/passwords.json`, 'utf8'));
+  const page = await stage.open('/access');
+  await page.getByLabel('User').fill(user);
+  await page.getByLabel('Password').pressSequentially(`${passwords[user]}\n`);
+  await sees(page, `you are ${user}`);
+  return page;
+}
+
+it('tells users, rights and quotas, and follows their changes', async () => {
+  const page = await openAs('admin');
+  await allow('--user web-shop --producer --topic orders. --prefixed');
+  await allow('--user billing --consumer --topic orders.placed --group <b>billing</b>');
+  await allow('--user * --deny --operation write,delete --topic audit.log --host 10.20.0.31');
+  const entries = ['web-shop', null].map((entityName) => ({
+    entity: [{ entityType: 'user', entityName }],
+    ops: [{ key: 'producer_byte_rate', value: entityName ? 5e6 : 1e6, remove: false }],
+  }));
+  await stage.client.ask({ api: alterClientQuotasApi, body: { entries, validateOnly: false } });
+  await sees(page, /user web-shop\s+writes 5 MB\/s/);
+  await sees(page, 'may see, write to and create topics that begin with orders.');
+  await sees(page, 'may join the group <b>billing</b>');
+  await sees(page, /Everybody\s+may not write to or delete the topic audit.log from 10.20.0.31/);
+  await sees(page, 'Super users may do everything: admin');
+  await sees(page, /alice\s+SCRAM/);
+  await lookOver(page, 'access-rules');
+});
+
+it('finds one of thousands of rules by keyboard', async () => {
+  await allow(
+    `--user ${'north-coast.'.repeat(15)} --operation read --topic ${Array.from({ length: 2000 }, (_, i) => `shop-${i}`)}`,
+  );
+  const page = await openAs('admin');
+  await sees(page, 'The filter finds the others');
+  await lookOver(page, 'access-many');
+  await page.keyboard.type('/shop-1999');
+  await sees(page, 'may read the topic shop-1999');
+});
+
+it('shows nothing of it, nor of Raft and the lake, to a user who may not see the cluster', async () => {
+  await allow('--user alice --deny --operation all --cluster');
+  const page = await openAs('alice');
+  await sees(page, 'Shown only to users who may see the cluster');
+  expect(await page.content()).not.toContain('web-shop');
+  await lookOver(page, 'access-refused');
+  await page.keyboard.type('gc');
+  await sees(page, 'No broker tells of its elections');
+  await page.keyboard.type('gl');
+  await sees(page, /Lake and tiering\s+Shown only to users/);
+});
+
+it('tells a command without a login what it lacks', async () => {
+  const command = stage.flotilla('topics', 'list', '--command-config', '', '--timeout', '2');
+  await expect(command).rejects.toThrow('give --command-config FILE');
+});
