@@ -7,6 +7,7 @@ import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber, wholeNumber } from './option-values.ts';
+import { sizeText } from './size-text.ts';
 import { type Column, print, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
@@ -152,7 +153,7 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
   const isWhole = flaws.length === 0;
   if (options.json) print(JSON.stringify({ ...names, flaws, readBytes }));
   else if (isWhole) {
-    const how = options.deep ? `read (${gigabytes(readBytes)}) and whole` : 'there with their sizes';
+    const how = options.deep ? `read (${sizeText(readBytes)}) and whole` : 'there with their sizes';
     print(`Point ${names.number}: ${names.partitions} partitions in ${names.objects} objects are ${how}`);
   } else {
     for (const { topic, partition, from, to, problem } of flaws.slice(0, LINES_MAX)) {
@@ -206,7 +207,7 @@ interface DeletedTopic extends BackedUpTopic {
 const TOPIC_COLUMNS: readonly Column<BackedUpTopic>[] = [
   { title: 'TOPIC', text: ({ name }) => name },
   { title: 'PARTITIONS', align: 'right', text: ({ partitions }) => `${partitions}` },
-  { title: 'SIZE', align: 'right', text: ({ bytes }) => gigabytes(bytes) },
+  { title: 'SIZE', align: 'right', text: ({ bytes }) => sizeText(bytes) },
 ];
 const DELETED_COLUMNS: readonly Column<DeletedTopic>[] = [
   ...TOPIC_COLUMNS,
@@ -264,13 +265,7 @@ function ask<Answer>(client: KafkaClient, command: string, options: object): Pro
 }
 
 function sizeOf({ partitions, bytes }: PointFacts): string {
-  return `${partitions} partitions, ${gigabytes(bytes)}`;
-}
-
-function gigabytes(bytes: number): string {
-  const units = ['bytes', 'KB', 'MB', 'GB', 'TB'];
-  const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${power === 0 ? bytes : (bytes / 1000 ** power).toFixed(1)} ${units[power]}`;
+  return `${partitions} partitions, ${sizeText(bytes)}`;
 }
 
 function timeOf(ms: number): string {

@@ -7,6 +7,7 @@ import { nodeClock } from '../node/node-time.ts';
 import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { type Hole, printHoles } from './print-holes.ts';
+import { sizeText } from './size-text.ts';
 import { print, progress, seconds, style } from './terminal.ts';
 
 export interface RestoreTopicOptions {
@@ -65,7 +66,7 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
 function say(found: Found, source: string): void {
   const time = new Date(found.startedMs).toISOString();
   if (found.isRepeat) return print(`Topic ${found.topic} is restored from point ${found.point} of ${time} already`);
-  const size = found.bytes < 2 ** 20 ? `${found.bytes} bytes` : `${(found.bytes / 2 ** 20).toFixed(0)} MB`;
+  const size = sizeText(found.bytes);
   print(
     `Topic ${source} in point ${found.point} of cluster ${found.clusterId}: ${found.partitions} partitions, ${size}`,
   );

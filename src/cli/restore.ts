@@ -9,6 +9,7 @@ import { addConnectionOptions, type ConnectionOptions, withClient } from './conn
 import { wholeNumber } from './option-values.ts';
 import { type Hole, printHoles } from './print-holes.ts';
 import { restoreTopic } from './restore-topic.ts';
+import { sizeText } from './size-text.ts';
 import { print, progress, seconds, style } from './terminal.ts';
 
 interface Options extends ConnectionOptions {
@@ -108,7 +109,7 @@ function say(found: Found): void {
   const time = new Date(found.startedMs).toISOString();
   if (found.isRepeat)
     return print(`This cluster comes from point ${found.point} of ${time} already: nothing is begun anew`);
-  const size = found.bytes < 2 ** 20 ? `${found.bytes} bytes` : `${(found.bytes / 2 ** 20).toFixed(0)} MB`;
+  const size = sizeText(found.bytes);
   print(
     `Cluster ${found.clusterId}, point ${found.point}: ${found.topics} topics, ${found.partitions} partitions, ${size}`,
   );
