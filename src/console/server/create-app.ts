@@ -7,9 +7,9 @@
  *     POST /api/NAME           one of ACTIONS
  *     POST /api/stream/NAME    one of STREAMS, as lines of JSON
  */
+import { gzipSync } from 'node:zlib';
 import { type Context as Exchange, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
-import { compress } from 'hono/compress';
 import { deleteCookie, getCookie, setCookie } from 'hono/cookie';
 import { HTTPException } from 'hono/http-exception';
 import { secureHeaders } from 'hono/secure-headers';
@@ -135,10 +135,14 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
     return c.json(answer);
   });
 
-  app.get('/assets/*', compress(), (c) => {
-    const file = files.get(c.req.path.slice(1));
+  const gzipped = new Map([...files].map(([path, text]) => [path, new Uint8Array(gzipSync(text))]));
+  app.get('/assets/*', (c) => {
+    const takesGzip = c.req.header('accept-encoding')?.includes('gzip');
+    const file = (takesGzip ? gzipped : files).get(c.req.path.slice(1));
     if (file === undefined) return c.notFound();
+    if (takesGzip) c.header('content-encoding', 'gzip');
     return c.body(file, 200, {
+      vary: 'accept-encoding',
       'content-type': getMimeType(c.req.path)!,
       'cache-control': 'max-age=31536000, immutable',
     });

@@ -1,8 +1,8 @@
-/** Groups that are stuck, fall behind, or are about to lose records. */
+/** Groups that are stuck, fall behind, have stopped, or are about to lose records. */
 import { counted, DAY_MS, duration, MINUTE_MS, whole } from '../format.ts';
 import { groupLink, recordLink, skipLink } from '../links.ts';
 import { sum } from '../sum.ts';
-import { behindOf, type GroupTrack, type Position } from './group-track.ts';
+import { behindOf, type GroupTrack, KEEPS_UP_MS, type Position } from './group-track.ts';
 import type { Problem } from './problem.ts';
 
 export const LOSS_WARNING_MS = DAY_MS;
@@ -50,7 +50,19 @@ export function groupProblems(track: GroupTrack): Problem[] {
       },
     ];
   }
-  return [];
+  if (outlook.kind !== 'no-members' || behindMs < KEEPS_UP_MS) return [];
+  const oldest = track.positions.find((each) => each.behindMs === behindMs)!;
+  return [
+    {
+      ...about,
+      level: behindMs < DAY_MS ? 'watch' : 'fine',
+      title: `\`${name}\` has no members, and ${waiting}`,
+      cause: `It stopped before offset ${whole(oldest.next)} in partition ${oldest.partition} of \`${oldest.topic}\`, written ${duration(behindMs)} ago`,
+      consequence: 'Nobody processes them',
+      remedy: 'Start its application. If that fails on this record, open the record and skip it',
+      buttons: [{ text: 'See the record it stopped at', href: recordLink(oldest, oldest.next) }],
+    },
+  ];
 }
 
 function stuck({ group, positions }: GroupTrack, at: Position, count: number): Omit<Problem, 'key'> {

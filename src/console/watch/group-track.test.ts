@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { groupProblems } from './group-problems.ts';
 import { GroupTrack } from './group-track.ts';
 import type { Look } from './look.ts';
 import type { Head } from './position-track.ts';
@@ -28,7 +29,7 @@ function watch(
     track.judge({ retentions: new Map([['t', DAY_MS]]) }, MINUTE_MS);
     kinds.add(track.outlook().kind);
   }
-  return { kinds: [...kinds], outlook: track.outlook(), position: track.positions[0]! };
+  return { track, kinds: [...kinds], outlook: track.outlook(), position: track.positions[0]! };
 }
 
 it('finds a group that was stuck before anybody looked within seconds', () => {
@@ -71,4 +72,18 @@ it('says when a group will have caught up, or will lose records', () => {
     kind: 'no-members',
     losesInMs: 23 * HOUR_MS,
   });
+});
+
+it('leads to the record before which a consumer has died', () => {
+  const { track } = watch(0, () => ({ committed: 7, end: 9, isRunning: false }));
+  expect(groupProblems(track)).toMatchObject([
+    { level: 'watch', buttons: [{ href: '/messages?topic=t&partition=0&from=offset&at=7' }] },
+  ]);
+});
+
+it('counts what a consumer reads between looks, but not a reset', () => {
+  const read = (committed: (second: number) => number) =>
+    watch(15, (second) => ({ committed: committed(second), end: 99, isRunning: false })).track.read.spark();
+  expect(read((second) => second)).toEqual([0, 1, 1]);
+  expect(read((second) => (second < 10 ? 0 : 50))).toEqual([0, 0, 0]);
 });

@@ -43,6 +43,7 @@ export class GroupTrack {
   #partitions = new Map<string, TrackedPartition>();
   #atMs = 0;
   #ranAtMs = 0;
+  #movedAtMs = 0;
 
   constructor(group: Group) {
     this.group = group;
@@ -63,14 +64,16 @@ export class GroupTrack {
       track.see({ committed, end, atMs });
       this.#partitions.set(name, { topic, partition, track });
     }
+    // One move without members is a reset. More are a consumer that runs between looks.
+    const hasRun = group.isRunning || (read > 0 && atMs - this.#movedAtMs < TREND_MS);
+    if (read > 0) this.#movedAtMs = group.isRunning ? 0 : atMs;
     const elapsedMs = atMs - this.#atMs;
     if (givesRate(elapsedMs)) {
       this.written.add(atMs, (1000 * written) / elapsedMs);
-      // Without members, offsets move only by a reset.
-      this.read.add(atMs, group.isRunning || this.group.isRunning ? (1000 * read) / elapsedMs : 0);
+      this.read.add(atMs, hasRun || this.group.isRunning ? (1000 * read) / elapsedMs : 0);
     }
     [this.group, this.#atMs] = [group, atMs];
-    if (group.isRunning) this.#ranAtMs = atMs;
+    if (hasRun) this.#ranAtMs = atMs;
   }
 
   /** The partitions whose next records have to be read, topic by topic. */
@@ -85,7 +88,7 @@ export class GroupTrack {
     const mayRestart = this.#atMs - this.#ranAtMs < RESTART_MS;
     this.positions = [...this.#partitions].map(([name, { topic, partition, track }]) => {
       const { committed, next, lag, behindMs } = track;
-      const isTried = this.group.isRunning || (mayRestart && wasStuck.get(name) === next);
+      const isTried = this.#ranAtMs === this.#atMs || (mayRestart && wasStuck.get(name) === next);
       const retention = retentions.get(topic);
       const losesInMs = typeof retention === 'number' && behindMs ? Math.max(0, retention - behindMs) : undefined;
       return {

@@ -1,6 +1,6 @@
 import { counted, listed } from '../format.ts';
 import { LOOK_MS, type Look, UNWATCHED_MS } from './look.ts';
-import type { Problem } from './problem.ts';
+import { byUrgency, type Problem } from './problem.ts';
 
 const KEPT = 50;
 
@@ -22,7 +22,11 @@ export class Journal {
     const [last, before] = [this.#last, this.#open];
     this.#last = look;
     this.#open = new Map(
-      problems.map((problem) => [problem.key, { problem, sinceMs: before.get(problem.key)?.sinceMs ?? atMs }]),
+      problems.map((problem) => {
+        const known = before.get(problem.key) ?? { problem, sinceMs: atMs };
+        // It is remembered as what it was at its worst.
+        return [problem.key, byUrgency(known.problem, problem) < 0 ? known : { ...known, problem }];
+      }),
     );
     // Nobody knows when it happened.
     if (last === undefined || atMs - last.atMs > UNWATCHED_MS) return;

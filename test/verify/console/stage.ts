@@ -85,6 +85,8 @@ export class Stage {
     this.url = /console +(http\S+)/.exec(await this.cluster('start', ...startArguments))![1]!;
     this.client = createClient({ bootstrapServer: parseEndpoints(this.bootstrap), timeout: 60, commandConfig });
     this.#browser = await chromium.launch({
+      // Where there is none, an imitation of a graphics card costs more than the pages.
+      args: ['--disable-gpu'],
       executablePath: `${execFileSync('sh', ['-c', 'command -v chromium'])}`.trim(),
     });
   }

@@ -24,7 +24,13 @@ export function Overview({ data }: PageProps<'overview'>) {
   const needs = counts.problems ? (
     <em>{needYou(counts.problems)}.</em>
   ) : (
-    <span class="calm">{data.isChecking ? 'Checking a group that is behind.' : 'Nothing needs you.'}</span>
+    <span class="calm">
+      {data.isChecking
+        ? 'Checking a group that is behind.'
+        : problems.length > 0
+          ? 'Something is worth a look.'
+          : 'Nothing needs you.'}
+    </span>
   );
   const { broker, leads, flush, disk } = BROKER_COLUMNS;
   return (

@@ -2,7 +2,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { bytes, counted, whole } from '../../format.ts';
 import { skipLink } from '../../links.ts';
 import { indentJson } from '../../records/indent-json.ts';
-import type { RecordRow } from '../../records/record-row.ts';
+import type { Excerpt, RecordRow } from '../../records/record-row.ts';
 import { call, useAnswer } from '../api.ts';
 import { Copy } from '../parts/command.tsx';
 import { Refusal } from '../parts/form.tsx';
@@ -96,11 +96,7 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
             {record.moreHeaders > 0 && `and ${whole(record.moreHeaders)} more`}
           </dd>
           <dt>Size</dt>
-          <dd>
-            {value
-              ? `${bytes(value.bytes)}${json ? ' of JSON' : value.isText ? ' of text' : ', not text: shown as bytes, copied as Base64'}`
-              : 'no value: a tombstone'}
-          </dd>
+          <dd>{value ? `${bytes(value.bytes)}${json ? ' of JSON' : kindOf(value)}` : 'no value: a tombstone'}</dd>
         </dl>
       )}
       {value?.isCut && (
@@ -120,6 +116,11 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
       </section>
     </aside>
   );
+}
+
+function kindOf({ isText, text }: Excerpt): string {
+  if (!isText) return ', not text: shown as bytes, copied as Base64';
+  return text.trimStart().startsWith('{') ? ' of text that is not valid JSON' : ' of text';
 }
 
 const COLOURED_PIECES = 12;

@@ -81,6 +81,9 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
               done={() => setTo('')}
             />
             <Command words={commandOf(reset)} />
+            <p class="note">
+              That is the same dry run. With <code>--execute</code> it does what the button does.
+            </p>
           </>
         )}
       </Section>
