@@ -335,6 +335,21 @@ describe('ClusterServices', () => {
     expect(leader()).toBe(3);
   });
 
+  test('leave leadership where it is while a new replica is filled', async () => {
+    const cluster = await FakeMetadataCluster.start({ tasks: true });
+    await createTopic(cluster, 'orders', [[1, 2]]);
+    const { groupId, replicas } = placement(cluster.broker(1), 'orders');
+    const group = cluster.network.sharedGroup(groupId);
+    cluster.network.isMembershipStuck = true;
+    group.membership = { ...group.membership, learners: [{ ...replicas[1]!, brokerId: brokerId(3) }] };
+    cluster.network.elect(groupId, brokerId(2));
+    await cluster.time.runFor(30_000);
+    expect(group.leader).toBe(2);
+    cluster.network.isMembershipStuck = false;
+    await cluster.time.runFor(30_000);
+    expect(group.leader).toBe(1);
+  });
+
   test('give a new group its first leader although other brokers create their replicas late', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     for (const id of [2, 3]) cluster.broker(id).groups.isStuck = true;

@@ -62,11 +62,13 @@ export class LeaderBalancer {
 
   /** The broker that shall lead instead of this one; undefined: leave it. */
   #targetOf({ group, topicId, partition }: PartitionLog): BrokerId | undefined {
-    const { brokerId, stateMachine } = this.#options;
+    const { brokerId, groups, stateMachine } = this.#options;
     if (group.role !== 'leader' || !group.isReady) return undefined;
     const preferred = stateMachine.image.topicById(topicId)?.partitions[partition]?.replicas[0];
     if (preferred === undefined || preferred.brokerId === brokerId) return undefined;
-    const { voters, votersOutgoing } = group.membership;
+    const { voters, votersOutgoing, learners } = group.membership;
+    // Another leader would fill a new replica from its first byte again.
+    if (learners.some((learner) => groups.isBrokerLive(learner.brokerId))) return undefined;
     if (votersOutgoing.length > 0 || !voters.some((voter) => voter.replicaId === preferred.replicaId)) return undefined;
     if (!group.inSyncBrokers.includes(preferred.brokerId) || !this.#hasLived(preferred.brokerId)) return undefined;
     return preferred.brokerId;
