@@ -111,7 +111,10 @@ export class ClusterController implements Cluster {
       this.#waiters.check();
     });
     stateMachine.leadershipChanged = () => this.#waiters.check();
-    groups.onLeadersChanged(() => this.#waiters.check());
+    groups.onLeadersChanged(() => {
+      this.#topicList.noteFinished();
+      this.#waiters.check();
+    });
     groups.onBrokerLivenessChanged(() => this.#waiters.check());
     groups.serve(SERVICE.awaitApplied, async (_, payload) => {
       const { index, topicIds, timeoutMs } = decodeMessage<AwaitRequest>(payload);

@@ -42,3 +42,11 @@ test('ClusterController lists a topic at every broker once it was created', asyn
     expect(controller.listedTopics().map(({ name, partitions }) => [name, partitions.length])).toEqual([['new', 20]]);
   }
 });
+
+test('ClusterController lists a topic that lost its leaders before anybody asked', async () => {
+  const cluster = await FakeMetadataCluster.start();
+  const topic = { name: 'new', partitionCount: 3, replicationFactor: 3, assignments: [], configs: [] };
+  await cluster.time.settle(cluster.broker(1).controller.createTopics([topic], OPTIONS));
+  for (const id of [1, 2]) cluster.network.setLive(cluster.broker(id).id, false);
+  expect(cluster.broker(3).controller.listedTopics()).toMatchObject([{ name: 'new' }]);
+});

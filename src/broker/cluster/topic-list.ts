@@ -50,7 +50,17 @@ export class TopicList {
       const partitionCount = before?.topicId === topic.topicId ? before.partitions.length : 0;
       if (topic.partitions.length > partitionCount) {
         this.#growing.set(topic.topicId, { partitionCount, sinceMs: nowMs });
+        // A broker may hear of the leaders before it hears of the topic.
+        this.#finishedPartitions(topic);
       }
+    }
+  }
+
+  /** A creation that is finished now stays so, also if the leaders are gone again before anybody asks. */
+  noteFinished(): void {
+    for (const topicId of this.#growing.keys()) {
+      const topic = this.#image.topicById(topicId);
+      if (topic !== undefined) this.#finishedPartitions(topic);
     }
   }
 
