@@ -5,6 +5,7 @@ import { addPartitionsToTxnApi } from './messages/add-partitions-to-txn.ts';
 import { alterClientQuotasApi } from './messages/alter-client-quotas.ts';
 import { alterConfigsApi } from './messages/alter-configs.ts';
 import { alterPartitionReassignmentsApi } from './messages/alter-partition-reassignments.ts';
+import { alterReplicaLogDirsApi } from './messages/alter-replica-log-dirs.ts';
 import { alterUserScramCredentialsApi } from './messages/alter-user-scram-credentials.ts';
 import { apiVersionsApi } from './messages/api-versions.ts';
 import { backupApi } from './messages/backup.ts';
@@ -84,6 +85,7 @@ export const ALL_APIS: readonly AnyApi[] = [
   deleteAclsApi,
   describeConfigsApi,
   alterConfigsApi,
+  alterReplicaLogDirsApi,
   describeLogDirsApi,
   saslAuthenticateApi,
   createPartitionsApi,
@@ -136,6 +138,7 @@ export const ApiKey = {
   DeleteAcls: 31,
   DescribeConfigs: 32,
   AlterConfigs: 33,
+  AlterReplicaLogDirs: 34,
   DescribeLogDirs: 35,
   SaslAuthenticate: 36,
   CreatePartitions: 37,

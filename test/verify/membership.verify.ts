@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { TOPIC } from '../chaos/workload/workload.ts';
 import { flotillaProcess } from '../support/flotilla-process.ts';
 import { type LoadedCluster, startLoadedCluster } from './loaded-cluster.ts';
@@ -11,6 +11,7 @@ import { type LoadedCluster, startLoadedCluster } from './loaded-cluster.ts';
 const PATIENTLY = { timeout: 120_000, interval: 3_000 };
 
 let loaded: LoadedCluster;
+let rollback: object;
 
 async function kafkaTool(name: string, ...args: string[]): Promise<string> {
   const server = ['--bootstrap-server', `127.0.0.1:${loaded.cluster.kafkaPort(1)}`];
@@ -20,6 +21,10 @@ async function kafkaTool(name: string, ...args: string[]): Promise<string> {
 }
 
 const reassign = (...args: string[]) => kafkaTool('reassign.ReassignPartitionsCommand', ...args);
+
+async function expectVerified(file: readonly string[]): Promise<void> {
+  await expect.poll(() => reassign('--verify', ...file), PATIENTLY).toMatch(/(is completed\..*){4}Clearing broker/s);
+}
 
 function fileWith(content: object): string {
   const path = join(loaded.folder, 'plan.json');
@@ -40,7 +45,7 @@ async function replicasOn(broker: number): Promise<number | undefined> {
 }
 
 beforeAll(async () => {
-  loaded = await startLoadedCluster(4, { 'auto.replace.after.ms': '30000' });
+  loaded = await startLoadedCluster(4, { 'auto.replace.after.ms': '15000' });
 }, 300_000);
 afterAll(() => loaded?.close(), 120_000);
 
@@ -48,18 +53,27 @@ test('kafka-reassign-partitions generates a plan, carries it out with a throttle
   const topics = fileWith({ version: 1, topics: [{ topic: TOPIC }] });
   const proposal = await reassign('--generate', '--topics-to-move-json-file', topics, '--broker-list', '1,2,4');
   const file = ['--reassignment-json-file', fileWith(JSON.parse(proposal.trim().split('\n').at(-1)!))];
-  expect(await reassign('--execute', '--throttle', '1000000', ...file)).toContain('Successfully started');
-  await expect
-    .poll(() => reassign('--verify', ...file), PATIENTLY)
-    .toMatch(/(is completed\.\n.*){4}\s*Clearing broker/);
+  const started = await reassign('--execute', '--throttle', '1000000', ...file);
+  expect(started).toContain('Successfully started');
+  rollback = JSON.parse(started.match(/^\{.*$/m)![0]);
+  await expectVerified(file);
 });
 
-test('it lists and cancels a move to a broker that is away', async () => {
-  await loaded.cluster.kill(3);
+test('it lists and cancels a move to a broker without space', async () => {
+  const { cluster } = loaded;
+  cluster.control(3).set('freeBytes', 2 ** 20);
+  onTestFinished(() => cluster.control(3).heal());
+  const metrics = async () => (await cluster.http(3, '/metrics'))?.body;
+  await expect.poll(metrics, PATIENTLY).toContain('code="disk-full"');
   await reassign('--execute', ...plan([1, 2, 3]));
   expect(await reassign('--list')).toContain('adding: 3. removing: 4.');
-  expect(await reassign('--cancel', '--preserve-throttles', ...plan([1, 2, 3]))).toContain('Successfully cancelled');
-  await loaded.cluster.restart(3);
+  expect(await reassign('--cancel', ...plan([1, 2, 3]))).toContain('Successfully cancelled');
+});
+
+test('it goes back with the plan that it printed for that, which names directories', async () => {
+  const file = ['--reassignment-json-file', fileWith(rollback)];
+  expect(await reassign('--execute', ...file)).toContain('Successfully started');
+  await expectVerified(file);
 });
 
 test('kafka-leader-election gives a restarted broker its partitions back', async () => {

@@ -165,6 +165,9 @@ const REQUESTS: Record<string, Record<string, unknown>[]> = {
       validateOnly: false,
     },
   ],
+  AlterReplicaLogDirs: ['/data', '/other'].map((path) => ({
+    dirs: [{ path, topics: [{ name: 't', partitions: [0, 9] }] }],
+  })),
   DescribeLogDirs: [{ topics: null }, { topics: [{ topic: 't', partitions: [0] }] }],
   CreatePartitions: [{ topics: [{ name: 't', count: 9, assignments: null }], timeoutMs: 1, validateOnly: false }],
   IncrementalAlterConfigs: [

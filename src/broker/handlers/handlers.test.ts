@@ -23,8 +23,8 @@ describe('ApiVersions', () => {
   test('names what has a handler, and Produce from 0 on', async () => {
     const { apiKeys } = await ask(18, 0, {});
     expect(apiKeys.map(({ apiKey }: { apiKey: number }) => apiKey)).toEqual([
-      0, 1, 2, 3, 17, 18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 35, 36, 37, 43, 44, 45, 46, 48, 49, 50, 51, 57, 60,
-      64,
+      0, 1, 2, 3, 17, 18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 34, 35, 36, 37, 43, 44, 45, 46, 48, 49, 50, 51, 57,
+      60, 64,
     ]);
     expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 12 });
     expect(createHandlers(broker.services).find(0, 2)).toBeUndefined();

@@ -66,6 +66,7 @@ public class Generate {
         {"AddPartitionsToTxn", 0, 3}, {"AddOffsetsToTxn", 0, 4}, {"EndTxn", 0, 5}, {"TxnOffsetCommit", 0, 5},
         {"DescribeProducers", 0, 0}, {"DescribeTransactions", 0, 0}, {"ListTransactions", 0, 1},
         {"ElectLeaders", 0, 2}, {"AlterPartitionReassignments", 0, 1}, {"ListPartitionReassignments", 0, 0},
+        {"AlterReplicaLogDirs", 1, 2},
     };
     private static final Object[][] DATA = {
         {"org.apache.kafka.common.message.ConsumerProtocolSubscription", 0, 3},
