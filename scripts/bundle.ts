@@ -49,6 +49,8 @@ for (const [source, command] of [
 }
 // Loaded by `flotilla console` alone, which finds its pages beside it.
 await build({ ...options, entryPoints: ['src/serve-console.ts'], outfile: 'dist/src/serve-console.cjs' });
+// A test that builds has another value, with which Vite makes larger pages.
+process.env.NODE_ENV = 'production';
 await buildSite({
   configFile: false,
   root: join(root, 'src/console/web'),
