@@ -7,7 +7,7 @@ import { createTopic, deleteTopics, setPartitionCount } from '../client/topics.t
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { collectConfig, wholeNumber } from './option-values.ts';
-import { type Column, print, show, style, table } from './terminal.ts';
+import { type Column, counted, print, show, style, table } from './terminal.ts';
 
 type Topic = Metadata['topics'][number];
 type Partition = Topic['partitions'][number];
@@ -166,7 +166,8 @@ interface CreateOptions {
 async function create(client: KafkaClient, name: string, options: ConnectionOptions & CreateOptions): Promise<void> {
   try {
     const { partitions, replicationFactor } = await createTopic(client, name, { ...options, configs: options.config });
-    print(`Created ${name}${partitions > 0 ? `: ${partitions} partitions, ${replicationFactor} replicas each` : ''}`);
+    const shape = `: ${counted(partitions, 'partition')}, ${counted(replicationFactor, 'replica')} each`;
+    print(`Created ${name}${partitions > 0 ? shape : ''}`);
   } catch (error) {
     const exists = error instanceof RequestError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS;
     if (!exists || !options.ifNotExists) throw error;

@@ -12,6 +12,8 @@ it('tells a failure and the return from it in a few sentences', () => {
     [20, { kind: 'fellBehind', topic: null, partition: null, broker: 3 }],
     [40, { ...elected, partition: 1, broker: 2, leaderlessMs: 40 }],
     [9000, { kind: 'brokerBack', broker: 3, goneMs: 9000 }],
+    [9490, { kind: 'fellBehind', topic: 'orders', partition: 1, broker: 3 }],
+    [9500, { kind: 'caughtUp', topic: 'orders', partition: 1, broker: 3, behindMs: 10 }],
     [9500, { ...elected, partition: 1, broker: 3, previous: 2, leaderlessMs: 0 }],
   ];
   const told = tellEvents(changes.map(([timeMs, change], number) => ({ number, timeMs, ...change })));

@@ -5,13 +5,14 @@ import { duration, whole } from '../format.ts';
 type Wave = [ClusterEvent, ...ClusterEvent[]];
 
 const WAVE_GAP_MS = 2000;
+const FLICKER_MS = 1000;
 const SENTENCES_MAX = 30;
 
 /** The newest first. */
 export function tellEvents(events: readonly ClusterEvent[]): { number: number; atMs: number; text: string }[] {
   const waves: Wave[] = [];
   const newest = new Map<string, Wave>();
-  for (const event of events) {
+  for (const event of withoutFlickers(events)) {
     const key = keyOf(event);
     const wave = newest.get(key);
     if (wave !== undefined && event.timeMs - wave.at(-1)!.timeMs < WAVE_GAP_MS) wave.push(event);
@@ -24,6 +25,19 @@ export function tellEvents(events: readonly ClusterEvent[]): { number: number; a
     .slice(-SENTENCES_MAX)
     .reverse()
     .map((wave) => ({ number: wave[0].number, atMs: wave[0].timeMs, text: sentenceOf(wave) }));
+}
+
+/** A follower that is handed a leadership leaves the old leader's in-sync replicas for a moment. */
+function withoutFlickers(events: readonly ClusterEvent[]): Set<ClusterEvent> {
+  const kept = new Set(events);
+  const falls = new Map<string, ClusterEvent>();
+  for (const event of events) {
+    if (event.kind !== 'fellBehind' && event.kind !== 'caughtUp') continue;
+    const replica = `${event.topic} ${event.partition} ${event.broker}`;
+    if (event.kind === 'fellBehind') falls.set(replica, event);
+    else if (event.behindMs < FLICKER_MS) for (const each of [event, falls.get(replica) ?? event]) kept.delete(each);
+  }
+  return kept;
 }
 
 function keyOf(event: ClusterEvent): string {

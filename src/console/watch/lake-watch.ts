@@ -6,6 +6,7 @@ import type { TieredTopic } from '../../std/tiered-topic.ts';
 import type { Context } from '../context.ts';
 import { entryOf } from '../entry-of.ts';
 import { HOUR_MS, MINUTE_MS } from '../format.ts';
+import { sentenceOf } from '../sentence-of.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
 import { LatestAnswer } from './latest-answer.ts';
 import { LOOK_MS, type Look } from './look.ts';
@@ -32,7 +33,7 @@ const watches = new WeakMap<ClusterWatch, LakeWatch>();
 
 export class LakeWatch {
   readonly #brokers = new Map<number, LatestAnswer<BrokerLake>>();
-  readonly #counting = new LatestAnswer<number>();
+  readonly #counting = new LatestAnswer<void>();
   readonly #tracks = new Map<string, Track>();
 
   static of({ watch }: Context): LakeWatch {
@@ -79,8 +80,8 @@ export class LakeWatch {
   }
 }
 
-/** Of the topics that have waited longest for it. Gives their number. */
-async function countRejects({ client }: Context, exports: readonly (Export & { track: Track })[]): Promise<number> {
+/** Of the topics that have waited longest for it. */
+async function countRejects({ client }: Context, exports: readonly (Export & { track: Track })[]): Promise<void> {
   const atMs = client.clock.monotonicMs();
   const ageOf = ({ counted }: Track): number => (counted === undefined ? Number.MAX_VALUE : atMs - counted.atMs);
   const due = exports
@@ -96,9 +97,8 @@ async function countRejects({ client }: Context, exports: readonly (Export & { t
     try {
       [track.rejects, track.rejectsError] = [await rejectsOf(patient, topic), undefined];
     } catch (error) {
-      track.rejectsError = (error as Error).message;
+      track.rejectsError = sentenceOf(error as Error);
     }
   }
   patient.close();
-  return due.length;
 }

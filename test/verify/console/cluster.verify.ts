@@ -8,7 +8,8 @@ import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/mess
 import { lookOver } from './look-over.ts';
 import { Stage, sees } from './stage.ts';
 
-const stage = new Stage();
+// With a small WAL a new replica is filled from files, which can be slowed down.
+const stage = new Stage(`wal.segment.bytes=${2 ** 22}`, `wal.max.bytes=${2 ** 25}`);
 
 /** A new line of the log fades in with the colours of the theme in which it came. */
 async function lookWhenStill(page: Page, name: string): Promise<void> {
@@ -45,13 +46,13 @@ it('tells of the end of the very broker whose events it shows, and of its return
 it('shows a copy that is being filled', async () => {
   await createTopic(stage.client, 'audit.log', { partitions: 1, replicationFactor: 1 });
   const producer = await Producer.open(stage.client, 'audit.log');
-  for (let i = 0; i < 200; i++) await producer.send([{ value: Buffer.alloc(200_000), timestamp: Date.now() }]);
+  for (let i = 0; i < 300; i++) await producer.send([{ value: Buffer.alloc(200_000), timestamp: Date.now() }]);
   const leader = `${(await stage.client.metadata(['audit.log'])).topics[0]!.partitions[0]!.leaderId}`;
   await stage.flotilla('configs', 'set', '--broker', leader, 'leader.replication.throttled.rate=500000');
   const topics = [{ name: 'audit.log', partitions: [{ partitionIndex: 0, replicas: [1, 2, 3] }] }];
   await stage.client.askController({ api: alterPartitionReassignmentsApi, body: { timeoutMs: 30_000, topics } });
   const page = await stage.open('/cluster');
-  await sees(page, /2 copies catch up[\s\S]*(about \d|B sent)/);
+  await sees(page, /2 copies catch up[\s\S]*[kM]B sent/);
   await lookWhenStill(page, 'cluster-catching-up');
   await stage.flotilla('configs', 'reset', '--broker', leader, 'leader.replication.throttled.rate');
   await sees(page, 'No copy is catching up');
