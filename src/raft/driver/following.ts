@@ -67,10 +67,10 @@ export class Following {
       };
       if (!isQuorum(membership, isConnected)) continue;
       const rank = voters.findIndex((voter) => voter.replicaId === replica.replicaId);
-      const delayMs =
-        config.rankDelayMs +
-        Math.max(rank, 0) * config.leaderlessRankDelayMs +
-        waveOf(position) * config.leaderlessWaveDelayMs;
+      const wave = waveOf(position);
+      // A larger wave takes longer, and a second candidate in the middle of it would split the votes.
+      const rankMs = Math.max(rank, 0) * config.leaderlessRankDelayMs * (1 + wave);
+      const delayMs = config.rankDelayMs + wave * config.leaderlessWaveDelayMs + rankMs;
       this.#context.step(replica, { kind: 'leaderLost', nowMs, delayMs });
     }
   }

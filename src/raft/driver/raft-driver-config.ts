@@ -83,7 +83,7 @@ export const RAFT_DRIVER_DEFAULTS: RaftDriverConfig = {
   channelSilenceMaxMs: 30_000,
   rankDelayMs: 50,
   leaderlessRankDelayMs: 150,
-  leaderlessWaveDelayMs: 80,
+  leaderlessWaveDelayMs: 160,
   steppedDownDelayMs: 150,
   timeStepMaxMs: 100,
   flushWaitMaxMs: 3_000,

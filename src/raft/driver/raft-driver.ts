@@ -259,7 +259,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
 
   // -------------------------------------------------------------- start and end
 
-  /** Restores all replicas the WAL knows, starts the cores and then the links; what is known committed is applied meanwhile. Rejects if the broker must not run. */
+  /** Restores all replicas the WAL knows, starts the cores and then the links; what is known committed is applied as leaders appear. Rejects if the broker must not run. */
   async start(): Promise<void> {
     assert(this.#state === 'new', 'A driver starts once');
     this.#state = 'running';
@@ -523,6 +523,8 @@ export class RaftDriver implements RaftGroups, DriverContext {
       this.metrics.leadershipsLost++;
       this.#leadershipLost(replica);
     }
+    // What a start recovered has waited for this.
+    if (replica.leader !== undefined) this.#applyLoop.offer(replica);
   }
 
   #leadershipLost(replica: GroupReplica): void {

@@ -2,7 +2,7 @@
  * How replicas come to be and go: created by metadata, recovered from the WAL, removed on a committed tombstone.
  *
  * Recovery of all replicas: restore the state machines from their checkpoints, and only when all are there start the cores, so that nobody's deadline runs while others are still being read. What is
- * known committed behind the checkpoints is applied while groups elect their leaders already: it holds nobody up but its own group, whose leader is ready only when it applied everything. Metadata
+ * known committed behind the checkpoints is applied as groups get their leaders: it holds nobody up but its own group, whose leader is ready only when it applied everything. Metadata
  * alone is replayed before, because everything else starts from it.
  */
 import { assert } from '../../std/assert.ts';
@@ -174,14 +174,26 @@ export class ReplicaLifecycle {
           if (start.lastIndex > replica.appliedIndex) this.#unapplied.set(replica, start.lastIndex);
           replica.applyTarget = start.commitIndex;
           this.#startCore(replica, start);
-          this.#options.apply.offer(replica);
         }
+        this.#replayLeaderlessLater();
         this.#recoveredTimer = new DeadlineTimer(() => this.#forgetRecovered());
         this.#context.deadlines.schedule(this.#recoveredTimer, this.#context.nowMs + RECOVERED_KEPT_MS);
         if (this.#unapplied.size === 0) this.#forgetRecovered();
         resolve();
       });
     });
+  }
+
+  /**
+   * A replica applies what was recovered when its group has a leader: before that nobody asks for it, and links and
+   * elections would wait behind the files of all partitions. One that gets no leader does it in the end, too.
+   */
+  #replayLeaderlessLater(): void {
+    const { deadlines, nowMs, config } = this.#context;
+    const timer = new DeadlineTimer(() => {
+      for (const replica of this.#catchingUp.keys()) this.#options.apply.offer(replica);
+    });
+    deadlines.schedule(timer, nowMs + 2 * config.electionTimeoutMs);
   }
 
   /** Brings one replica to the state at its commit hint. Undefined: it must not take part. */
