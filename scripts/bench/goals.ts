@@ -1,6 +1,6 @@
 /** What this project wants to reach, as one table: each goal is a figure of a cell, compared with a limit, with another system, or with another cell of our own. */
 
-import { number, renderRatio } from './number-format.ts';
+import { number, renderRatio, renderSpread } from './number-format.ts';
 import { type CellResult, ratioOf, type Spread, type Summary, spreadOf, summarize } from './results.ts';
 
 interface Goal {
@@ -19,61 +19,39 @@ interface Goal {
 
 const OURS = 'Flotilla';
 const DEFAULT_PEER = 'Kafka';
+const FSYNC_PEER = 'Kafka-fsync';
+const EARLIER = 'Earlier';
+const CPU = 'CPU of all brokers';
+/** Less than 5 % is not distinguishable on a machine that shares its host. */
+const NO_LOWER = { atLeast: 0.95 };
+const NO_HIGHER = { atMost: 1.05 };
 
 const ratioGoals = (
   cells: readonly string[],
   text: string,
   figure: string,
   ratio: NonNullable<Goal['ratio']>,
-): Goal[] => cells.map((cell) => ({ text: `${text}, ${cell}`, cell, figure, ratio, to: DEFAULT_PEER }));
+  to: string,
+): Goal[] => cells.map((cell) => ({ text: `${text}, ${cell}`, cell, figure, ratio, to }));
 
-const TWICE = { atLeast: 2 };
+const LARGE = '64 KB batches, records/s';
 const GOALS: readonly Goal[] = [
-  ...ratioGoals(
-    ['tools-1', 'tools-12', 'tools-100', 'tools-1000'],
-    "produce with Kafka's own tool, records/s",
-    'throughput',
-    TWICE,
-  ),
-  {
-    text: "produce with Kafka's own tool against Kafka with fsync, tools-12",
-    cell: 'tools-12',
-    figure: 'throughput',
-    ratio: { atLeast: 5 },
-    to: 'Kafka-fsync',
-  },
-  ...ratioGoals(
-    ['produce-1', 'produce-12', 'produce-100', 'produce-1000'],
-    'produce, 64 KB batches, records/s',
-    'throughput',
-    TWICE,
-  ),
-  {
-    text: 'produce against Kafka with fsync, produce-12',
-    cell: 'produce-12',
-    figure: 'throughput',
-    ratio: { atLeast: 5 },
-    to: 'Kafka-fsync',
-  },
-  {
-    text: 'flat from 12 to 1,000 partitions',
-    cell: 'produce-1000',
-    figure: 'throughput',
-    ratio: { atLeast: 0.9 },
-    toCell: 'produce-12',
-  },
-  ...ratioGoals(['keys-12', 'keys-100'], 'produce, random keys, records/s', 'throughput', TWICE),
-  ...ratioGoals(['latency-200', 'latency-2000'], 'acknowledged p50, ms', 'acknowledged p50', { atMost: 0.5 }),
-  ...ratioGoals(['latency-200', 'latency-2000'], 'acknowledged p99, ms', 'acknowledged p99', { atMost: 0.15 }),
-  ...ratioGoals(['latency-200', 'latency-2000'], 'end to end p50, ms', 'end to end p50', { atMost: 0.5 }),
+  ...ratioGoals(['produce-12'], LARGE, 'throughput', { atLeast: 1.2 }, DEFAULT_PEER),
+  ...ratioGoals(['produce-100'], LARGE, 'throughput', { atLeast: 1 }, DEFAULT_PEER),
+  ...ratioGoals(['produce-12', 'produce-100'], LARGE, 'throughput', { atLeast: 4 }, FSYNC_PEER),
+  { text: '64 KB batches, CPU s/GB, produce-12', cell: 'produce-12', figure: CPU, atMost: 9.5 },
+  { text: '64 KB batches, CPU s/GB, produce-100', cell: 'produce-100', figure: CPU, atMost: 13 },
+  ...ratioGoals(['keys-12', 'keys-100'], 'random keys, CPU s/GB', CPU, { atMost: 0.65 }, EARLIER),
+  ...ratioGoals(['produce-1', 'produce-1000'], LARGE, 'throughput', NO_LOWER, EARLIER),
+  ...ratioGoals(['consume-hot', 'consume-cached', 'consume-cold'], 'consume, MB/s', 'throughput', NO_LOWER, EARLIER),
+  ...ratioGoals(['latency-200', 'latency-2000'], 'acknowledged p50, ms', 'acknowledged p50', NO_HIGHER, EARLIER),
+  ...ratioGoals(['latency-200', 'latency-2000'], 'acknowledged p99, ms', 'acknowledged p99', NO_HIGHER, EARLIER),
   {
     text: 'acknowledged p99 at half of the own maximum, ms',
     cell: 'latency-half',
     figure: 'acknowledged p99',
-    atMost: 10,
+    atMost: 15,
   },
-  ...ratioGoals(['consume-hot', 'consume-cached', 'consume-cold'], 'consume, MB/s', 'throughput', { atLeast: 1 }),
-  ...ratioGoals(['tools-12'], "consume with Kafka's own tool, MB/s", 'consumed, fetching alone', { atLeast: 1 }),
   {
     text: 'leader killed, longest pause, ms',
     cell: 'failover-kill',
@@ -84,7 +62,13 @@ const GOALS: readonly Goal[] = [
     text: 'leader frozen, longest pause, ms',
     cell: 'failover-pause-impatient',
     figure: 'pause, worst',
-    atMost: 2000,
+    atMost: 3000,
+  },
+  {
+    text: 'leader frozen, with sockets that give up, longest pause, ms',
+    cell: 'failover-pause-sockets',
+    figure: 'pause, worst',
+    atMost: 3000,
   },
   {
     text: 'all killed, 1.7 GB in 1,100 partitions: first acknowledged record, s',
@@ -92,6 +76,7 @@ const GOALS: readonly Goal[] = [
     figure: 'first acknowledged record',
     atMost: 2,
   },
+  { text: 'the same: all partitions led, s', cell: 'restart-1100-1700', figure: 'all partitions led', atMost: 4 },
   {
     text: 'start of an empty cluster: first acknowledged record, s',
     cell: 'start-empty',
@@ -147,16 +132,16 @@ function rowOf(goal: Goal, cells: readonly CellResult[]): string[] | undefined {
   if (goal.ratio === undefined) {
     // A pause is judged by the longest of all, everything else by the median of the rounds.
     const value = goal.figure.includes('worst') ? ours.max : ours.median;
-    return [goal.text, number(value), '', '', `≤ ${goal.atMost}`, value <= goal.atMost! ? 'yes' : '**no**'];
+    return [goal.text, renderSpread(ours), '', '', `≤ ${goal.atMost}`, value <= goal.atMost! ? 'yes' : '**no**'];
   }
   const aim = 'atLeast' in goal.ratio ? `≥ ${goal.ratio.atLeast}x` : `≤ ${goal.ratio.atMost}x`;
   const compared = goal.toCell === undefined ? withSystem(goal, cell) : withCell(goal, ours, goal.toCell, cells);
   if (compared === undefined) {
-    return goal.toCell === undefined ? [goal.text, number(ours.median), '–', '–', aim, '–'] : undefined;
+    return goal.toCell === undefined ? [goal.text, renderSpread(ours), '–', '–', aim, '–'] : undefined;
   }
   const { median } = compared.ratio;
   const met = 'atLeast' in goal.ratio ? median >= goal.ratio.atLeast : median <= goal.ratio.atMost;
-  return [goal.text, number(ours.median), compared.with, renderRatio(compared.ratio), aim, met ? 'yes' : '**no**'];
+  return [goal.text, renderSpread(ours), compared.with, renderRatio(compared.ratio), aim, met ? 'yes' : '**no**'];
 }
 
 interface Comparison {

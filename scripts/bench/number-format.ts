@@ -9,6 +9,11 @@ export function number(value: number): string {
   return value.toFixed(magnitude >= 100 ? 0 : magnitude >= 10 ? 1 : 2);
 }
 
+/** Median, and the spread if there were several runs. */
+export function renderSpread({ median, min, max, runs }: Spread): string {
+  return runs === 1 ? number(median) : `${number(median)} (${number(min)}–${number(max)})`;
+}
+
 /** Median of the ratios of the rounds, and their spread. */
 export function renderRatio(ratio: Spread | undefined): string {
   if (ratio === undefined) return '';

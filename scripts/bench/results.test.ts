@@ -68,7 +68,7 @@ describe('results', () => {
     expect(ratio).toEqual({ median: 2, min: 1, max: 3, runs: 2 });
   });
 
-  test('runs that were not quiet count only if there are no others', () => {
+  test('runs that were not quiet count only if they are most', () => {
     const result = cell('produce-12', { Flotilla: [1, 100] });
     const [quiet, noisy] = result.runs;
     const mixed = { ...result, runs: [quiet!, { ...noisy!, stealShare: 0.3 }] };
@@ -76,6 +76,7 @@ describe('results', () => {
     expect(summarize(mixed, 'Flotilla', 'throughput')).toMatchObject({ median: 1, runs: 1 });
     const allNoisy = { ...result, runs: mixed.runs.map((run) => ({ ...run, stealShare: 0.3 })) };
     expect(summarize(allNoisy, 'Flotilla', 'throughput')).toMatchObject({ median: 50.5, runs: 2 });
+    expect(countedRuns({ ...result, runs: [quiet!, ...allNoisy.runs] }, 'Flotilla')).toHaveLength(3);
   });
 
   test('describeNoise() says who had the CPU', () => {
@@ -143,8 +144,8 @@ describe("the output of Kafka's producer tool", () => {
 
 describe('goals', () => {
   test('a ratio is met or missed', () => {
-    expect(renderGoals([cell('produce-12', { Flotilla: [200], Kafka: [100] })])).toContain('| 2.00x | ≥ 2x | yes |');
-    expect(renderGoals([cell('produce-12', { Flotilla: [199], Kafka: [100] })])).toContain('**no**');
+    expect(renderGoals([cell('produce-12', { Flotilla: [120], Kafka: [100] })])).toContain('| 1.20x | ≥ 1.2x | yes |');
+    expect(renderGoals([cell('produce-12', { Flotilla: [119], Kafka: [100] })])).toContain('**no**');
   });
 
   test('a pause is judged by the longest', () => {

@@ -61,11 +61,11 @@ export function describeNoise(run: RunResult): string | undefined {
   return parts.map(({ share, text }) => `${(share * 100).toFixed(0)} % ${text}`).join(', ');
 }
 
-/** Those that count: the quiet ones, or all if there are none. */
+/** Those that count: the quiet ones, or all if most were not: a few lucky runs are no median. */
 export function countedRuns(cell: CellResult, system: string): RunResult[] {
   const runs = cell.runs.filter((run) => run.system === system);
   const quiet = runs.filter((run) => !isNoisy(run));
-  return quiet.length === 0 ? runs : quiet;
+  return quiet.length * 2 < runs.length ? runs : quiet;
 }
 
 export interface Spread {

@@ -1,17 +1,8 @@
 /** Results as Markdown: in short, and as a table for each workload, with medians, spread, ratios, and who else used the machine. */
 import { renderGoals } from './goals.ts';
 import type { Environment } from './machine.ts';
-import { number, renderRatio } from './number-format.ts';
-import {
-  type CellResult,
-  countedRuns,
-  describeNoise,
-  isNoisy,
-  type RunResult,
-  ratioOf,
-  type Summary,
-  summarize,
-} from './results.ts';
+import { renderRatio, renderSpread } from './number-format.ts';
+import { type CellResult, countedRuns, describeNoise, isNoisy, type RunResult, ratioOf, summarize } from './results.ts';
 import { WORKLOADS } from './workloads/index.ts';
 
 export function renderReport(cells: readonly CellResult[], environments: readonly Environment[]): string {
@@ -72,7 +63,7 @@ function rowsOf(cell: CellResult, systems: readonly string[]): string[][] {
     return [
       `${cell.label}, ${name}, ${figure.unit}`,
       ...summaries.map((summary, i) => {
-        if (summary !== undefined) return format(summary);
+        if (summary !== undefined) return renderSpread(summary);
         return failuresOf(cell, systems[i]!) > 0 ? '**failed**' : '–';
       }),
       ...ratios,
@@ -95,11 +86,6 @@ function countsOf(cell: CellResult, system: string): string {
     ...(failed > 0 ? [`${failed} **failed**`] : []),
   ];
   return notes.length === 0 ? `${counted}` : `${counted} (${notes.join(', ')})`;
-}
-
-/** Median, and the spread if there were several runs. */
-function format({ median, min, max, runs }: Summary): string {
-  return runs === 1 ? number(median) : `${number(median)} (${number(min)}–${number(max)})`;
 }
 
 /** The largest share of others in these runs, and what was too much. */
