@@ -80,7 +80,8 @@ class FlotillaSystem implements System {
   async start(more: readonly string[] = []): Promise<number> {
     const begin = performance.now();
     const properties = existsSync(join(this.dataDirectory, 'cluster.json')) ? [] : [...this.#properties, ...more];
-    await this.#cluster('start', '--no-console', '--nodes', `${this.#nodes}`, ...properties);
+    const flags = existsSync(join(this.#repository, 'src', 'console')) ? ['--no-console'] : [];
+    await this.#cluster('start', ...flags, '--nodes', `${this.#nodes}`, ...properties);
     return performance.now() - begin;
   }
 
