@@ -63,8 +63,8 @@ export function voterListProblem(
   if (listed === voting) return undefined;
   const risk =
     initial.length === 1
-      ? `only broker ${voting} has a vote, and if its disk is lost, the metadata of the whole cluster is lost`
-      : `brokers ${voting} go on voting`;
+      ? `until it has three brokers only broker ${voting} has a vote, and if its disk is lost, the metadata of the whole cluster is lost`
+      : 'votes move only when brokers are drained or lost';
   return `controller.quorum.voters lists ${listed}, but this cluster was formed by ${voting}, and the list does not change that: ${risk}`;
 }
 

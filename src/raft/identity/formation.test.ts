@@ -129,9 +129,11 @@ describe('voterListProblem()', () => {
   it('says what a list that does not count does not do, and nothing of brokers that moved', () => {
     expect(voterListProblem(VOTERS, [address(3, 1), address(2), address(1)])).toBeUndefined();
     expect(voterListProblem(VOTERS, [address(1)])).toBe(
-      'controller.quorum.voters lists 1, 2, 3, but this cluster was formed by 1, and the list does not change that: only broker 1 has a vote, and if its disk is lost, the metadata of the whole cluster is lost',
+      'controller.quorum.voters lists 1, 2, 3, but this cluster was formed by 1, and the list does not change that: until it has three brokers only broker 1 has a vote, and if its disk is lost, the metadata of the whole cluster is lost',
     );
-    expect(voterListProblem([address(1)], VOTERS)).toMatch(/formed by 1, 2, 3, .*: brokers 1, 2, 3 go on voting$/);
+    expect(voterListProblem([address(1)], VOTERS)).toMatch(
+      /formed by 1, 2, 3, .*: votes move only when brokers are drained or lost$/,
+    );
   });
 });
 
