@@ -56,8 +56,6 @@ export class TestCluster {
   readonly #ports: readonly Ports[];
   readonly #properties: Record<string, string | number | boolean>;
   readonly #instances = new Map<number, BrokerInstance>();
-  /** Brokers that start from now on act like an older version. */
-  highestFeatureLevel: number | undefined;
 
   private constructor(claimed: ClaimedPorts, properties: Record<string, string | number | boolean>) {
     this.#directory = mkdtempSync(join(tmpdir(), 'flotilla-cluster-'));
@@ -77,10 +75,8 @@ export class TestCluster {
     brokers: number,
     properties: Record<string, string | number | boolean> = {},
     prepare: (dataDirectory: string) => void = () => {},
-    highestFeatureLevel?: number,
   ): Promise<TestCluster> {
     const cluster = await TestCluster.create(brokers, properties);
-    cluster.highestFeatureLevel = highestFeatureLevel;
     for (const id of cluster.ids) prepare(cluster.dataDirectory(id));
     await Promise.all(cluster.ids.map((id) => cluster.startBroker(id)));
     await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
@@ -159,7 +155,6 @@ export class TestCluster {
         openStore: (address) =>
           openObjectStore(address, storeSettings(config), { environment: {}, metadataEndpoint: undefined }),
         ...(config['remote.storage.url'] === undefined ? {} : { createRemoteStorage: await openRemoteStorage(config) }),
-        ...(this.highestFeatureLevel === undefined ? {} : { highestFeatureLevel: this.highestFeatureLevel }),
         readKeySet,
         network: new NodeNetwork(log),
         peers: new GrpcPeerNetwork(peers.security, environment.timers, peers.files),

@@ -3,6 +3,8 @@
  * Its captures and markers are slow, so that points meet transactions in every state. In clusters that are restored
  * from it each transaction is whole or not there, and groups are where their output ends.
  */
+
+import { decodePoint } from '../../../src/backup/point.ts';
 import { END_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
@@ -37,6 +39,11 @@ export async function restoredTransactions(seed: number): Promise<void> {
   }
   const topic = startTransactions(old, [{}, OFTEN_COMPACTED, TIERED][seed % 3]!);
   await time.runFor(5_000);
+  // A single topic comes from the newest point, and only an even one promises whole transactions.
+  for (let waitedMs = 0; !isNewestEven(backup.snapshot()!); waitedMs += 100) {
+    if (waitedMs > STEP_MS) throw new Violation('No point is even');
+    await time.runFor(100);
+  }
   const ofTopic = backup.snapshot()!;
   await time.runFor(3_000);
   const ofCluster = backup.snapshot()!;
@@ -53,6 +60,11 @@ export async function restoredTransactions(seed: number): Promise<void> {
       'What is restored can not be read to the end',
     );
   }
+}
+
+function isNewestEven(objects: ReadonlyMap<string, Uint8Array>): boolean {
+  const points = [...objects.keys()].filter((key) => key.includes('/points/')).sort();
+  return decodePoint(objects.get(points.at(-1)!)!).gaps.length === 0;
 }
 
 async function restore({ client }: StoryCluster, topic: string | undefined): Promise<void> {

@@ -80,7 +80,7 @@ export class TransactionalProducer {
   }
 
   /** Does nothing where that is not needed. */
-  async join(partition: number): Promise<number> {
+  async #join(partition: number): Promise<number> {
     if (this.options.isRenewing || this.#joined.has(partition)) return ErrorCode.NONE;
     this.#joined.add(partition);
     return codeOf(await this.#repeat(this.coordinator, this.joinAttempt(partition)));
@@ -101,7 +101,7 @@ export class TransactionalProducer {
   }
 
   async write(partition: number, records: readonly TextRecord[]): Promise<Answer & { readonly baseOffset: number }> {
-    const errorCode = await this.join(partition);
+    const errorCode = await this.#join(partition);
     if (errorCode !== ErrorCode.NONE) return { errorCode, baseOffset: -1 };
     const answer = await this.#repeat(this.route(partition), this.writeAttempt(partition, records), DELIVERY_MS);
     return answer ?? { errorCode: codeOf(answer), baseOffset: -1 };

@@ -181,7 +181,7 @@ export class TransactionalTopic {
   }
 }
 
-export function readPartition(client: VirtualClient, partition: number, isUncommitted = false): Promise<ReadValue[]> {
+function readPartition(client: VirtualClient, partition: number, isUncommitted = false): Promise<ReadValue[]> {
   return new LedgerReader({
     client,
     topic: TRANSACTIONAL,
