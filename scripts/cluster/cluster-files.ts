@@ -128,6 +128,12 @@ export class ClusterFiles {
     return Array.from({ length: this.nodes }, (_, i) => i + 1);
   }
 
+  /** Also of brokers that have left the cluster, whose directories stay until it is wiped. */
+  get storedIds(): number[] {
+    const all = Array.from({ length: NODES_MAX }, (_, i) => i + 1);
+    return all.filter((id) => id <= this.nodes || existsSync(this.propertiesFile(id)));
+  }
+
   /** Brokers that voted on metadata at first: 1, 3 or 5. Those that are added find the cluster there. */
   get voters(): number[] {
     return [1, 2, 3, 4, 5].slice(0, this.#firstNodes >= 5 ? 5 : this.#firstNodes >= 3 ? 3 : 1);

@@ -85,7 +85,7 @@ describe('ClusterFiles', () => {
   it('keeps its first voters when brokers have left', () => {
     plan(5).write();
     ClusterFiles.plan(environment, { nodes: 4, properties: {}, mayShrink: true }).write();
-    expect(plan()).toMatchObject({ ids: [1, 2, 3, 4], voters: [1, 2, 3, 4, 5] });
+    expect(plan()).toMatchObject({ ids: [1, 2, 3, 4], voters: [1, 2, 3, 4, 5], storedIds: [1, 2, 3, 4, 5] });
   });
 
   it('makes a secure cluster once, with keys and passwords for its owner only', () => {

@@ -217,7 +217,7 @@ export async function wipe(): Promise<void> {
   // The locks end with this process.
   await lockAll(files);
   new ConsoleProcess(files).wipe();
-  for (const id of files.ids) rmSync(files.brokerDirectory(id), { recursive: true, force: true });
+  for (const id of files.storedIds) rmSync(files.brokerDirectory(id), { recursive: true, force: true });
   if (files.secure !== undefined) rmSync(files.secure.directory, { recursive: true, force: true });
   rmSync(join(files.directory, 'cluster.json'), { force: true });
   removeIfEmpty(files.directory);
@@ -286,7 +286,7 @@ function runningBrokers(files: ClusterFiles): BrokerProcess[] {
 
 /** The data directories that there are. Throws if a broker that cannot be seen from here uses one. */
 async function lockAll(files: ClusterFiles): Promise<DirectoryLock[]> {
-  const locks = await Promise.all(files.ids.map((id) => new BrokerProcess(files, id).lockData()));
+  const locks = await Promise.all(files.storedIds.map((id) => new BrokerProcess(files, id).lockData()));
   return locks.filter((lock) => lock !== undefined);
 }
 
