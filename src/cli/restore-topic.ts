@@ -35,6 +35,8 @@ interface Found {
   readonly isInBackup: boolean;
   readonly bytes: number;
   readonly behind: number;
+  /** The cluster has transactions, and partitions of the topic or their coordinators are behind in the point. */
+  readonly mayTearTransactions: boolean;
   readonly incomplete: number;
   readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
   readonly holes: readonly Hole[];
@@ -74,6 +76,9 @@ function say(found: Found, source: string): void {
     return print(style('yellow', 'Its records were not in the backup (backup.enable): it is empty'));
   print(`It has everything that was acknowledged before ${time}`);
   if (found.behind > 0) print(style('yellow', `${found.behind} partitions lack what was written last before that`));
+  if (found.mayTearTransactions) {
+    print(style('yellow', 'The point is uneven, so a transaction may be there in part: --as-of takes an earlier one'));
+  }
   if (found.incomplete > 0) {
     const what = `${found.incomplete} partitions begin later than they did: their first records were not uploaded`;
     print(style('yellow', what));

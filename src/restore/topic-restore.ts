@@ -92,6 +92,7 @@ export class TopicRestore {
     const description = {
       isDone: true,
       ...describeTopic(name, point, topic),
+      mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && point.gaps.length > 0),
       bytes,
       configsLeftOut,
       holes: describeHoles(holes, decodeMetadataState(point.metadata)),
