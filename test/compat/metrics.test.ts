@@ -159,6 +159,7 @@ describe('metrics', () => {
     await consumer.disconnect();
     await produce(12);
     await until(async () => (await total('consumer_group_lag')) === 12);
+    expect(await total('consumer_group_offset')).toBe(30);
     expect(await groupLabels()).toContain(`group="measured-group",topic="${TOPIC}",partition="0"`);
   });
 
@@ -356,4 +357,8 @@ const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   'problems',
   // test/compat/raft-tls.test.ts
   'raft_plaintext_links',
+  // test/compat/transactions.test.ts
+  'transactions_open',
+  'transactions_total',
+  'transaction_oldest_age_seconds',
 ]);

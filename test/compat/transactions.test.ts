@@ -213,10 +213,14 @@ describe('tools', () => {
     ]);
     expect(await flotilla('abort', 'hanging')).toContain('Dry run');
     expect([values, await held()]).toEqual([[], [1, 3]]);
+    await expect.poll(() => cluster.total('transaction_oldest_age_seconds'), { timeout: 30_000 }).toBeGreaterThan(0);
+    const decided = await cluster.total('transactions_total');
 
     expect(await flotilla('abort', 'hanging', '--execute')).toContain('Done');
     await until(() => values.length > 0);
     expect([values, await held()]).toEqual([['behind'], [0, 0]]);
+    expect(await cluster.total('transaction_oldest_age_seconds')).toBe(0);
+    expect(await cluster.total('transactions_total')).toBe(decided + 1);
     await expect(hanging.commit()).rejects.toMatchObject({ type: 'INVALID_PRODUCER_EPOCH' });
     await expect(flotilla('abort', 'hanging')).rejects.toThrow('has no open transaction');
     await expect(flotilla('describe', 'nobody')).rejects.toThrow('No coordinator knows');

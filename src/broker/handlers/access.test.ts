@@ -23,7 +23,7 @@ const REQUESTS_PER_VERSION = 12;
 /** Of our own, which have one version and many commands. */
 const COMMANDS = 80;
 const WORDS: RequestVocabulary = {
-  strings: ['t', 'u', 'g', 'h', '1', '', 'status', 'user'],
+  strings: ['t', 'u', 'g', 'h', '1', '', 'status', 'rejects', 'user'],
   // Of no topic: an id tells nobody anything, so whether it exists may be seen.
   uuids: [ZERO_UUID, 'AAAAAAAAAAAAAAAAAAAABg'],
   bytes: [new Uint8Array(0), encodeRecordBatch([{ timestamp: 1 }])],
