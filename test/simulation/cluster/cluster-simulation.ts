@@ -99,6 +99,11 @@ const QUIET_MS = 4_000;
 const STEP_MS = 50;
 /** Nothing hurries in the calm stretch of a long run. */
 const CALM_SCALE = 200;
+/**
+ * A silent channel is given up after half a minute, in which clients of the other partitions would write a gigabyte of
+ * large records. They slow down when the wait gets long.
+ */
+const LONG_WAIT = { afterMs: 2_000, scale: 20 };
 const CALM_STEP_MS = 250;
 const TIMELINE_LINES = 150;
 
@@ -452,7 +457,12 @@ export class ClusterSimulation {
     // Whatever was under way with topics ends.
     await this.#settle(this.#workload.settled(), CONVERGE_MS, 'The administration of topics');
     const probed = this.#workload.probe();
+    const slowDown = this.#time.after(LONG_WAIT.afterMs, () => {
+      if (this.plan.largeRecordBytes > 0) this.#tempo.scale = LONG_WAIT.scale;
+    });
     await this.#settle(probed, CONVERGE_MS, 'A first acknowledgement from every partition after everything healed');
+    slowDown.cancel();
+    this.#tempo.scale = 1;
     this.#log('every partition acknowledges');
     await this.#settle(this.#workload.stop(), CONVERGE_MS, 'The requests of the clients');
     if (this.#compacted !== undefined) {
@@ -473,7 +483,7 @@ export class ClusterSimulation {
       return missing === undefined;
     });
     if (!isComplete) throw new Violation(`Not exported ${EXPORT_MS} ms after everything healed: ${missing}`);
-    await this.#settle(lake.tidyUp(), REPLAY_MS, 'The replay of what was rejected');
+    await this.#settle(lake.tidyUp(core), REPLAY_MS, 'The replay of what was rejected');
     const { effects } = this.#faults;
     const mayLose =
       this.#workload.exportsLater || effects.fullDisk !== undefined || effects.deleteRecords !== undefined;

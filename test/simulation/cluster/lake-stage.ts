@@ -75,9 +75,11 @@ export class LakeStage {
   }
 
   /** Once nothing is missing: what was rejected is tried again, or not. */
-  async tidyUp(): Promise<void> {
-    if (this.#plan.endsReplayed)
-      await Promise.all(this.oracle.rejecting().map((name) => this.#operator.replayAll(name)));
+  async tidyUp(nodes: readonly SimulatedNode[]): Promise<void> {
+    if (!this.#plan.endsReplayed) return;
+    // A topic that stayed deleted has no exporter to ask.
+    const names = this.oracle.rejecting().filter((name) => newestImage(nodes)!.topics.has(name));
+    await Promise.all(names.map((name) => this.#operator.replayAll(name)));
   }
 
   /** Compares tables and topics record by record. `mayLose`: something made it necessary to delete records of `topic` early. */
