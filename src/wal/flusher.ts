@@ -51,7 +51,8 @@ export class Flusher {
   #seed: number;
   #nextLsn: number;
   #open: FlushBuffer | undefined;
-  readonly #closed: { buffer: FlushBuffer; segment: Segment }[] = [];
+  #openedMs = 0;
+  readonly #closed: { buffer: FlushBuffer; segment: Segment; openedMs: number }[] = [];
   readonly #idle: FlushBuffer[] = [];
   /** The frame being written: where it begins in the open flush, −1 if there is none, and the length of its body. */
   #frameAt = -1;
@@ -196,6 +197,7 @@ export class Flusher {
     const position = this.#position;
     buffer.open({ segment, position, extentMax: segment.sizeBytes - position }, this.#nextLsn);
     this.#open = buffer;
+    this.#openedMs = this.#options.clock.monotonicMs();
   }
 
   #roll(extentBytes: number): void {
@@ -211,7 +213,7 @@ export class Flusher {
     const buffer = this.#open;
     if (buffer === undefined) return;
     this.#open = undefined;
-    this.#closed.push({ buffer, segment: this.#segment });
+    this.#closed.push({ buffer, segment: this.#segment, openedMs: this.#openedMs });
     this.#position = buffer.position + flushExtent(buffer.payloadLength);
     // A full flush need not wait for a request.
     if (this.#running === undefined) this.#start();
@@ -244,14 +246,15 @@ export class Flusher {
       assert(this.#frameAt < 0, 'A flush begins between frames');
       this.#open = undefined;
       this.#position = buffer.position + flushExtent(buffer.payloadLength);
-      this.#closed.push({ buffer, segment: this.#segment });
+      this.#closed.push({ buffer, segment: this.#segment, openedMs: this.#openedMs });
     }
     const next = this.#closed.shift();
     if (next === undefined) return;
     this.#emptyWanted = false;
     this.#runningSinceMs = this.#waitingSinceMs ?? this.#options.clock.monotonicMs();
-    // What was requested beyond this flush goes on waiting from now.
-    this.#waitingSinceMs = next.buffer.lastLsn < this.#requestedLsn ? this.#runningSinceMs : undefined;
+    // What was requested beyond this flush is no older than the next one: a disk that is always behind does not stall.
+    const restSinceMs = Math.max(this.#runningSinceMs, this.#closed[0]?.openedMs ?? this.#openedMs);
+    this.#waitingSinceMs = next.buffer.lastLsn < this.#requestedLsn ? restSinceMs : undefined;
     this.#running = this.#run(next.buffer, next.segment);
   }
 

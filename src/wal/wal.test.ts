@@ -123,6 +123,26 @@ describe('Wal', () => {
     expect((await readAll(fixture, again, R2)).map(plain)).toEqual(makeEntries(1, 10).map(plain));
   });
 
+  it('says how long the oldest request waits, not for how long there have been some', async () => {
+    const fixture = new WalFixture({ bytesLimit: 4096 * 1024 });
+    const wal = await fixture.open();
+    wal.createReplica(R1, new Uint8Array());
+    const waiting: { readonly lsn: number; readonly atMs: number }[] = [];
+    for (let index = 1; index <= 30; index++) {
+      // Each takes a flush of its own.
+      waiting.push({
+        lsn: wal.appendEntries(R1, makeEntries(index, 1, { bytes: 12_000 }), hint),
+        atMs: fixture.time.now,
+      });
+      wal.flush();
+      if (waiting.length < 5) continue;
+      const { lsn } = waiting.shift()!;
+      await fixture.time.runUntilTrue(() => wal.flushedLsn >= lsn);
+      const oldest = waiting.find((request) => request.lsn > wal.flushedLsn)!;
+      expect(wal.oldestFlushWaitMs()).toBeCloseTo(fixture.time.now - oldest.atMs);
+    }
+  });
+
   it('takes entries that are larger than its segments, and opens with smaller segments than they were written in', async () => {
     const fixture = new WalFixture({ cacheBytes: 0, segmentBytes: 64 * 1024 });
     const sizes = [100, 15 * 1024, 16 * 1024, 17 * 1024, 63 * 1024, 64 * 1024, 200 * 1024, 100, 500 * 1024];
