@@ -64,7 +64,9 @@ export class LeaderLanes {
     const connection = await openConnection(this.#lanes[0]!.endpoint);
     try {
       const { leaders } = await requestLeaders(connection, this.#topic);
-      await this.#assign({ leaders });
+      // One without a leader stays where it was, and its next refusal asks again.
+      const before = this.#lanes.flatMap(({ endpoint, partitions }) => partitions.map((at) => [at, endpoint] as const));
+      await this.#assign({ leaders: new Map([...before, ...leaders]) });
     } finally {
       connection.close();
     }
