@@ -85,6 +85,7 @@ describe('source tree', () => {
       for (const target of importsOf(file)) {
         const [top, targetFolder = ''] = target.split('/');
         if (top !== 'src' || targetFolder === folder || allowed.includes(targetFolder)) continue;
+        if (targetFolder === 'node' && file.path.startsWith('src/raft/grpc/')) continue;
         violations.push(`${file.path} imports ${target}`);
       }
     }

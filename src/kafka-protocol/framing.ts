@@ -12,6 +12,9 @@ export const FRAME_BYTES_MAX_DEFAULT = 100 * 1024 * 1024;
 /** An allocation of this size costs address space until it is written to; most frames fit and are then copied once. */
 const RESERVE_BYTES_FIRST = 1024 * 1024;
 const SIZE_BYTES = 4;
+/** Less is rather read together with what follows it. */
+const SPACE_BYTES_MIN = 16 * 1024;
+const NOTHING = Buffer.alloc(0);
 
 export class FrameParser {
   /** For frames that begin from now on. */
@@ -21,7 +24,7 @@ export class FrameParser {
   #sizeFieldLength = 0;
   /** Size of the frame that is being gathered; −1 between frames. */
   #frameSize = -1;
-  #gathered: Buffer = Buffer.alloc(0);
+  #gathered: Buffer = NOTHING;
   #gatheredLength = 0;
 
   constructor(frameBytesMax = FRAME_BYTES_MAX_DEFAULT) {
@@ -31,6 +34,12 @@ export class FrameParser {
   /** Bytes of an unfinished frame that are held until the rest arrives. */
   get pendingBytes(): number {
     return this.#sizeFieldLength + this.#gatheredLength;
+  }
+
+  /** Where the next bytes of a large frame go. A chunk that was put at its beginning is not copied. */
+  get space(): Uint8Array | undefined {
+    const isLarge = this.#gathered.length - this.#gatheredLength >= SPACE_BYTES_MIN;
+    return isLarge ? this.#gathered.subarray(this.#gatheredLength) : undefined;
   }
 
   /**
@@ -54,7 +63,7 @@ export class FrameParser {
       at += missing;
       const frame = this.#gatheredLength === 0 ? part : this.#gather(part);
       this.#frameSize = -1;
-      this.#gathered = Buffer.alloc(0);
+      this.#gathered = NOTHING;
       this.#gatheredLength = 0;
       emit(frame);
     }
@@ -85,7 +94,9 @@ export class FrameParser {
       larger.set(this.#gathered.subarray(0, this.#gatheredLength));
       this.#gathered = larger;
     }
-    this.#gathered.set(part, this.#gatheredLength);
+    const { buffer, byteOffset } = this.#gathered;
+    const isInPlace = part.buffer === buffer && part.byteOffset === byteOffset + this.#gatheredLength;
+    if (!isInPlace) this.#gathered.set(part, this.#gatheredLength);
     this.#gatheredLength = length;
     return this.#gathered.subarray(0, length);
   }

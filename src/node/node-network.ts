@@ -18,8 +18,8 @@ export class NodeNetwork implements Network {
 
   async listen({ host, port, tls }: ListenerAddress, accept: (socket: Socket) => void): Promise<Listener> {
     const acceptor = tls === undefined ? undefined : await TlsAcceptor.open(tls, this.#log);
-    const options = { noDelay: true, keepAlive: true, pauseOnConnect: acceptor !== undefined };
-    const server = createServer(options, (socket) => accept(new NodeSocket(socket, acceptor)));
+    const options = { noDelay: true, keepAlive: true, pauseOnConnect: true };
+    const server = createServer(options, (socket) => accept(NodeSocket.accepted(socket, acceptor)));
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen({ port, backlog: BACKLOG, ...(host === '' ? {} : { host }) }, () => {
@@ -72,7 +72,7 @@ export function connectSocket(
     socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
       socket.off('error', reject);
       socket.setTimeout(0, giveUp);
-      resolve(new NodeSocket(socket));
+      resolve(NodeSocket.connected(socket));
     });
   });
 }

@@ -3,26 +3,47 @@
  *
  * Writes of one turn are corked into one writev: when a flush commits a hundred requests of a connection, their answers leave in one system call.
  */
-import type { Socket as TcpSocket } from 'node:net';
+import type { OnReadOpts, Socket as TcpSocket } from 'node:net';
 import type { PeerCertificate, Socket, SocketHandlers } from '../std/network.ts';
+import { readInto } from './read-into.ts';
 import type { TlsAcceptor } from './tls/tls-acceptor.ts';
 
 const NO_HANDLERS: SocketHandlers = { data() {}, closed() {} };
+/** Shared by all sockets: what was read into it is copied before the next read. */
+const SHARED_SPACE = Buffer.allocUnsafeSlow(64 * 1024);
 
 export class NodeSocket implements Socket {
   readonly remoteAddress: string;
   handlers: SocketHandlers = NO_HANDLERS;
   certificate: PeerCertificate | undefined;
-  readonly secure: Socket['secure'];
+  secure: Socket['secure'];
   #socket: TcpSocket;
   #corked = false;
+  #isPaused = false;
+  /** Its bytes come by {@link #onread}. */
+  #readsInPlace = false;
 
-  /** With `acceptor` nothing is read before {@link secure}. */
-  constructor(socket: TcpSocket, acceptor?: TlsAcceptor) {
+  private constructor(socket: TcpSocket) {
     this.#socket = socket;
     this.remoteAddress = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
-    if (acceptor === undefined) this.#listenTo(socket);
-    else this.secure = this.#secureWith(acceptor);
+  }
+
+  static connected(socket: TcpSocket): NodeSocket {
+    const connected = new NodeSocket(socket);
+    connected.#listenTo(socket);
+    return connected;
+  }
+
+  /** `socket` comes from a server with `pauseOnConnect`. With `acceptor` nothing is read before {@link secure}. */
+  static accepted(socket: TcpSocket, acceptor: TlsAcceptor | undefined): NodeSocket {
+    const accepted = new NodeSocket(socket);
+    if (acceptor !== undefined) accepted.secure = accepted.#secureWith(acceptor);
+    else {
+      accepted.#socket = readInto(socket, accepted.#onread());
+      accepted.#readsInPlace = accepted.#socket !== socket;
+      accepted.#listenTo(accepted.#socket);
+    }
+    return accepted;
   }
 
   write(pieces: readonly Uint8Array[], written: () => void): void {
@@ -41,10 +62,13 @@ export class NodeSocket implements Socket {
   }
 
   pause(): void {
-    this.#socket.pause();
+    this.#isPaused = true;
+    // It would stop reading at once, and so not notice a client that leaves without another word.
+    if (!this.#readsInPlace) this.#socket.pause();
   }
 
   resume(): void {
+    this.#isPaused = false;
     this.#socket.resume();
   }
 
@@ -54,6 +78,17 @@ export class NodeSocket implements Socket {
 
   destroy(): void {
     this.#socket.destroy();
+  }
+
+  #onread(): OnReadOpts {
+    return {
+      buffer: () => this.handlers.space ?? SHARED_SPACE,
+      callback: (length, space) => {
+        const chunk = space.subarray(0, length);
+        this.handlers.data(space === SHARED_SPACE ? Buffer.from(chunk) : chunk);
+        return !this.#isPaused;
+      },
+    };
   }
 
   #listenTo(socket: TcpSocket): void {

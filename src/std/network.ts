@@ -8,6 +8,8 @@ import type { TlsSettings } from './tls-settings.ts';
 
 export interface SocketHandlers {
   data(chunk: Uint8Array): void;
+  /** Where the next bytes belong. A socket may read them there; the next chunk is then a view of its beginning. */
+  readonly space?: Uint8Array | undefined;
   /** The connection is gone, for whatever reason; called exactly once. */
   closed(): void;
 }

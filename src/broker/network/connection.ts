@@ -147,6 +147,10 @@ export class ClientConnection implements SocketHandlers {
     return this.#parser.pendingBytes;
   }
 
+  get space(): Uint8Array | undefined {
+    return this.#parser.space;
+  }
+
   noteDenial({ handler, clientId }: InFlightRequest, right: Right, name: string | undefined): void {
     const { principal, clientHost, listener } = this;
     this.#environment.onDenied({ principal, clientHost, listener, clientId, api: handler.api.name, right, name });

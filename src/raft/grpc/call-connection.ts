@@ -1,6 +1,6 @@
 /**
- * Runs a gRPC call over a TCP or TLS connection of its own, which can be dropped at once, whatever a stalled peer still has queued. Large messages are read straight into their own memory where Node
- * offers that: on connections that were made from here, without TLS.
+ * Runs a gRPC call over a TCP or TLS connection of its own, which can be dropped at once, whatever a stalled peer still has queued. Without TLS, large messages are read straight into
+ * their own memory.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -37,7 +37,7 @@ export class CallConnection {
   /** Nothing more will come. Called once, unless {@link destroy} came first. */
   onEnd: (status: CallStatus) => void = () => this.destroy();
 
-  /** `connect` gives the socket; if it makes one, it passes the option on. */
+  /** `connect` gives the socket, which uses the option if it can. */
   constructor(connect: (onread: OnReadOpts) => Socket, timers: Timers) {
     this.#timers = timers;
     this.#call = new GrpcCall(

@@ -18,6 +18,7 @@ import {
   isForBroker,
   type PeerSecurity,
   refuseListenHost,
+  type TakeSocket,
 } from './peer-security.ts';
 import { decodeHelloRequest, encodeHelloResponse, HELLO_PATH, LINK_PATH } from './peer-service.ts';
 
@@ -38,11 +39,8 @@ export class PeerEndpoint {
   constructor(security: PeerSecurity, timers: Timers) {
     this.security = security;
     this.#timers = timers;
-    this.#server = createPeerServer(security, timers, (socket) => this.#accept(socket));
-    this.#server.on('connection', (socket: Socket) => {
-      this.#accepted.add(socket);
-      socket.on('close', () => this.#accepted.delete(socket));
-    });
+    this.#server = createPeerServer(security, timers, (take) => this.#accept(take));
+    this.#server.on('connection', (socket: Socket) => this.#closeAtEnd(socket));
   }
 
   /** Listens; `port` 0 takes a free one. Resolves with the port. Rejects where {@link refuseListenHost} has a reason, or the port is taken. */
@@ -78,8 +76,15 @@ export class PeerEndpoint {
     for (const socket of this.#accepted) socket.destroy();
   }
 
-  #accept(socket: Socket): void {
-    const connection = new CallConnection(() => socket, this.#timers);
+  #closeAtEnd(socket: Socket): Socket {
+    // One whose connection has moved to another socket never says that it closed.
+    if (socket.destroyed || this.#accepted.has(socket)) return socket;
+    this.#accepted.add(socket);
+    return socket.on('close', () => this.#accepted.delete(socket));
+  }
+
+  #accept(take: TakeSocket): void {
+    const connection = new CallConnection((onread) => this.#closeAtEnd(take(onread)), this.#timers);
     connection.onOpened = (path) => {
       if (path === LINK_PATH) this.onLink(new ChannelStream(connection));
       else if (path === HELLO_PATH) connection.onMessage = (message) => this.#answerHello(connection, message);

@@ -9,7 +9,10 @@ import { createPeerServer, type PeerSecurity } from './peer-security.ts';
 /** A Raft port that echoes what brokers say. */
 async function listen(security: PeerSecurity = {}) {
   const time = new SimulatedTime();
-  const server = createPeerServer({ tls: BROKER_TLS, ...security }, time, (socket) => socket.pipe(socket));
+  const server = createPeerServer({ tls: BROKER_TLS, ...security }, time, (take) => {
+    const socket = take({ buffer: Buffer.alloc(0), callback: () => expect.unreachable() });
+    socket.pipe(socket);
+  });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
   const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };

@@ -13,6 +13,7 @@ import {
   type TLSSocket,
   connect as tlsConnect,
 } from 'node:tls';
+import { readInto } from '../../node/read-into.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { HostPort } from '../transport.ts';
 import { Strangers } from './strangers.ts';
@@ -72,15 +73,21 @@ export function isForBroker(certificate: X509Certificate, hosts: Iterable<string
   );
 }
 
+/** Gives the socket of a connection, once. Only where no TLS is configured does it use `onread`. */
+export type TakeSocket = (onread: OnReadOpts) => Socket;
+
 /** Calls `accept` for each connection; with TLS, once the peer showed a certificate that the CA vouches for. */
-export function createPeerServer(security: PeerSecurity, timers: Timers, accept: (socket: Socket) => void): Server {
+export function createPeerServer(security: PeerSecurity, timers: Timers, accept: (take: TakeSocket) => void): Server {
   const { tls, tlsMode = 'required', tlsOptions, onStranger = () => {} } = security;
-  if (tls === undefined) return createServer({ noDelay: true }, accept);
+  if (tls === undefined) {
+    const options = { noDelay: true, pauseOnConnect: true };
+    return createServer(options, (socket) => accept((onread) => readInto(socket, onread)));
+  }
   const strangers = new Strangers(timers);
   const options = { requestCert: true, ALPNProtocols: ALPN_PROTOCOLS, ...tlsOptions };
   const letIn = (socket: Socket): void => {
     strangers.forget(socket);
-    accept(socket);
+    accept(() => socket);
   };
   // It never listens. Node verifies certificates only for sockets that a server of its own has taken.
   const secured = createTlsServer({ noDelay: true, ...options, ...keysOf(tls) }, letIn);

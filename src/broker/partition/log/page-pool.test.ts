@@ -21,3 +21,9 @@ it('gives up the pages of an earlier load for those of another size', () => {
   reused(pool, 10, 100);
   expect(reused(pool, 20, 50)).toBe(20);
 });
+
+it('gives a page of a similar size rather than a new one, but none that is too small or twice as large', () => {
+  const pool = new PagePool(1000);
+  for (const sizeBytes of [50, 80, 120, 200]) pool.giveBack(new Uint8Array(sizeBytes));
+  expect([1, 2, 3].map(() => pool.take(100, 60).length)).toEqual([80, 120, 100]);
+});

@@ -9,12 +9,12 @@ export class PagePool {
     this.#bytesMax = bytesMax;
   }
 
-  /** Its content is undefined. */
-  take(sizeBytes: number): Uint8Array {
-    const page = this.#pages.get(sizeBytes)?.pop();
-    if (page === undefined) return Buffer.allocUnsafeSlow(sizeBytes);
-    this.#bytes -= sizeBytes;
-    return page;
+  /**
+   * A page of `sizeBytes`; or, rather than a new one, another of `bytesMin` up to twice `sizeBytes`: what partitions ask
+   * for changes all the time with their number. Its content is undefined.
+   */
+  take(sizeBytes: number, bytesMin = sizeBytes): Uint8Array {
+    return this.#pop(sizeBytes) ?? this.#popBetween(bytesMin, 2 * sizeBytes) ?? Buffer.allocUnsafeSlow(sizeBytes);
   }
 
   /** A full pool drops other sizes first: they change with the load, and those of an earlier one must make room. */
@@ -34,6 +34,19 @@ export class PagePool {
       sizeBytes = size;
       mostBytes = size * length;
     }
-    this.take(sizeBytes);
+    this.#pop(sizeBytes);
+  }
+
+  #pop(sizeBytes: number): Uint8Array | undefined {
+    const page = this.#pages.get(sizeBytes)?.pop();
+    if (page !== undefined) this.#bytes -= sizeBytes;
+    return page;
+  }
+
+  #popBetween(bytesMin: number, bytesBelow: number): Uint8Array | undefined {
+    for (const [size, { length }] of this.#pages) {
+      if (length > 0 && size >= bytesMin && size < bytesBelow) return this.#pop(size);
+    }
+    return undefined;
   }
 }

@@ -204,7 +204,8 @@ export class TailCache {
     if (sizeBytes > PAGE_BYTES_MAX) return Buffer.allocUnsafeSlow(sizeBytes);
     const shareBytes = this.budgetBytes / this.#owners.size / PAGES_PER_OWNER;
     const wantedBytes = Math.min(this.#pageBytesMax, previousPageBytes * 2, shareBytes);
-    return this.#free.take(pageClassOf(Math.max(PAGE_BYTES_MIN, sizeBytes, wantedBytes)));
+    const pageBytes = pageClassOf(Math.max(PAGE_BYTES_MIN, sizeBytes, wantedBytes));
+    return this.#free.take(pageBytes, Math.max(sizeBytes, pageBytes / 2));
   }
 }
 
