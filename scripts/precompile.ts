@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CompiledProgram } from '../src/node/compiled-program.ts';
-import { tuneGarbageCollector } from '../src/node/garbage-collector.ts';
 import { untilFirstRecord } from './bench/first-record.ts';
 import { parseEndpoints } from './bench/raw-client.ts';
 import { ClusterFiles } from './cluster/cluster-files.ts';
@@ -36,7 +35,6 @@ setTimeout(() => {
   problem = `it took more than ${LIMIT_MS / 1000} s`;
   process.exit();
 }, LIMIT_MS);
-tuneGarbageCollector();
 const environment = { FLOTILLA_DIR: directory, FLOTILLA_PORT: `${await findFreePort(NODES)}` };
 const cluster = ClusterFiles.plan(environment, { nodes: NODES, properties: { 'log.level': 'error' } });
 cluster.write();

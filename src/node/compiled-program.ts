@@ -23,7 +23,7 @@ export class CompiledProgram {
   readonly #source: Buffer;
   readonly #script: Script;
 
-  /** Throws if there is no file at `path`. The bytecode depends on V8's flags: those that the program sets are to be set before. */
+  /** Throws if there is no file at `path`. The bytecode depends on V8's flags: the program sets its own afterwards. */
   constructor(path: string) {
     this.#path = path;
     this.#source = readFileSync(path);
