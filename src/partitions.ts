@@ -173,6 +173,7 @@ export class Partitions {
       log: machine.log,
       intervalMs: config['log.cleaner.backoff.ms'],
       tableBytes: config['log.cleaner.dedupe.buffer.size'],
+      entriesApplied: () => groups.metrics.entriesApplied,
       bytesPerSecond: config['log.cleaner.io.max.bytes.per.second'],
       partitions: () => this.#open,
       replicas: () => Array.from(this.#byStateMachine.values(), ({ groupId, machine }) => [groupId, machine] as const),

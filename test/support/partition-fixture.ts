@@ -21,6 +21,8 @@ import { Pace } from '../../src/std/pace.ts';
 import { SimulatedTime } from '../simulation/simulated-clock.ts';
 import { SimulatedDisk } from '../simulation/simulated-disk.ts';
 
+const COMPACTION_ROUNDS_MAX = 500;
+
 export interface TestBatch {
   readonly records?: number;
   readonly valueBytes?: number;
@@ -101,12 +103,17 @@ export class PartitionFixture {
     const { machine, time } = this;
     const task = machine.compactionTask();
     if (task === undefined) return true;
+    let rounds = 0;
     const tools = {
       timers: time,
       pace: new Pace({ clock: time, timers: time }, 1e12),
       tableBytes,
       counters: { readBytes: 0, removedBytes: 0 },
-      newSecret: () => new Uint8Array(16),
+      recordPriceBytes: () => 0,
+      newSecret: () => {
+        if (++rounds > COMPACTION_ROUNDS_MAX) throw new Error('A compaction does not come to its end');
+        return new Uint8Array(16);
+      },
       isStopped: () => false,
     };
     const isDone = await time.settle(cleanLog(machine.log, task, tools));

@@ -26,8 +26,6 @@ import { KeyTable } from './key-table.ts';
 const READ_BYTES = 128 * 1024;
 /** Records looked at before others have their turn. */
 const RECORDS_AT_A_TIME = 128;
-/** What a record counts for the pace beside its size: else small or well compressed ones would take a whole core. */
-const RECORD_PACE_BYTES = 128;
 
 export interface CleaningTask {
   /** Below, only the last record of a key stays. */
@@ -51,6 +49,8 @@ export interface CleaningTools {
   /** log.cleaner.dedupe.buffer.size */
   readonly tableBytes: number;
   readonly counters: CleaningCounters;
+  /** What a record counts for the pace beside its size. */
+  recordPriceBytes(): number;
   /** For one table. */
   newSecret(): Uint8Array;
   isStopped(): boolean;
@@ -234,7 +234,7 @@ class LogCleaning {
 
   async #pause(): Promise<void> {
     this.#records = 0;
-    await this.#tools.pace.take(RECORDS_AT_A_TIME * RECORD_PACE_BYTES);
+    await this.#tools.pace.take(RECORDS_AT_A_TIME * this.#tools.recordPriceBytes());
     await new Promise<void>((resolve) => this.#tools.timers.soon(resolve));
   }
 }

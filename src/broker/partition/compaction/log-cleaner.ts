@@ -18,6 +18,7 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { otherBrokers } from '../scrub/partition-repair.ts';
 import { type CleaningCounters, type CleaningTask, cleanLog } from './clean-log.ts';
 import type { CompactedReplica, PartitionCompaction } from './partition-compaction.ts';
+import { RecordPrice } from './record-price.ts';
 
 const SERVICE = 'partition.compacted';
 const VERSION = 0;
@@ -46,6 +47,8 @@ export interface LogCleanerOptions {
   readonly tableBytes: number;
   /** log.cleaner.io.max.bytes.per.second */
   readonly bytesPerSecond: number;
+  /** By all replicas of the broker, so far. */
+  readonly entriesApplied: () => number;
   partitions(): Iterable<LedPartition>;
   replicas(): Iterable<readonly [GroupId, CleanedReplica]>;
   replicaOf(group: GroupId): CleanedReplica | undefined;
@@ -68,6 +71,7 @@ export class LogCleaner {
   readonly metrics: CleanerMetrics = { runs: 0, readBytes: 0, removedBytes: 0 };
   readonly #options: LogCleanerOptions;
   readonly #pace: Pace;
+  readonly #price: RecordPrice;
   #timer: TimerHandle | undefined;
   #isStopped = false;
   /** Since when some replica here has waited for its turn all the time; undefined: none does. */
@@ -76,6 +80,7 @@ export class LogCleaner {
   constructor(options: LogCleanerOptions) {
     this.#options = options;
     this.#pace = new Pace(options.environment, options.bytesPerSecond);
+    this.#price = new RecordPrice(options.environment.clock, options.entriesApplied);
     options.groups.serve(SERVICE, (_, question) => Promise.resolve(this.#answer(question)));
   }
 
@@ -124,6 +129,7 @@ export class LogCleaner {
       const isDone = await cleanLog(replica.log, task, {
         timers,
         pace: this.#pace,
+        recordPriceBytes: () => this.#price.bytes(this.behindMs),
         tableBytes,
         counters: this.metrics,
         newSecret: () => random.bytes(SECRET_BYTES),
