@@ -35,6 +35,45 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     replace: 'generation: Math.max(',
   },
   {
+    name: 'compacted-file-removed-early',
+    bug: 'A file that was compacted goes while the checkpoint that a crash falls back to still names it',
+    ...STORY,
+    file: 'src/broker/partition/log/log-files.ts',
+    find: 'const fromCheckpoint = this.#checkpoints + 1;',
+    replace: 'const fromCheckpoint = this.#checkpoints;',
+    also: [
+      {
+        file: 'src/broker/partition/log/segmented-log.ts',
+        find: 'this.#segments.splice(at, segments.length, compacted);',
+        replace:
+          'this.#segments.splice(at, segments.length, compacted);\nqueueMicrotask(() => this.removeObsoleteSoon());',
+      },
+    ],
+  },
+  {
+    name: 'round-begins-again-at-gap',
+    bug: 'A round of compaction ends with its last record, so that a gap behind it is never passed (KAFKA-8764)',
+    ...CLEANING,
+    find: 'if (end > from || from >= to) return { table, to: end };',
+    replace: 'if (end > from || from >= to) return { table, to: Math.min(end, reached) };',
+    also: [
+      { file: CLEANING.file, find: 'let end = to;', replace: 'let end = to;\nlet reached = from;' },
+      {
+        file: CLEANING.file,
+        find: 'if (aborted.has(batch, at)) return true;',
+        replace: 'reached = storedNextOffset(batch, at);\nif (aborted.has(batch, at)) return true;',
+      },
+    ],
+  },
+  {
+    name: 'any-gap-is-compaction',
+    bug: 'A damaged offset is taken for a gap that compaction left, also where nothing is compacted yet',
+    ...STORY,
+    file: 'src/broker/partition/log/segment-reader.ts',
+    find: '(baseOffset > offset && baseOffset <= gapsTo)',
+    replace: 'baseOffset > offset',
+  },
+  {
     name: 'full-key-table-ends-compaction',
     bug: 'Keys that find no room in the table are taken for unique',
     ...CLEANING,

@@ -5,6 +5,7 @@
  */
 import { COMPACTION_FEATURE_LEVEL } from '../../../src/broker/partition/compaction/compaction-state.ts';
 import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
+import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import {
   encodeEndTransactions,
   encodeTransactionalHeader,
@@ -21,6 +22,8 @@ import { SimulatedTime } from '../simulated-clock.ts';
 const STEPS = 120;
 const KEYS = 40;
 const TABLE_BYTES = 16 * 24;
+/** Of the base offset of a batch, one that is 0 in this story. */
+const OFFSET_BYTE = 5;
 const PRODUCER = { producerId: 1, producerEpoch: 0 };
 const EAGER = { dirtyShareMin: 0, lagMinMs: 0, lagMaxMs: 0, deleteRetentionMs: 0 };
 
@@ -58,6 +61,21 @@ class Replica extends PartitionFixture {
     }
     await this.makeDurable(this.machine.installCatchUp({ index: source.index, term: source.term, pieces }));
     await this.time.settle(source.close());
+  }
+
+  /** No checksum covers the offset of a batch. Where nothing is compacted yet, one that is too high is not a gap. */
+  async meetDamagedOffset(): Promise<void> {
+    const { log } = this.machine;
+    const segment = log.segments.find(
+      ({ baseOffset, gapsTo, writtenBytes }) => writtenBytes > 0 && baseOffset >= gapsTo,
+    );
+    if (segment === undefined) return;
+    const flip = (): void => this.platter.flipBit(segment.logPath, OFFSET_BYTE, 0);
+    flip();
+    const reading = log.readFile(segment, segment.baseOffset, 1, segment.writtenBytes);
+    const outcome = await this.time.settle(reading).catch((error: unknown) => error);
+    if (!(outcome instanceof PartitionDamageError)) throw new Violation('A batch with a damaged offset was served');
+    flip();
   }
 
   async check(committed: readonly Upsert[]): Promise<void> {
@@ -147,6 +165,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
       else if (random.chance(0.6)) replica.follow(entries);
       if (random.chance(0.6)) await replica.compact(TABLE_BYTES);
       if (random.chance(0.4)) await replica.makeDurable();
+      if (random.chance(0.05)) await replica.meetDamagedOffset();
       await replica.check(history.committed);
     }
     if (random.chance(0.3)) await random.pick(replicas).losePower(random);

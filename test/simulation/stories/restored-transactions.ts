@@ -4,7 +4,9 @@
  * from it each transaction is whole or not there, and groups are where their output ends.
  */
 
-import { decodePoint } from '../../../src/backup/point.ts';
+import { decodePoint, encodePoint } from '../../../src/backup/point.ts';
+import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../src/broker/transactions/transaction-coordinator.ts';
 import { END_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
@@ -53,7 +55,10 @@ export async function restoredTransactions(seed: number): Promise<void> {
     const heir = new StoryCluster(seed + 1, undefined, TRANSACTION_PROPERTIES);
     for (const [key, content] of objects) heir.backups.change(key, content);
     await heir.form();
-    await heir.settle(restore(heir, only), STEP_MS, 'The backup is not restored');
+    if (only !== undefined) await heir.settle(expectWarning(heir, objects), STEP_MS, 'The backup is not checked');
+    const restored = ask(heir, only === undefined ? 'start' : 'startTopic', only);
+    const { mayTearTransactions } = await heir.settle(restored, STEP_MS, 'The backup is not restored');
+    if (mayTearTransactions === true) throw new Violation('An even point is said to tear transactions');
     await heir.settle(
       topic.readRestored(heir.client, only === undefined),
       STEP_MS,
@@ -62,22 +67,41 @@ export async function restoredTransactions(seed: number): Promise<void> {
   }
 }
 
-function isNewestEven(objects: ReadonlyMap<string, Uint8Array>): boolean {
-  const points = [...objects.keys()].filter((key) => key.includes('/points/')).sort();
-  return decodePoint(objects.get(points.at(-1)!)!).gaps.length === 0;
+function newestPoint(objects: ReadonlyMap<string, Uint8Array>) {
+  const key = [...objects.keys()]
+    .filter((each) => each.includes('/points/'))
+    .sort()
+    .at(-1)!;
+  return { key, point: decodePoint(objects.get(key)!) };
 }
 
-async function restore({ client }: StoryCluster, topic: string | undefined): Promise<void> {
+function isNewestEven(objects: ReadonlyMap<string, Uint8Array>): boolean {
+  return newestPoint(objects).point.gaps.length === 0;
+}
+
+/** For a moment the newest point says that a partition of the topic, or of its coordinators, was not reached. */
+async function expectWarning(heir: StoryCluster, objects: ReadonlyMap<string, Uint8Array>): Promise<void> {
+  const { key, point } = newestPoint(objects);
+  const name = heir.random.pick([TRANSACTIONAL, TRANSACTION_STATE_TOPIC]);
+  const { topicId } = decodeMetadataState(point.metadata).topics.get(name)!;
+  const gaps = [{ topicId, partition: 0, completeUntilMs: 0, reason: 'It has no leader that answers' }];
+  heir.backups.change(key, encodePoint({ ...point, gaps }));
+  const { mayTearTransactions } = await ask(heir, 'checkTopic', TRANSACTIONAL);
+  if (mayTearTransactions !== true) throw new Violation(`Nobody is warned of a point that is uneven in ${name}`);
+  heir.backups.change(key, objects.get(key)!);
+}
+
+async function ask(
+  { client }: StoryCluster,
+  command: 'start' | 'startTopic' | 'checkTopic',
+  topic: string | undefined,
+): Promise<{ readonly mayTearTransactions?: boolean }> {
   const options = Buffer.from(JSON.stringify({ from: 's3://backups', topic }));
   for (;;) {
-    const answer = await client.ask(
-      restoreApi,
-      0,
-      { command: topic === undefined ? 'start' : 'startTopic', options },
-      STEP_MS,
-    );
+    const answer = await client.ask(restoreApi, 0, { command, options }, STEP_MS);
     if (answer?.errorCode === ErrorCode.INVALID_REQUEST) throw new Violation(`${answer.errorMessage}`);
-    if (answer?.errorCode === ErrorCode.NONE && JSON.parse(Buffer.from(answer.result).toString()).isDone) return;
+    const result = answer?.errorCode === ErrorCode.NONE ? JSON.parse(Buffer.from(answer.result).toString()) : undefined;
+    if (result?.isDone) return result;
     client.switchBroker();
   }
 }
