@@ -15,6 +15,10 @@ export class Pace {
     this.#bytesPerSecond = typeof bytesPerSecond === 'number' ? () => bytesPerSecond : bytesPerSecond;
   }
 
+  get bytesPerSecond(): number {
+    return this.#bytesPerSecond();
+  }
+
   /** Resolves when those who asked before have had their time; in the order of calls. */
   async take(sizeBytes: number): Promise<void> {
     const { clock, timers } = this.#environment;

@@ -13,6 +13,9 @@ import type { LogCut, SegmentedLog } from './log/segmented-log.ts';
 import { storedBaseOffset } from './log/stored-batch.ts';
 import { encodePartitionState } from './partition-checkpoint.ts';
 
+/** A throttled catch-up goes in small steps: clients wait behind each at both ends, however far apart they are. */
+const STEPS_PER_SECOND = 100;
+
 export class PartitionCatchUpSource implements CatchUpSource {
   readonly index: LogIndex;
   readonly term: Term;
@@ -86,9 +89,11 @@ export class PartitionCatchUpSource implements CatchUpSource {
       const offset = Math.max(this.#nextOffset, part.description.baseOffset);
       try {
         const { segment, description } = part;
-        const read = await this.#log.readFile(segment, offset, PIECE_BODY_BYTES_MAX, description.sizeBytes);
+        const { catchUpPace } = this.#resources;
+        const stepBytes = Math.min(PIECE_BODY_BYTES_MAX, Math.ceil(catchUpPace.bytesPerSecond / STEPS_PER_SECOND));
+        const read = await this.#log.readFile(segment, offset, stepBytes, description.sizeBytes);
         if (read === undefined) throw new Error(`The files of ${this.#log.directory} are gone`);
-        await this.#resources.catchUpPace.take(read.bytes.length);
+        await catchUpPace.take(read.bytes.length);
         // Compaction may have left nothing up to the end of a segment.
         this.#rest = read.bytes.length === 0 ? undefined : read.bytes;
         this.#nextOffset = read.nextOffset;
