@@ -28,7 +28,8 @@ let tls: ClientTls | undefined;
 
 /** From now on all connections speak TLS, with brokers that `ca` vouches for (PEM). */
 export function speakTls(ca: string): void {
-  tls = { secureContext: createSecureContext({ ca }) };
+  // The order of Java's, librdkafka's and Node's clients as they come. A machine's OpenSSL may be set to prefer a dearer one.
+  tls = { secureContext: createSecureContext({ ca, ecdhCurve: 'X25519:P-256:P-384' }) };
 }
 
 export async function openConnection(endpoint: Endpoint, timeoutMs = CONNECT_TIMEOUT_MS): Promise<Connection> {
