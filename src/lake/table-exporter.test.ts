@@ -454,6 +454,24 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ next: 7, rows: 7, rejects: 0, duplicates: 0, missing: 0 });
   });
 
+  it('reads a few manifests for each file of rejects that it takes in, however many there are', async () => {
+    const files = 60;
+    settings = { ...settings, mode: 'json' };
+    topic.valueAt = (_, offset) => (offset === 0 ? '{"n":1}' : '{"n":{"x":1}}');
+    const exporter = start();
+    for (let file = 0; file <= files; file++) {
+      topic.write(0, 1);
+      await time.runFor(15_000);
+    }
+    await renameColumn('n', 'old_n');
+    let reads = 0;
+    bucket.onCall = (operation, key) => {
+      if (operation === 'read' && key.endsWith('.avro')) reads++;
+    };
+    expect(await time.settle(exporter.replay())).toEqual({ replayed: files, rejects: 0 });
+    expect(reads / files).toBeLessThan(12);
+  });
+
   it('leaves no files behind that it could not append', async () => {
     const exporter = start();
     bucket.faults.failedWrites = 0.3;

@@ -81,6 +81,8 @@ export class TopicTables {
   readonly #counters: ExportCounters;
   readonly #opened = new Map<TableKind, OpenedTable>();
   readonly #keepers = new Map<TableKind, TableKeeper>();
+  /** A file that has left the rejects since the last {@link begin}. To find that out again takes all their manifests. */
+  #justFinished: string | undefined;
 
   constructor(options: TopicTablesOptions, counters: ExportCounters) {
     this.#options = options;
@@ -134,7 +136,9 @@ export class TopicTables {
         `${table.location} has nothing of this topic any more: ${remakeHint(source.topic)}`,
       );
     }
-    if (watermark?.replayed !== undefined) await this.finishReplay(watermark.replayed);
+    const replayed = watermark?.replayed;
+    if (replayed !== undefined && replayed.file !== this.#justFinished) await this.finishReplay(replayed);
+    this.#justFinished = undefined;
     const cursor = watermark === undefined ? TopicCursor.atStart(positions) : new TopicCursor(watermark);
     const completeUntilMs = watermark?.completeUntilMs ?? 0;
     if (watermark !== undefined) await source.noteExported(cursor.offsets);
@@ -231,6 +235,7 @@ export class TopicTables {
     const { maintenance } = await this.open('rejects');
     const by = rest.map((each) => ({ ...each, partition: [], columns: new Map(), splitOffsets: [] }));
     await maintenance.replaceRows(file, by, records);
+    this.#justFinished = file;
   }
 
   /** For a table that was looked at just now. */

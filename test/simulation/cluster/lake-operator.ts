@@ -12,7 +12,6 @@ import { RoutedConnection, type VirtualClient } from './virtual-client.ts';
 
 /** What the mixed field was called while it was a number. */
 export const FORMER_MIXED_FIELD = `${MIXED_FIELD}_before`;
-/** A replay goes through all files of rejects, one after the other. */
 /** A replay looks at one file of rejects after the other. */
 const TIMEOUT_MS = 600_000;
 const RETRY_MS = 200;
