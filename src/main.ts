@@ -125,7 +125,7 @@ async function run(path: string): Promise<void> {
   const environment = await openNodeEnvironment(directory);
   const open = await makePrivate(directory);
   if (open.length > 0) log.warn({ paths: open.slice(0, 10) }, 'Others on this machine may have access to the data');
-  const peers = await openPeerSecurity(config, log, environment.clock);
+  const peers = await openPeerSecurity(config, log, environment);
   peerFiles = peers.files;
   const lake = hasLake(config) ? await import('./open-lake.ts') : undefined;
   const remote = config['remote.storage.url'] === undefined ? undefined : await import('./open-remote-storage.ts');

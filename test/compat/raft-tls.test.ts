@@ -1,16 +1,16 @@
-/** A cluster moves to TLS between its brokers while a client writes. */
+/** TLS between the brokers of a cluster that runs: it is turned on, and who is trusted changes. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
-import { expect, test } from 'vitest';
-import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { type Issued, issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const DAY_MS = 86_400_000;
+const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 30 * DAY_MS };
 
 test('every produce succeeds while brokers are restarted one by one: accept, dial, required', async () => {
-  const span = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + 30 * DAY_MS };
   const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
   const broker = issueCertificate({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'], issuer: ca, ...span });
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
@@ -58,3 +58,55 @@ test('every produce succeeds while brokers are restarted one by one: accept, dia
   await cluster.close();
   rmSync(directory, { recursive: true });
 }, 120_000);
+
+test.each([
+  [1, 'its certificate is revoked'],
+  [3, 'its certificate is revoked'],
+  [2, 'its CA leaves the trust store'],
+])('broker %i loses its links when %s, and the others keep theirs', async (outcast, how) => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const write = (name: string, text: string): string => {
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
+  };
+  const [ca, otherCa] = ['CA', 'other CA'].map((name) => issueCertificate({ subject: [['CN', name]], ...span })) as [
+    Issued,
+    Issued,
+  ];
+  const listOf = (issuer: Issued, revoked: Issued[]) =>
+    issueRevocationList(issuer, revoked, { updatedMs: span.validFromMs, expiresMs: span.validToMs });
+  const [trustStore, lists] = [ca.certificate + otherCa.certificate, listOf(ca, []) + listOf(otherCa, [])];
+  const cluster = await TestCluster.create(3, { 'raft.tls.mode': 'required' });
+  onTestFinished(() => cluster.close());
+  const keys = cluster.ids.map((id) =>
+    issueCertificate({
+      subject: [['CN', 'broker']],
+      hosts: ['127.0.0.1'],
+      issuer: id === outcast ? otherCa : ca,
+      ...span,
+    }),
+  );
+  await Promise.all(
+    cluster.ids.map((id) => {
+      // Who stole a key does not heed its revocation.
+      const whose = id === outcast ? 'outcast' : 'others';
+      return cluster.startBroker(id, {
+        'listener.name.raft.ssl.keystore.location': write(`${id}.pem`, keys[id - 1]!.key + keys[id - 1]!.certificate),
+        'listener.name.raft.ssl.truststore.location': write(`${whose}.pem`, trustStore),
+        'listener.name.raft.ssl.crl.location': write(`${whose}.crl`, lists),
+      });
+    }),
+  );
+  const linksOf = (id: number) => [...cluster.driver(id).peers.values()].filter(({ link }) => link !== undefined);
+  await until(() => cluster.ids.every((id) => linksOf(id).length === 2));
+  const [one, another] = cluster.ids.filter((id) => id !== outcast) as [number, number];
+  const { link } = linksOf(one).find(({ brokerId }) => brokerId === another)!;
+
+  if (how.includes('revoked')) write('others.crl', listOf(ca, []) + listOf(otherCa, [keys[outcast - 1]!]));
+  else write('others.pem', ca.certificate);
+  await cluster.checkPeerCertificates();
+  await until(() => linksOf(outcast).length === 0 && linksOf(one).length === 1 && linksOf(another).length === 1);
+  expect(linksOf(one)[0]!.link).toBe(link);
+  expect(cluster.failures).toEqual([]);
+});

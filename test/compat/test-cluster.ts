@@ -15,6 +15,7 @@ import { NodeNetwork } from '../../src/node/node-network.ts';
 import { descriptorsMax, nodeProcessFacts } from '../../src/node/node-process.ts';
 import { openObjectStore } from '../../src/node/open-object-store.ts';
 import { readKeySet } from '../../src/node/read-key-set.ts';
+import type { TlsFiles } from '../../src/node/tls/tls-files.ts';
 import { openLake } from '../../src/open-lake.ts';
 import { openPeerSecurity } from '../../src/open-peer-security.ts';
 import { openRemoteStorage } from '../../src/open-remote-storage.ts';
@@ -56,6 +57,7 @@ export class TestCluster {
   readonly #ports: readonly Ports[];
   readonly #properties: Record<string, string | number | boolean>;
   readonly #instances = new Map<number, BrokerInstance>();
+  readonly #peerFiles = new Map<number, TlsFiles | undefined>();
 
   private constructor(claimed: ClaimedPorts, properties: Record<string, string | number | boolean>) {
     this.#directory = mkdtempSync(join(tmpdir(), 'flotilla-cluster-'));
@@ -146,7 +148,8 @@ export class TestCluster {
       void this.lines.push(`${message} ${JSON.stringify(fields)}`);
     const log: Log = { debug: () => {}, info: () => {}, warn: note, error: note };
     const environment = await openNodeEnvironment(directory);
-    const peers = await openPeerSecurity(config, log, environment.clock);
+    const peers = await openPeerSecurity(config, log, environment);
+    this.#peerFiles.set(id, peers.files);
     const instance = new BrokerInstance(
       config,
       {
@@ -171,6 +174,11 @@ export class TestCluster {
   /** The replicas of a broker that runs. */
   driver(id: number): RaftDriver {
     return this.#instances.get(id)!.driver!;
+  }
+
+  /** The brokers look for new certificates of their Raft ports now. */
+  async checkPeerCertificates(): Promise<void> {
+    for (const files of this.#peerFiles.values()) await files?.check();
   }
 
   /** Graceful stop. */

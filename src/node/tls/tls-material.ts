@@ -2,10 +2,10 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { KeyStoreSource, TlsSettings } from '../../std/tls-settings.ts';
-import { childrenOf, readBer } from '../key-stores/ber.ts';
 import type { KeyStore } from '../key-stores/key-store.ts';
 import { KeyStoreError } from '../key-stores/key-store-error.ts';
 import { readKeyStore } from '../key-stores/read-key-store.ts';
+import { expiryOf } from './revocation-list.ts';
 
 /** PEM texts for Node, and what is known of them. */
 export interface TlsMaterial {
@@ -107,17 +107,4 @@ async function readRevocationLists(path: string): Promise<string[]> {
   if (lists === null)
     throw new TlsFilesError(`ssl.crl.location=${path} can not be used: it has no PEM revocation list`);
   return lists;
-}
-
-/** When the next list is due: the second of the times, which come after version, algorithm and issuer. */
-function expiryOf(list: string): number {
-  const bytes = Buffer.from(list.replace(/-----[A-Z0-9 ]+-----/g, ''), 'base64');
-  const times = childrenOf(childrenOf(readBer(bytes))[0]!).filter(({ tag }) => tag === 0x17 || tag === 0x18);
-  const next = times[1];
-  if (next === undefined) return Number.POSITIVE_INFINITY;
-  const digits = next.contents.toString('latin1');
-  const [, year, month, day, hour, minute, second = '00'] =
-    /^(\d{2}|\d{4})(\d{2})(\d{2})(\d{2})(\d{2})(\d{2})?Z$/.exec(digits) ?? [];
-  const century = year?.length !== 2 ? '' : Number(year) < 50 ? '20' : '19';
-  return Date.parse(`${century}${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
 }

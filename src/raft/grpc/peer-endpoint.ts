@@ -21,12 +21,13 @@ import {
   type TakeSocket,
 } from './peer-security.ts';
 import { decodeHelloRequest, encodeHelloResponse, HELLO_PATH, LINK_PATH } from './peer-service.ts';
+import { PeerSockets } from './peer-sockets.ts';
 
 export class PeerEndpoint {
   readonly security: PeerSecurity;
   readonly #timers: Timers;
   readonly #server: Server;
-  readonly #accepted = new Set<Socket>();
+  readonly #sockets = new PeerSockets();
   /** Answers formation's question; a {@link HelloRefusedError} reaches the caller with its text. */
   onHello: (request: HelloRequest) => HelloResponse = () => {
     throw new HelloRefusedError('The broker is starting');
@@ -40,7 +41,8 @@ export class PeerEndpoint {
     this.security = security;
     this.#timers = timers;
     this.#server = createPeerServer(security, timers, (take) => this.#accept(take));
-    this.#server.on('connection', (socket: Socket) => this.#closeAtEnd(socket));
+    this.#server.on('connection', (socket: Socket) => this.#sockets.add(socket));
+    security.watchTrust?.((trusts) => this.#sockets.closeDistrusted(trusts));
   }
 
   /** Listens; `port` 0 takes a free one. Resolves with the port. Rejects where {@link refuseListenHost} has a reason, or the port is taken. */
@@ -59,7 +61,8 @@ export class PeerEndpoint {
 
   /** Opens a stream on a connection of its own. Failures arrive as its end. */
   openStream(address: HostPort): ChannelStream {
-    const connection = new CallConnection((onread) => connectToPeer(address, this.security, onread), this.#timers);
+    const connect: TakeSocket = (onread) => this.#sockets.add(connectToPeer(address, this.security, onread));
+    const connection = new CallConnection(connect, this.#timers);
     const scheme = dialsTls(this.security) ? 'https' : 'http';
     connection.call({ path: LINK_PATH, scheme, authority: authorityOf(address) });
     return new ChannelStream(connection);
@@ -73,18 +76,11 @@ export class PeerEndpoint {
   /** Stops listening and drops all connections. */
   close(): void {
     this.#server.close();
-    for (const socket of this.#accepted) socket.destroy();
-  }
-
-  #closeAtEnd(socket: Socket): Socket {
-    // One whose connection has moved to another socket never says that it closed.
-    if (socket.destroyed || this.#accepted.has(socket)) return socket;
-    this.#accepted.add(socket);
-    return socket.on('close', () => this.#accepted.delete(socket));
+    this.#sockets.closeAll();
   }
 
   #accept(take: TakeSocket): void {
-    const connection = new CallConnection((onread) => this.#closeAtEnd(take(onread)), this.#timers);
+    const connection = new CallConnection((onread) => this.#sockets.add(take(onread)), this.#timers);
     connection.onOpened = (path) => {
       if (path === LINK_PATH) this.onLink(new ChannelStream(connection));
       else if (path === HELLO_PATH) connection.onMessage = (message) => this.#answerHello(connection, message);

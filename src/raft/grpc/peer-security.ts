@@ -30,8 +30,11 @@ export interface PeerTls {
   readonly ca: Buffer;
   readonly cert: Buffer;
   readonly key: Buffer;
-  readonly crl?: Buffer | undefined;
+  /** One list each: Node reads only the first of a text. */
+  readonly crl?: Buffer[] | undefined;
 }
+
+export type ShownCertificate = Pick<PeerCertificate, 'serialNumber' | 'fingerprint256'>;
 
 export interface PeerSecurity {
   readonly tls?: PeerTls;
@@ -45,6 +48,8 @@ export interface PeerSecurity {
   readonly allowedNames?: readonly string[];
   /** The operator's word that nobody else is on the network of the Raft ports. */
   readonly allowInsecurePeers?: boolean;
+  /** Calls back when the trust store or the revocation lists have changed, with who is trusted from then on. */
+  readonly watchTrust?: (onChange: (trusts: (chain: readonly ShownCertificate[]) => boolean) => void) => void;
   /** Told why somebody at `address` was not let in. */
   readonly onStranger?: (address: string, reason: string) => void;
 }
