@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { Command, CommanderError } from 'commander';
 import { progress } from '../src/cli/terminal.ts';
+import { makeCerts } from './cluster/certs.ts';
 import { ClusterError } from './cluster/cluster-error.ts';
 import { parseId, parseNodes, parseProperties, REPOSITORY } from './cluster/cluster-files.ts';
 import { kill, pause, restart, resume, start, stop, wipe } from './cluster/lifecycle.ts';
@@ -88,6 +89,15 @@ program
   .argument('<N>', 'number of the broker')
   .action((text: string) => logs(parseId(text)));
 program.command('wipe').description('stop all brokers and delete all data').action(wipe);
+program
+  .command('certs')
+  .description('make a test CA, and certificates for brokers on other machines and for their clients')
+  .argument('<HOSTS...>', 'of each broker, its names and addresses with commas between them')
+  .option('--client <NAMES>', 'users that get a certificate, with commas between them', 'client')
+  .option('--out <DIRECTORY>', 'where the files go', 'certs')
+  .action((brokers: string[], { client, out }: { client: string; out: string }) => {
+    process.stdout.write(makeCerts({ brokers, clients: client.split(','), directory: out }));
+  });
 program
   .command('demo')
   .description('show on a scratch cluster what survives when brokers are killed')

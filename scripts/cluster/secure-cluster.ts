@@ -1,6 +1,6 @@
 /**
  * What `start --secure` gives a cluster besides its brokers: a CA of its own, a certificate for them, two users, and files with which their clients log in. It is made once and stays until the cluster is
- * wiped. The key of the CA is not kept, so nobody can make more certificates.
+ * wiped.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,12 +9,11 @@ import type { KafkaClient } from '../../src/client/kafka-client.ts';
 import { expectNone } from '../../src/client/request-error.ts';
 import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../src/kafka-protocol/acl-codes.ts';
 import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts';
-import { issueCertificate } from './issue-certificate.ts';
+import { TestAuthority } from './test-authority.ts';
 
 const ADMIN = 'admin';
 const USER = 'alice';
 const MECHANISM = 'SCRAM-SHA-512';
-const YEAR_MS = 365 * 86_400_000;
 const PRIVATE = { mode: 0o600 };
 
 type Passwords = Readonly<Record<typeof ADMIN | typeof USER, string>>;
@@ -38,26 +37,9 @@ export class SecureCluster {
   create(bootstrapServers: string): void {
     if (existsSync(this.#file('passwords.json'))) return;
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-    const validity = { validFromMs: Date.now() - 86_400_000, validToMs: Date.now() + 10 * YEAR_MS };
-    const ca = issueCertificate({
-      subject: [
-        ['O', 'Flotilla'],
-        ['CN', 'CA of this cluster'],
-      ],
-      ...validity,
-    });
-    const hosts = ['localhost', '127.0.0.1', '::1'];
-    const broker = issueCertificate({
-      subject: [
-        ['O', 'Flotilla'],
-        ['CN', 'broker'],
-      ],
-      hosts,
-      issuer: ca,
-      ...validity,
-    });
-    writeFileSync(this.#file('ca.pem'), ca.certificate);
-    writeFileSync(this.#file('broker.pem'), broker.key + broker.certificate, PRIVATE);
+    const authority = new TestAuthority();
+    writeFileSync(this.#file('ca.pem'), authority.certificate);
+    writeFileSync(this.#file('broker.pem'), authority.keyStoreOf('broker', ['localhost', '127.0.0.1', '::1']), PRIVATE);
     const passwords = { [ADMIN]: newPassword(), [USER]: newPassword() } as Passwords;
     for (const [user, password] of Object.entries(passwords)) this.#writeClientFiles(bootstrapServers, user, password);
     writeFileSync(this.#file('passwords.json'), `${JSON.stringify(passwords, null, 2)}\n`, PRIVATE);

@@ -1,0 +1,40 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { makeCerts } from './certs.ts';
+
+function newDirectory(): string {
+  const parent = mkdtempSync(join(tmpdir(), 'flotilla-certs-'));
+  onTestFinished(() => rmSync(parent, { recursive: true }));
+  return join(parent, 'certs');
+}
+
+it('gives each broker a certificate for its own hosts, and clients one for none', () => {
+  const directory = newDirectory();
+  const options = { brokers: ['one.example.org,10.0.0.1', '::1'], clients: ['alice'], directory };
+  expect(makeCerts(options)).toContain('advertised.listeners=SSL://one.example.org:9092');
+  const read = (name: string) => new X509Certificate(readFileSync(join(directory, name)));
+  const names = ['broker-1.pem', 'broker-2.pem', 'client-alice.pem'];
+  expect(names.map((name) => read(name).subjectAltName)).toEqual([
+    'DNS:one.example.org, IP Address:10.0.0.1',
+    'IP Address:0:0:0:0:0:0:0:1',
+    undefined,
+  ]);
+  for (const name of names) {
+    expect(read(name).verify(read('ca.pem').publicKey)).toBe(true);
+    expect(statSync(join(directory, name)).mode & 0o777).toBe(0o600);
+  }
+  expect(() => makeCerts(options)).toThrow('has a CA already');
+});
+
+it.each([
+  [['one:9092'], ['alice'], 'Leave ports out'],
+  [['one,'], ['alice'], 'neither a host name'],
+  [['one'], ['../alice'], '--client'],
+])('refuses %s with %s, and writes nothing', (brokers, clients, words) => {
+  const directory = newDirectory();
+  expect(() => makeCerts({ brokers, clients, directory })).toThrow(words);
+  expect(existsSync(directory)).toBe(false);
+});
