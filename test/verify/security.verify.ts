@@ -1,4 +1,4 @@
-/** Clients in other languages log in over TLS: librdkafka (kcat), Kafka's own tools, and kafka-python 2.0.2, which sends its tokens bare. */
+/** Clients in other languages log in over TLS: librdkafka (kcat), franz-go, sarama, Kafka's own tools, and kafka-python 2.0.2, which sends its tokens bare. */
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
 import { TestCluster } from '../compat/test-cluster.ts';
+import { DrivenClient } from './clients/driven-client.ts';
 
 const DAY_MS = 86_400_000;
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'];
@@ -76,6 +77,18 @@ test.each(MECHANISMS)('kafka-python 2.0.2 writes and reads with %s', async (mech
   const args = [cluster.externalBootstrap.join(), caFile, mechanism, 'admin', PASSWORD, `old-${mechanism}`];
   expect((await run('kafka-python', args)).stdout).toBe('from an old client\n');
 });
+
+test.each(['franz-go', 'sarama'].flatMap((library) => MECHANISMS.map((mechanism) => [library, mechanism])))(
+  '%s commits a transaction and reads it with %s',
+  async (library, mechanism) => {
+    const topic = `${library}-${mechanism}`;
+    const login = { LOGIN_MECHANISM: mechanism, LOGIN_USER: 'admin', LOGIN_PASSWORD: PASSWORD, LOGIN_CA: caFile };
+    const client = new DrivenClient(library, cluster.externalBootstrap.join(), login);
+    await run('kcat', kcat(mechanism, PASSWORD, '-L', '-t', topic));
+    await client.run(`open p ${topic} 60000`, 'begin p', `send p ${topic} 0 one`, `send p ${topic} 0 end`, 'commit p');
+    expect(await client.run(`read ${topic} 0`)).toEqual(['one']);
+  },
+);
 
 /** A file of client properties, which Java reads as Latin-1. */
 function propertiesOf(user: string, password: string): string {

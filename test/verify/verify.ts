@@ -50,11 +50,12 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['tiered-storage.verify.ts', 'full-bucket.verify.ts'],
     programs: { versitygw: VERSITYGW },
   },
-  /** A minute. Wants Java 17, Maven and Python 3. */
+  /** A minute. Wants Java 17, Maven, Go and Python 3. */
   security: {
     tests: ['security.verify.ts'],
     programs: {
       kcat: 'apt-get install -y --no-install-recommends kcat',
+      'client-sarama': 'test/verify/clients/install.sh',
       'kafka-class': 'test/verify/security/install.sh',
     },
   },

@@ -15,9 +15,10 @@ export class DrivenClient {
   readonly library: string;
   readonly #program: RunningProgram;
 
-  constructor(library: string, bootstrap: string) {
+  /** `environment`: for the clients in Go, `LOGIN_MECHANISM`, `LOGIN_USER`, `LOGIN_PASSWORD` and `LOGIN_CA`. */
+  constructor(library: string, bootstrap: string, environment: Readonly<Record<string, string>> = {}) {
     this.library = library;
-    this.#program = new RunningProgram(`client-${library}`, [bootstrap]);
+    this.#program = new RunningProgram(`client-${library}`, [bootstrap], { env: { ...process.env, ...environment } });
   }
 
   /** Resolves to the values of the last answer; rejects at the first error. */

@@ -13,7 +13,7 @@ type franzLibrary []string
 type franzProducer struct{ client *kgo.Client }
 
 func (brokers franzLibrary) options(more ...kgo.Opt) []kgo.Opt {
-	return append(more,
+	return append(append(more, franzLogin()...),
 		kgo.SeedBrokers(brokers...),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()))

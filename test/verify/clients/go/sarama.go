@@ -17,6 +17,7 @@ func saramaConfig() *sarama.Config {
 	config.Consumer.IsolationLevel = sarama.ReadCommitted
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Offsets.AutoCommit.Enable = false
+	saramaLogin(config)
 	return config
 }
 
