@@ -24,8 +24,8 @@ import { eachKey, filterBatch, type Rest } from './filter-batch.ts';
 import { KeyTable } from './key-table.ts';
 
 const READ_BYTES = 128 * 1024;
-/** Records looked at before others have their turn. */
-const RECORDS_AT_A_TIME = 128;
+/** Records looked at before others have their turn. In a new table each of them may cost a page fault. */
+const RECORDS_AT_A_TIME = 32;
 
 export interface CleaningTask {
   /** Below, only the last record of a key stays. */
