@@ -39,6 +39,9 @@ export async function recreatedTopic(seed: number): Promise<void> {
   await cluster.createTopic(TOPIC);
   await produce(cluster);
   await even(cluster, slow);
+  // So few records are in no file before a checkpoint.
+  slow.driver!.checkpoint(cluster.groupIdOf(TOPIC)!);
+  await time.runFor(200);
   if (time.now > slowUntilMs) throw new Error('The old replica was gone before the new one came');
   await time.runUntil(slowUntilMs + 1_000);
   await produce(cluster);
