@@ -8,14 +8,12 @@ import { revokedSerialsOf } from './node/tls/revocation-list.ts';
 import { protocolOptions } from './node/tls/server-options.ts';
 import { TlsFiles } from './node/tls/tls-files.ts';
 import type { TlsMaterial } from './node/tls/tls-material.ts';
-import type { PeerSecurity, PeerTls, ShownCertificate } from './raft/grpc/peer-security.ts';
+import type { PeerSecurity, PeerTls, Trusts } from './raft/grpc/peer-security.ts';
 import type { Environment } from './std/environment.ts';
 import type { Log } from './std/log.ts';
 
 /** By then the handshakes are over that began with the trust of before. */
 const HANDSHAKES_END_MS = 25_000;
-
-type Trusts = (chain: readonly ShownCertificate[]) => boolean;
 
 export interface OpenedPeerSecurity {
   readonly security: PeerSecurity;

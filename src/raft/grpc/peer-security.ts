@@ -35,6 +35,8 @@ export interface PeerTls {
 }
 
 export type ShownCertificate = Pick<PeerCertificate, 'serialNumber' | 'fingerprint256'>;
+/** Whether a peer that showed this chain is still trusted. */
+export type Trusts = (chain: readonly ShownCertificate[]) => boolean;
 
 export interface PeerSecurity {
   readonly tls?: PeerTls;
@@ -49,7 +51,7 @@ export interface PeerSecurity {
   /** The operator's word that nobody else is on the network of the Raft ports. */
   readonly allowInsecurePeers?: boolean;
   /** Calls back when the trust store or the revocation lists have changed, with who is trusted from then on. */
-  readonly watchTrust?: (onChange: (trusts: (chain: readonly ShownCertificate[]) => boolean) => void) => void;
+  readonly watchTrust?: (onChange: (trusts: Trusts) => void) => void;
   /** Told why somebody at `address` was not let in. */
   readonly onStranger?: (address: string, reason: string) => void;
 }

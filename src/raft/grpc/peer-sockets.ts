@@ -1,7 +1,7 @@
 /** The open connections to and from a Raft port, with the certificates by which their other ends got in. */
 import type { Socket } from 'node:net';
 import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import type { ShownCertificate } from './peer-security.ts';
+import type { ShownCertificate, Trusts } from './peer-security.ts';
 
 export class PeerSockets {
   /** Undefined: without TLS, or not through its handshake yet. */
@@ -23,7 +23,7 @@ export class PeerSockets {
   }
 
   /** The others stay: a link that ends costs elections. */
-  closeDistrusted(trusts: (chain: readonly ShownCertificate[]) => boolean): void {
+  closeDistrusted(trusts: Trusts): void {
     for (const [socket, chain] of this.#chains) if (chain !== undefined && !trusts(chain)) socket.destroy();
   }
 
