@@ -6,17 +6,20 @@
  */
 import * as fs from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { assert } from '../std/assert.ts';
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../std/disk.ts';
 import { AlignedMemory } from './aligned-memory.ts';
 import { blockBytesOf } from './block-size.ts';
+import { GradualRelease } from './gradual-release.ts';
 import { NodeFile } from './node-file.ts';
+import { OpenDescriptors } from './open-descriptors.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
 /** How Node reports the end of a file operation. */
 export type DiskCallback<Result> = (error: NodeJS.ErrnoException | null, result?: Result) => void;
+type Operation<Result> = (callback: DiskCallback<Result>) => void;
 
 const { O_RDWR, O_RDONLY, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Linux only; elsewhere direct files are ordinary ones. */
@@ -31,6 +34,11 @@ export class NodeDisk implements Disk {
   #blockBytes: Promise<number> | undefined;
   readonly #gate = new ThreadPoolGate();
   readonly #memory = new AlignedMemory();
+  readonly #descriptors = new OpenDescriptors();
+  readonly #release = new GradualRelease({
+    freeBytes: async () => (await this.space()).freeBytes,
+    whenUnused: (inode) => this.#descriptors.whenClosed(inode),
+  });
   /** So many more are done on the thread pool. */
   #slowLookups = 0;
 
@@ -53,7 +61,7 @@ export class NodeDisk implements Disk {
       );
     const make = async (extra: number): Promise<NodeFile> =>
       new NodeFile(this, this.#memory, {
-        fd: await open(extra),
+        fd: await this.#descriptors.add(open(extra)),
         path,
         priority,
         direct,
@@ -94,15 +102,25 @@ export class NodeDisk implements Disk {
 
   async removeFile(path: string): Promise<void> {
     try {
-      await this.run('bulk', 'removeFile', path, (callback) => fs.unlink(this.#absolute(path), callback));
+      await this.#remove(path, [path], 'removeFile', (callback) => fs.unlink(this.#absolute(path), callback));
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') throw error;
     }
   }
 
   async removeDirectory(path: string): Promise<void> {
-    await this.run('bulk', 'removeDirectory', path, (callback) =>
+    const files = (await this.list(path).catch(() => [])).map((name) => `${path}/${name}`);
+    await this.#remove(path, files, 'removeDirectory', (callback) =>
       fs.rm(this.#absolute(path), { recursive: true, force: true }, callback),
+    );
+  }
+
+  async #remove(path: string, files: readonly string[], operation: string, start: Operation<void>): Promise<void> {
+    const sizes = await Promise.all(files.map((file) => this.sizeOf(file).catch(() => undefined)));
+    await this.#release.around(
+      files.map((file, at) => ({ path: this.#absolute(file), sizeBytes: sizes[at] ?? 0 })),
+      () => this.run('bulk', operation, path, start),
+      () => this.syncDirectory(dirname(path)),
     );
   }
 
@@ -155,12 +173,18 @@ export class NodeDisk implements Disk {
     return this.#memory.allocate(length);
   }
 
+  /** For {@link NodeFile}. */
+  closeFile(fd: number, priority: 'wal' | 'bulk', path: string): Promise<void> {
+    this.#descriptors.delete(fd);
+    return this.run(priority, 'close', path, (callback) => fs.close(fd, (error) => callback(error ?? null)));
+  }
+
   /** One operation on the thread pool, when its priority lets it. Rejects with a {@link DiskError}. */
   run<Result = void>(
     priority: 'wal' | 'bulk',
     operation: string,
     path: string,
-    start: (callback: DiskCallback<Result>) => void,
+    start: Operation<Result>,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#gate.enter(priority, (ended) => {

@@ -105,9 +105,7 @@ export class NodeFile implements DiskFile {
   async close(): Promise<void> {
     this.#check();
     this.#closed = true;
-    await this.#disk.run(this.#priority, 'close', this.path, (callback) =>
-      fs.close(this.#fd, (error) => callback(error ?? null)),
-    );
+    await this.#disk.closeFile(this.#fd, this.#priority, this.path);
   }
 
   /** Fills `bytes` as far as the file goes; returns how far. */

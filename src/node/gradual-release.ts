@@ -1,0 +1,95 @@
+/**
+ * Gives the space of large removed files back a few megabytes at a time. A file system that frees a whole segment at
+ * once, above all one that tells its SSD of it, keeps every flush of the WAL waiting for tens of milliseconds.
+ *
+ * Names go at once: a descriptor keeps the rest, so whatever ends the process frees it, too.
+ */
+import { type FileHandle, open } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const STEP_BYTES = 4 * 2 ** 20;
+const PAUSE_MS = 15;
+/** About a minute's work. What comes beyond is freed at once. */
+const WAITING_BYTES_MAX = 16 * 2 ** 30;
+const WAITING_FILES_MAX = 64;
+
+export interface GradualReleaseOptions {
+  freeBytes(): Promise<number>;
+  /** Resolves when no file that this process has open, or is opening, is this one. */
+  whenUnused(inode: bigint): Promise<void>;
+}
+
+interface NamedFile {
+  readonly path: string;
+  readonly sizeBytes: number;
+}
+
+interface HeldFile {
+  readonly handle: FileHandle;
+  readonly sizeBytes: number;
+}
+
+export class GradualRelease {
+  readonly #options: GradualReleaseOptions;
+  #waitingBytes = 0;
+  #waitingFiles = 0;
+  #turn: Promise<void> = Promise.resolve();
+
+  constructor(options: GradualReleaseOptions) {
+    this.#options = options;
+  }
+
+  /** `remove` takes the names of `files` away, and `persist` keeps a loss of power from bringing them back with a part of their content. */
+  async around(files: readonly NamedFile[], remove: () => Promise<void>, persist: () => Promise<void>): Promise<void> {
+    const held: HeldFile[] = [];
+    for (const large of files.filter(({ sizeBytes }) => sizeBytes > 2 * STEP_BYTES)) {
+      const file = await this.#hold(large).catch(() => undefined);
+      if (file !== undefined) held.push(file);
+    }
+    try {
+      await remove();
+    } finally {
+      const persisted = held.length > 0 ? persist() : Promise.resolve();
+      for (const file of held) void this.#release(file, persisted);
+    }
+  }
+
+  async #hold({ path, sizeBytes }: NamedFile): Promise<HeldFile | undefined> {
+    // Where space is short, somebody waits for it.
+    const bytesMax = Math.min(WAITING_BYTES_MAX, (await this.#options.freeBytes()) / 2);
+    if (this.#waitingFiles >= WAITING_FILES_MAX || this.#waitingBytes + sizeBytes > bytesMax) return undefined;
+    const handle = await open(path, 'r+');
+    this.#waitingFiles++;
+    this.#waitingBytes += sizeBytes;
+    return { handle, sizeBytes };
+  }
+
+  /** Whatever fails, closing frees the rest. */
+  async #release({ handle, sizeBytes }: HeldFile, persisted: Promise<void>): Promise<void> {
+    try {
+      await persisted;
+      const { ino, nlink } = await handle.stat({ bigint: true });
+      // It has another name, as in a copy that was made with hard links.
+      if (nlink > 0) return;
+      await this.#options.whenUnused(ino);
+      this.#turn = this.#turn.then(() => shrink(handle, sizeBytes)).catch(() => undefined);
+      await this.#turn;
+    } catch {
+      return;
+    } finally {
+      await handle.close().catch(() => undefined);
+      this.#waitingFiles--;
+      this.#waitingBytes -= sizeBytes;
+    }
+  }
+}
+
+async function shrink(handle: FileHandle, sizeBytes: number): Promise<void> {
+  for (let left = sizeBytes; left > 0; ) {
+    left = Math.max(0, left - STEP_BYTES);
+    await handle.truncate(left);
+    // Else the next commit of the journal would free many steps together.
+    await handle.datasync();
+    await sleep(PAUSE_MS, undefined, { ref: false });
+  }
+}
