@@ -1,6 +1,7 @@
 /**
  * How long producers wait while the partitions that they write to move: `tsx scripts/bench/moves.ts`, against a cluster
  * of four brokers or more. In each round every partition gives up its first replica, the leader, for a new one.
+ * Rest and rounds take turns, so that both get their share of whatever else the machine does.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
@@ -20,17 +21,17 @@ const TOPIC = 'bench-moves';
 const PARTITIONS = 8;
 const TOPIC_GIGABYTES = 2;
 const RECORDS_PER_SECOND = 400;
-const WARM_UP_MS = 3_000;
+const WARM_UP_MS = 20_000;
 
 const options = addConnectionOptions(new Command('moves'))
-  .option('--rounds <N>', `each moves ${TOPIC_GIGABYTES} GB`, wholeNumber(0), 5)
-  .option('--rest <SECONDS>', 'how long to measure before anything moves', positiveNumber, 20)
+  .option('--rounds <N>', `each moves ${TOPIC_GIGABYTES} GB`, wholeNumber(1), 5)
+  .option('--rest <SECONDS>', 'how long to measure before each round', positiveNumber, 20)
   .parse()
   .opts<ConnectionOptions & { rounds: number; rest: number }>();
 const server = options.bootstrapServer[0]!;
 
 /** Open loop. A record counts from when it was due, with its retries. */
-async function measure(name: string, during: Promise<unknown>): Promise<void> {
+async function measure(name: string, all: Histogram, during: Promise<unknown>): Promise<void> {
   const records = encodeRecordBatch([{ timestamp: Date.now(), value: Buffer.alloc(1024, 'x') }]);
   const lanes: Lane[] = [];
   const leaders = await LeaderLanes.open(await leadersOf(server, TOPIC), {
@@ -44,7 +45,10 @@ async function measure(name: string, during: Promise<unknown>): Promise<void> {
     for (;;) {
       const { connection } = lanes.find(({ partitions }) => partitions.includes(index)) ?? lanes[0]!;
       const { errorCode } = (await connection.request(produceApi, 7, body)).responses[0]!.partitionResponses[0]!;
-      if (errorCode === 0) return waits.record(performance.now() - dueMs);
+      if (errorCode === 0) {
+        for (const histogram of [waits, all]) histogram.record(performance.now() - dueMs);
+        return;
+      }
       leaders.refused(errorCode);
       await sleep(RETRY_BACKOFF_MS);
     }
@@ -60,20 +64,22 @@ async function measure(name: string, during: Promise<unknown>): Promise<void> {
   }
   await Promise.all(sent);
   leaders.close();
+  report(name, waits);
+}
+
+function report(name: string, waits: Histogram): void {
   const figures = Object.entries(waits.quantiles()).map(([key, ms]) => `${key.slice(0, -2)} ${ms.toFixed(1)} ms`);
-  console.log(`${name}, ${sent.length / RECORDS_PER_SECOND} s: ${figures.join(', ')}`);
+  console.log(`${name}, ${waits.count / RECORDS_PER_SECOND} s: ${figures.join(', ')}`);
 }
 
 async function rotate(client: KafkaClient): Promise<void> {
-  for (let round = 0; round < options.rounds; round++) {
-    const { brokers, topics } = await client.metadata([TOPIC]);
-    const targets = topics[0]!.partitions.map(({ partitionIndex, replicaNodes }) => {
-      const free = brokers.find(({ nodeId }) => !replicaNodes.includes(nodeId));
-      if (free === undefined) throw new Error('Four brokers are needed: ./cluster.sh start --nodes 4');
-      return { partitionIndex, replicas: [...replicaNodes.slice(1), free.nodeId] };
-    });
-    await movePartitions(client, TOPIC, targets);
-  }
+  const { brokers, topics } = await client.metadata([TOPIC]);
+  const targets = topics[0]!.partitions.map(({ partitionIndex, replicaNodes }) => {
+    const free = brokers.find(({ nodeId }) => !replicaNodes.includes(nodeId));
+    if (free === undefined) throw new Error('Four brokers are needed: ./cluster.sh start --nodes 4');
+    return { partitionIndex, replicas: [...replicaNodes.slice(1), free.nodeId] };
+  });
+  await movePartitions(client, TOPIC, targets);
 }
 
 await withClient(options, async (client) => {
@@ -81,7 +87,12 @@ await withClient(options, async (client) => {
     const leaders = await createTopic(server, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 });
     await fill({ ...leaders, topic: TOPIC }, TOPIC_GIGABYTES * 1e9);
   }
-  await measure('warming up', sleep(WARM_UP_MS));
-  await measure('at rest', sleep(options.rest * 1000));
-  await measure(`moving ${options.rounds * TOPIC_GIGABYTES} GB`, rotate(client));
+  await measure('warming up', new Histogram(), sleep(WARM_UP_MS));
+  const [resting, moving] = [new Histogram(), new Histogram()];
+  for (let round = 0; round < options.rounds; round++) {
+    await measure('at rest', resting, sleep(options.rest * 1000));
+    await measure(`moving ${TOPIC_GIGABYTES} GB`, moving, rotate(client));
+  }
+  report('all rest', resting);
+  report(`all ${options.rounds * TOPIC_GIGABYTES} GB`, moving);
 });

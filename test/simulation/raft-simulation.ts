@@ -107,6 +107,7 @@ export class RaftSimulation {
       catchUpWindowBytes: random.pick([512, 4 * 2 ** 20]),
       catchUpsReceivingMax: random.pick([1, 4]),
       catchUpStallMs: 5_000,
+      catchUpAgainEntries: random.pick([1, 128]),
     };
     return ids.map(
       (brokerId) =>

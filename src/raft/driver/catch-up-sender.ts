@@ -2,6 +2,8 @@
  * The leader's end of catch-ups: a follower whose next entry is gone from the WAL gets the state itself, from its own position on, over the bulk channel; then
  * the log goes on behind it. Holds the WAL meanwhile, unless the WAL is under pressure: then the follower gets a second, shorter catch-up.
  *
+ * Where much was committed meanwhile, a shorter catch-up follows at once: state comes at its pace and in large pieces, entries would be read, flushed and applied one by one in a burst.
+ *
  * Whatever fails ends this catch-up only; the core asks again after a pause. Nothing here is durable.
  */
 import { type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
@@ -24,9 +26,17 @@ interface Hold {
   until: { readonly index: LogIndex; readonly ms: number } | undefined;
 }
 
+interface Wanted {
+  readonly replica: GroupReplica;
+  readonly follower: ReplicaId;
+  readonly term: Term;
+  /** Committed during the catch-up that this one follows. */
+  readonly behindEntries: number;
+}
+
 export class CatchUpSender {
   readonly #context: DriverContext;
-  readonly #waiting = new Fifo<{ readonly replica: GroupReplica; readonly follower: ReplicaId; readonly term: Term }>();
+  readonly #waiting = new Fifo<Wanted>();
   readonly #running = new Map<number, Sending>();
   readonly #holds = new Map<string, Hold>();
   #nextId = 1;
@@ -37,7 +47,7 @@ export class CatchUpSender {
 
   /** The core needs `follower` brought up to date. Answered by a snapshotSent event, whatever happens. */
   start(replica: GroupReplica, follower: ReplicaId): void {
-    this.#waiting.push({ replica, follower, term: replica.currentTerm });
+    this.#waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
     this.#startNext();
   }
 
@@ -45,24 +55,33 @@ export class CatchUpSender {
     while (this.#running.size < this.#context.config.catchUpsSendingMax) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      const { replica, follower, term } = next;
-      const brokerId = replica.brokerOf(follower);
-      const peer = brokerId === undefined ? undefined : this.#context.peers.get(brokerId);
-      if (replica.removed || replica.role !== 'leader' || replica.currentTerm !== term) continue;
-      if (peer?.link === undefined || !peer.fit || replica.withholding.isFrom(peer.brokerId)) {
-        this.#report(replica, term, follower, undefined);
-        continue;
-      }
-      const id = this.#nextId++;
-      const sending = new Sending(this.#context, id, replica, follower, peer, (index, reason) => {
-        this.#running.delete(id);
-        this.#ended(replica, follower, index, reason);
-        this.#report(replica, term, follower, index);
-        this.#startNext();
-      });
-      this.#running.set(id, sending);
-      sending.begin((fromIndex) => this.#hold(replica, follower, fromIndex));
+      this.#begin(next);
     }
+  }
+
+  #begin(wanted: Wanted): void {
+    const { replica, follower, term } = wanted;
+    const brokerId = replica.brokerOf(follower);
+    const peer = brokerId === undefined ? undefined : this.#context.peers.get(brokerId);
+    if (replica.removed || replica.role !== 'leader' || replica.currentTerm !== term) return;
+    if (peer?.link === undefined || !peer.fit || replica.withholding.isFrom(peer.brokerId)) {
+      this.#report(replica, term, follower, undefined);
+      return;
+    }
+    const id = this.#nextId++;
+    const sending = new Sending(this.#context, id, replica, follower, peer, (index, reason) => {
+      this.#running.delete(id);
+      this.#ended(replica, follower, index, reason);
+      const behindEntries = index === undefined ? 0 : replica.commitIndex - index;
+      // Only while that gains ground: a throttle may be below what clients write.
+      const isAgain =
+        behindEntries > this.#context.config.catchUpAgainEntries && behindEntries <= wanted.behindEntries / 2;
+      if (isAgain) this.#begin({ ...wanted, behindEntries });
+      else this.#report(replica, term, follower, index);
+      this.#startNext();
+    });
+    this.#running.set(id, sending);
+    sending.begin((fromIndex) => this.#hold(replica, follower, fromIndex));
   }
 
   #ended(replica: GroupReplica, follower: ReplicaId, index: LogIndex | undefined, reason: string): void {

@@ -69,6 +69,8 @@ export interface RaftDriverConfig {
   readonly catchUpStallMs: number;
   /** How long the log behind a finished catch-up is held for the follower to continue from. */
   readonly catchUpHoldMs: number;
+  /** A follower that a catch-up leaves further behind gets another one. */
+  readonly catchUpAgainEntries: number;
   /** A membership change whose new members made no progress for so long is given up. */
   readonly membershipStallMs: number;
 
@@ -116,6 +118,7 @@ export const RAFT_DRIVER_DEFAULTS: RaftDriverConfig = {
   catchUpWindowBytes: 4 * 2 ** 20,
   catchUpStallMs: 30_000,
   catchUpHoldMs: 15_000,
+  catchUpAgainEntries: 128,
   membershipStallMs: 60_000,
 
   requestsMax: 1_024,
