@@ -141,11 +141,13 @@ async function runBeside(context: Context): Promise<Outcome> {
   const load = { topic: target.topic, recordBytes: 1024, recordsPerSecond: 1_000, consume: false, warmupMs: 0 };
   const produce = (seconds: number) =>
     produceLatency(target, { ...load, durationMs: 1000 * seconds, takeSnapshot: () => context.takeSnapshot() });
-  await produce(context.seconds);
-  const alone = await produce(context.seconds);
+  // Nearly as long as the compaction takes: it first reads keys, and then rewrites.
+  const measuredSeconds = 5 * context.seconds;
+  await produce(2 * context.seconds);
+  const alone = await produce(measuredSeconds);
   await partition.compact();
   while ((await cleanerMetric(context, 'read_bytes')).includes(0)) await sleep(100);
-  const beside = await produce(context.seconds);
+  const beside = await produce(measuredSeconds);
   const isOver = (await cleanerMetric(context, 'runs')).includes(1);
   return {
     usage: usageBetween(beside.before, beside.after),

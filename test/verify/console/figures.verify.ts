@@ -1,6 +1,7 @@
 /** Prints the figures of docs/console.md. Only the results are asserted, not how long they take. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { commitOffsets } from '../../../src/client/group-positions.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -14,11 +15,19 @@ import { Stage, screenshot, sees } from './stage.ts';
 describe('speed', () => {
   const stage = new Stage();
 
+  /** For a second or two a new window of Chromium is busy with its own controls, on all the cores that there are here. */
+  async function openWhenIdle(href: string): Promise<Page> {
+    const page = await stage.open('about:blank');
+    await sleep(2_500);
+    await page.goto(href);
+    return page;
+  }
+
   async function firstPaint(href: string, shows: RegExp): Promise<void> {
     await sees(await stage.open(href), shows);
     const times: number[] = [];
     for (let load = 0; load < 7; load++) {
-      const page = await stage.open(href);
+      const page = await openWhenIdle(href);
       const painted = await page.waitForFunction(
         () => performance.getEntriesByName('first-contentful-paint')[0]?.startTime,
       );
@@ -32,7 +41,7 @@ describe('speed', () => {
   it('live', async () => {
     await createTopic(stage.client, 'live', { partitions: 6 });
     const producer = await Producer.open(stage.client, 'live');
-    const page = await stage.open('/messages?topic=live&live=1');
+    const page = await openWhenIdle('/messages?topic=live&live=1');
     await sees(page, 'Live. 0');
     const frames = page.evaluate(async () => {
       let count = 0;

@@ -1,0 +1,131 @@
+/** The terminal sessions that the manual shows to users, run as they stand there. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { Kafka, logLevel } from 'kafkajs';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
+import { commitOffsets } from '../../src/client/group-positions.ts';
+import { runFlotilla } from '../support/run-flotilla.ts';
+import { TestCluster, until } from './test-cluster.ts';
+
+/** They need a second cluster or a login: restore.test.ts, take-over.test.ts and sasl.test.ts run them. */
+const RUN_ELSEWHERE = /^(restore --from|backup take-over|users) ?/;
+
+let folder: string;
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'flotilla-pages-'));
+  cluster = await TestCluster.start(3, {
+    'remote.storage.url': `file://${folder}/bucket`,
+    'iceberg.warehouse': `${folder}/lake`,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  });
+});
+afterAll(async () => {
+  await cluster.close();
+  rmSync(folder, { recursive: true });
+  expect(cluster.failures).toEqual([]);
+});
+
+async function flotilla(command: string, input = ''): Promise<string> {
+  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([Buffer.from(`${input}\n`)]) as never);
+  try {
+    return (await runFlotilla(cluster, ...command.split(' '))).output;
+  } finally {
+    stdin.mockRestore();
+  }
+}
+
+/** Gives a function that runs the next command of the page. None may be left when the test ends. */
+function sessionOf(page: string): () => Promise<string> {
+  const text = readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8');
+  const left = [...text.matchAll(/^\$ (?:echo '(.*)' \| )?flotilla (.*?)(?: +#.*)?$/gm)]
+    .map(([, input, command]) => ({ input, command: command! }))
+    .filter(({ command }) => !RUN_ELSEWHERE.test(command));
+  onTestFinished(() => expect(left).toEqual([]));
+  return () => {
+    const { command, input } = left.shift()!;
+    return flotilla(command, input);
+  };
+}
+
+function commit(topic: string, offset: number): Promise<unknown> {
+  return withClient({ bootstrapServer: parseEndpoints(cluster.bootstrap.join()), timeout: 30 }, (client) =>
+    commitOffsets(client, 'billing', [{ topic, partition: 0, offset }]),
+  );
+}
+
+test('command-line.md', async () => {
+  const next = sessionOf('command-line.md');
+  expect(await next()).toBe('Created orders: 6 partitions, 3 replicas each\n');
+  await flotilla('produce orders --partition 0', Array(15).fill('order').join('\n'));
+  await commit('orders', 12);
+  expect(await next()).toMatch(/^orders +0 +12 +15 +3$/m);
+  expect(await next()).toBe('Wrote 1 record to orders: partition 5, offset 0\n');
+  expect(await next()).toContain('{"id":9223372036854775807}');
+  expect(await next()).toContain('"key":"ada","value":{"id":9223372036854775807},"headers":[]}');
+  expect(await next()).toMatch(/orders +0 +12 +13 +2 +skips 1\n\nDry run: billing would skip 1 record/);
+  await flotilla('topics delete orders');
+});
+
+test('compaction.md', async () => {
+  expect(await sessionOf('compaction.md')()).toContain('Created profiles');
+});
+
+test('iceberg.md', async () => {
+  const next = sessionOf('iceberg.md');
+  expect(await next()).toContain('Created orders: 4 partitions');
+  await until(async () => (await flotilla('lake status')).includes('running'));
+  expect(await next()).toMatch(/^orders +running +0 .*\/lake\/kafka\/orders$/m);
+});
+
+test('tiered-storage.md', async () => {
+  const next = sessionOf('tiered-storage.md');
+  expect(await next()).toBe('Created events: 6 partitions, 3 replicas each\n');
+  expect(await next()).toContain('events');
+  await flotilla('topics alter events remote.storage.enable=true');
+  expect(await next()).toContain('events');
+  expect(await flotilla('topics describe events')).toMatch(/remote.log.copy.disable\W+true/);
+});
+
+test('security.md', async () => {
+  const next = sessionOf('security.md');
+  expect(await next()).toMatch(/^alice +WRITE +TOPIC +orders +\*$/m);
+  expect(await next()).toMatch(/^billing +READ +GROUP +billing-/m);
+  await next();
+  expect(await flotilla('acls list')).not.toContain('alice');
+});
+
+test('transactions.md', async () => {
+  const next = sessionOf('transactions.md');
+  await flotilla('topics create bills');
+  const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
+  const producer = kafka.producer({ transactionalId: 'billing-1', idempotent: true, maxInFlightRequests: 1 });
+  onTestFinished(() => producer.disconnect());
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await transaction.send({ topic: 'bills', messages: [{ value: 'bill' }] });
+  expect(await next()).toMatch(/^billing-1 +Ongoing/m);
+  expect(await next()).toContain('--execute');
+  expect(await next()).toContain('billing-1');
+  await expect(transaction.commit()).rejects.toThrow(/epoch|fenced/i);
+});
+
+test('backup.md', async () => {
+  const next = sessionOf('backup.md');
+  await flotilla('topics create payments');
+  await flotilla('produce payments --partition 0', 'paid');
+  await commit('payments', 1);
+  expect(await next()).toMatch(/^Point \d+ has everything acknowledged before/);
+  expect(await next()).toMatch(/^Recovery point: /);
+  expect(await next()).toMatch(/there with their sizes/);
+  expect(await next()).toContain('payments');
+  await flotilla('backup now');
+  expect(await next()).toMatch(/^payments .* flotilla restore --topic payments --as-of/m);
+  expect(await next()).toMatch(/Offsets of 1 group.*\nRestored payments/);
+  expect(await flotilla('consume payments')).toContain('paid');
+});
