@@ -79,7 +79,7 @@ test('compaction.md', async () => {
 test('iceberg.md', async () => {
   const next = sessionOf('iceberg.md');
   expect(await next()).toContain('Created orders: 4 partitions');
-  await until(async () => (await flotilla('lake status')).includes('running'));
+  await until(async () => (await flotilla('lake status')).includes('/lake/kafka/orders'));
   expect(await next()).toMatch(/^orders +running +0 .*\/lake\/kafka\/orders$/m);
 });
 
