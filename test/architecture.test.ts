@@ -115,6 +115,11 @@ describe('source tree', () => {
     expect(violations).toEqual([]);
   });
 
+  it('changes no field by an awaited amount: the old value would be read before the wait', () => {
+    const stale = /\.#?\w+ [-+*]= .*\bawait\b.*/g;
+    expect(files.flatMap(({ path, text }) => text.match(stale)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);
+  });
+
   it('touches clock, timers, randomness, files and sockets only where their interfaces are implemented', () => {
     const violations = files
       .filter((file) => !isTest(file) && !TOUCHES_THE_MACHINE.some((pattern) => pattern.test(file.path)))

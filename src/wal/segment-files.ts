@@ -59,8 +59,9 @@ export class SegmentFiles {
       if (Number.isInteger(number)) this.#nextNumber = Math.max(this.#nextNumber, number + 1);
       const file = await this.#disk.openFile(this.#path(name), { direct: true, priority: 'wal' });
       files.push(file);
+      const sizeBytes = await file.size();
       this.#count++;
-      this.#totalBytes += await file.size();
+      this.#totalBytes += sizeBytes;
     }
     // A process that was killed may have made a name and not synced it: it can be read now and lost with the power.
     await this.#disk.syncDirectory(this.#directory);
@@ -168,8 +169,9 @@ export class SegmentFiles {
   }
 
   async #forget(file: DiskFile): Promise<void> {
+    const sizeBytes = await file.size();
     this.#count--;
-    this.#totalBytes -= await file.size();
+    this.#totalBytes -= sizeBytes;
     await file.close();
   }
 
