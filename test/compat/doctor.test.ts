@@ -17,7 +17,8 @@ test('flotilla doctor names brokers that are away, and what their absence costs'
   const { output, code } = await doctor();
   expect(code).toBe(1);
   expect(output).toMatch(/^warning {2}Broker 3 \(127\.0\.0\.1:\d+\) is away$/m);
-  expect(output).toMatch(/^ {2}do {8}Start it\. /m);
+  // The last three brokers can not be decommissioned.
+  expect(output).toMatch(/^ {2}do {8}Start it\. If its disk is lost, start a broker with node.id=3 /m);
 
   await cluster.stopBroker(2);
   await until(async () => (await codes()).includes('no-leader'));

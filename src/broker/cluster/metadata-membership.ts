@@ -16,7 +16,7 @@ import type { BrokerStanding } from './next-moves.ts';
 
 const INTERVAL_MS = 1000;
 /** So many survive the loss of one. */
-const VOTERS_MIN = 3;
+export const VOTERS_MIN = 3;
 
 export interface MembershipFacts {
   readonly stateMachine: MetadataStateMachine;

@@ -1,5 +1,6 @@
 /** What is wrong with brokers, quorums and replicas, as this broker sees it. */
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
 import { whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -35,7 +36,7 @@ function* controllerFindings({ cluster, groups }: Sources): Generator<Finding> {
   };
 }
 
-function* absentBrokers({ cluster }: Sources): Generator<Finding> {
+function* absentBrokers({ cluster, groups }: Sources): Generator<Finding> {
   const live = new Set(cluster.liveBrokers());
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
     if (live.has(brokerId)) continue;
@@ -50,9 +51,19 @@ function* absentBrokers({ cluster }: Sources): Generator<Finding> {
         held > 0
           ? `${counted(held, 'partition')} ${verb('lack', held)} a replica. If there are further brokers, they get these replicas after auto.replace.after.ms`
           : 'None: it holds nothing',
-      remedy: `Start it. If it is gone for good: flotilla decommission ${brokerId}`,
+      remedy: mayLeave({ cluster, groups }, brokerId)
+        ? `Start it. If it is gone for good: flotilla decommission ${brokerId}`
+        : `Start it. If its disk is lost, start a broker with node.id=${brokerId} and an empty directory: the others fill it`,
     };
   }
+}
+
+/** Whether there are brokers enough to take over its replicas and its vote. */
+function mayLeave({ cluster: { image }, groups }: Sources, broker: BrokerId): boolean {
+  const others = image.brokers.size - 1;
+  const votes = groups.get(METADATA_GROUP_ID)?.membership.voters.some(({ brokerId }) => brokerId === broker);
+  if (votes && others < VOTERS_MIN) return false;
+  return partitionsOn(image, broker, ({ replicas }) => replicas.length > others).length === 0;
 }
 
 function* restartingBrokers({ cluster, groups }: Sources): Generator<Finding> {

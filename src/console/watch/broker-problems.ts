@@ -15,8 +15,20 @@ const TO_BROKERS = [{ text: 'Look at the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Look, history: History): Problem[] {
   const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))];
-  const distinct = new Map(findings.map((each) => [each.problem, problemOf(each)]));
+  const distinct = new Map(asOne(findings).map((each) => [each.problem, problemOf(each)]));
   return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
+}
+
+/** Each leader tells of its own partitions, so one broker that is away would fill the page. */
+function asOne(findings: readonly Finding[]): readonly Finding[] {
+  const alike = findings.filter(({ code }) => code === 'next-failure-stops-writes');
+  if (alike.length < 2) return findings;
+  const one: Finding = {
+    ...alike[0]!,
+    problem: `Partitions led by ${alike.length} brokers take no records if one more replica falls behind`,
+    cause: [...new Set(alike.map(({ cause }) => cause))].join('. '),
+  };
+  return [...findings.filter((each) => !alike.includes(each)), one];
 }
 
 function problemOf({ code, severity, problem, cause, consequence, remedy }: Finding): Problem {
@@ -29,7 +41,7 @@ function problemOf({ code, severity, problem, cause, consequence, remedy }: Find
     title,
     cause: names === undefined ? cause : `${cause} (${names})`,
     consequence,
-    remedy,
+    remedy: remedy.replace(/\bflotilla [^,)]+/g, '`$&`'),
     buttons: /broker/i.test(problem) && severity !== 'notice' ? TO_BROKERS : [],
   };
 }

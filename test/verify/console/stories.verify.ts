@@ -180,7 +180,7 @@ describe('an open cluster', () => {
     await stage.cluster('kill', '1');
     await sees(page, /2 of 3 up.*No: \d+ partitions would take no writes/s);
     await page.keyboard.type('go');
-    await sees(page, /Broker 1 \S+ is away/);
+    await sees(page, /Broker 1 \S+ is away.*Partitions led by 2 brokers take no records if/s);
     await screenshot(page, 'story-broker-away');
     await stage.cluster('restart', '1');
     await sees(page, 'Broker 1 is back');

@@ -55,8 +55,17 @@ const COLUMNS: readonly (Column<GroupRow> & { isDetail?: true })[] = [
   },
 ];
 
-export function GroupTable({ groups, isBrief }: { groups: readonly GroupRow[]; isBrief?: boolean }) {
-  const columns = COLUMNS.filter(({ isDetail }) => !(isBrief && isDetail));
+interface Props {
+  groups: readonly GroupRow[];
+  isBrief?: boolean;
+  /** What they read goes without saying. */
+  areOfOneTopic?: boolean;
+}
+
+export function GroupTable({ groups, isBrief, areOfOneTopic }: Props) {
+  const columns = COLUMNS.filter(
+    ({ title, isDetail }) => !(isBrief && isDetail) && !(areOfOneTopic && title === 'Reads'),
+  );
   return <Table columns={columns} rows={groups} keyOf={({ name }) => name} href={({ name }) => groupLink(name)} />;
 }
 

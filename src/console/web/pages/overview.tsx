@@ -43,7 +43,7 @@ export function Overview({ data }: PageProps<'overview'>) {
           </>
         }
         facts={[
-          `${up} of ${counted(brokers.length, 'broker')} up`,
+          `${outage ? 'Until then: ' : ''}${up} of ${counted(brokers.length, 'broker')} up`,
           leaderless > 0 ? (
             <b key="leaderless" class="act-t">
               {counted(leaderless, 'partition')} without a leader

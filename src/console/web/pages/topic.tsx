@@ -117,7 +117,11 @@ export function Topic({ data }: PageProps<'topic'>) {
         <Written topic={topic} writing={data.writing} />
       </div>
       <Section title="Readers">
-        {readers.length === 0 ? <p class="note">No group has an offset in it.</p> : <GroupTable groups={readers} />}
+        {readers.length === 0 ? (
+          <p class="note">No group has an offset in it.</p>
+        ) : (
+          <GroupTable groups={readers} areOfOneTopic />
+        )}
       </Section>
       <Section title="Partitions">
         <Table
