@@ -33,7 +33,7 @@ name, its value and what is allowed; one that does not exist is a warning. \`clu
 
 ## Broker properties
 
-Those with \\* can be changed at run time for the whole cluster (AlterConfigs on the broker with the empty name), because topics fall back to them.
+Those with \\* can be changed at run time for the whole cluster (AlterConfigs on the broker with the empty name, or \`flotilla configs set --cluster\`).
 
 | property | default | allowed | meaning |
 |---|---|---|---|

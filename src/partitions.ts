@@ -9,6 +9,7 @@ import type { MetadataImage, TopicImage } from './broker/cluster/metadata-image.
 import { decodeReplicaDescriptor } from './broker/cluster/replica-descriptor.ts';
 import { originOf } from './broker/cluster/restored-topic.ts';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
+import { cleanerRate } from './broker/config/cleaner-properties.ts';
 import { throttledRate } from './broker/config/own-configs.ts';
 import { leavesDisks } from './broker/config/remote-storage-rules.ts';
 import { resolveTopicSettings } from './broker/config/topic-config.ts';
@@ -174,7 +175,7 @@ export class Partitions {
       intervalMs: config['log.cleaner.backoff.ms'],
       tableBytes: config['log.cleaner.dedupe.buffer.size'],
       entriesApplied: () => groups.metrics.entriesApplied,
-      bytesPerSecond: config['log.cleaner.io.max.bytes.per.second'],
+      bytesPerSecond: () => cleanerRate(this.#options.image().brokerConfigs.get(''), config),
       partitions: () => this.#open,
       replicas: () => Array.from(this.#byStateMachine.values(), ({ groupId, machine }) => [groupId, machine] as const),
       replicaOf: (group) => [...this.#byStateMachine.values()].find(({ groupId }) => groupId === group)?.machine,

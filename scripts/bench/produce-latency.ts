@@ -20,6 +20,8 @@ export interface LatencyOptions {
   /** Whether a consumer reads along; it costs the leader about as much as the producer. */
   readonly consume: boolean;
   readonly takeSnapshot: () => CpuSnapshot;
+  /** Takes the times until the acknowledgement, where several runs count as one. */
+  readonly acknowledged?: Histogram;
 }
 
 export interface LatencyResult {
@@ -43,7 +45,7 @@ export async function produceLatency(target: TopicLeaders, options: LatencyOptio
   const leader = target.leaders.get(0)!;
   const producer = await openConnection(leader);
   const batchOf = batchCache(options.recordBytes);
-  const acknowledged = new Histogram();
+  const { acknowledged = new Histogram() } = options;
   const consumed = new Histogram();
   const errors = new Map<number, number>();
   const perSecond = options.recordsPerSecond;

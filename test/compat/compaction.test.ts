@@ -1,6 +1,7 @@
 /** A compacted topic as clients see it: the last value of every key, whatever happened to the brokers. */
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
+import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const KEYS = 40;
@@ -79,6 +80,26 @@ test('keeps the last value of every key, forgets deleted ones, and takes no reco
   expect(after.records).toBeLessThan(10 * KEYS);
   await producer.disconnect();
   await admin.disconnect();
+  await cluster.close();
+  expect(cluster.failures).toEqual([]);
+}, 60_000);
+
+test('its pace can be raised while brokers run', async () => {
+  const rate = 'log.cleaner.io.max.bytes.per.second';
+  // At the pace of the file it would take an hour.
+  const cluster = await TestCluster.start(1, { 'log.cleaner.backoff.ms': 100, [rate]: 1024 });
+  const flotilla = (line: string) => runFlotilla(cluster, ...line.split(' '));
+  await flotilla(`configs set --cluster ${rate}=100000000`);
+  expect((await flotilla(`configs describe --broker 1 ${rate}`)).output).toContain('100000000');
+  await flotilla(`topics create ${TOPIC} --partitions 1 --config segment.bytes=100000`);
+  const producer = new kafkajs.Kafka({ brokers: cluster.bootstrap, logLevel: kafkajs.logLevel.NOTHING }).producer();
+  await producer.connect();
+  for (let round = 0; round < 40; round++) {
+    await producer.send({ topic: TOPIC, messages: [{ key: 'key', value: 'x'.repeat(50_000) }] });
+  }
+  await producer.disconnect();
+  await flotilla(`topics alter ${TOPIC} cleanup.policy=compact`);
+  await until(() => sizeOn(cluster, 1) < 300_000);
   await cluster.close();
   expect(cluster.failures).toEqual([]);
 }, 60_000);

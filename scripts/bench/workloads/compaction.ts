@@ -1,11 +1,13 @@
 /** Compaction of one partition: with more keys than its table holds, as producers feel it, and the disk that it leaves. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { BROKER_PROPERTIES } from '../../../src/broker/config/broker-properties.ts';
 import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { committedRecords } from '../committed-records.ts';
+import { Histogram } from '../histogram.ts';
 import { rssMegabytesOf, usageBetween } from '../machine.ts';
 import { produceLatency } from '../produce-latency.ts';
 import { Router } from '../router.ts';
@@ -17,6 +19,8 @@ const KEY_BYTES = 10;
 const BATCH_BYTES = 64 * 1024;
 const TIMEOUT_MS = 60_000;
 const TOPIC_RESOURCE = 2;
+const BROKER_RESOURCE = 4;
+const RATE = 'log.cleaner.io.max.bytes.per.second';
 /** So that all three replicas begin at the same time, and soon. */
 const PROMPT = ['log.cleaner.backoff.ms=500'];
 
@@ -66,9 +70,17 @@ class KeyedPartition {
     return bytes;
   }
 
-  async compact(): Promise<void> {
-    const configs = [{ name: 'cleanup.policy', configOperation: 0, value: 'compact' }];
-    const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: this.#place.topic, configs }];
+  compact(): Promise<void> {
+    return this.#set(TOPIC_RESOURCE, this.#place.topic, 'cleanup.policy', 'compact');
+  }
+
+  /** Of all brokers. */
+  pace(bytesPerSecond: number): Promise<void> {
+    return this.#set(BROKER_RESOURCE, '', RATE, `${bytesPerSecond}`);
+  }
+
+  async #set(resourceType: number, resourceName: string, name: string, value: string): Promise<void> {
+    const resources = [{ resourceType, resourceName, configs: [{ name, configOperation: 0, value }] }];
     await this.#router.ask(this.#place, {
       api: incrementalAlterConfigsApi,
       version: 1,
@@ -130,6 +142,7 @@ async function runManyKeys(context: Context, keys: number): Promise<Outcome> {
   return { usage, figures };
 }
 
+/** Every two seconds the compaction all but stops or goes on, so that both sides get their share of whatever else the machine does. */
 async function runBeside(context: Context): Promise<Outcome> {
   await context.system.start(PROMPT);
   const partition = await KeyedPartition.create(context, 100);
@@ -138,23 +151,27 @@ async function runBeside(context: Context): Promise<Outcome> {
   await partition.write(records, () => random.below(records / 2), 1);
   await syncDisks();
   const target = await context.createTopic(1, { ready: 'empty' });
-  const load = { topic: target.topic, recordBytes: 1024, recordsPerSecond: 1_000, consume: false, warmupMs: 0 };
-  const produce = (seconds: number) =>
-    produceLatency(target, { ...load, durationMs: 1000 * seconds, takeSnapshot: () => context.takeSnapshot() });
-  // Nearly as long as the compaction takes: it first reads keys, and then rewrites.
-  const measuredSeconds = 5 * context.seconds;
-  await produce(2 * context.seconds);
-  const alone = await produce(measuredSeconds);
+  const takeSnapshot = () => context.takeSnapshot();
+  const load = { topic: target.topic, recordBytes: 1024, recordsPerSecond: 1_000, consume: false, takeSnapshot };
+  await produceLatency(target, { ...load, warmupMs: 0, durationMs: 2_000 * context.seconds });
+  const [alone, beside] = [new Histogram(), new Histogram()];
+  const usualRate = Number(BROKER_PROPERTIES[RATE].defaultText);
+  const before = takeSnapshot();
   await partition.compact();
-  while ((await cleanerMetric(context, 'read_bytes')).includes(0)) await sleep(100);
-  const beside = await produce(measuredSeconds);
-  const isOver = (await cleanerMetric(context, 'runs')).includes(1);
+  do {
+    for (const [acknowledged, rate] of [
+      [beside, usualRate],
+      [alone, usualRate / 64],
+    ] as const) {
+      await partition.pace(rate);
+      await produceLatency(target, { ...load, warmupMs: 300, durationMs: 2_000, acknowledged });
+    }
+  } while ((await cleanerMetric(context, 'runs')).includes(0));
   return {
-    usage: usageBetween(beside.before, beside.after),
-    remark: isOver ? 'the compaction ended before the measurement' : undefined,
+    usage: usageBetween(before, takeSnapshot()),
     figures: [
-      ...quantiles('acknowledged', alone.acknowledged),
-      ...quantiles('acknowledged beside it', beside.acknowledged),
+      ...quantiles('acknowledged', alone.quantiles()),
+      ...quantiles('acknowledged beside it', beside.quantiles()),
     ],
   };
 }

@@ -42,3 +42,14 @@ export const CLEANER_PROPERTIES = {
       'Speed at which files are compacted. Kafka has no limit here; flushes of acknowledged records wait behind whatever else a disk does.',
   }),
 };
+
+const RATE = 'log.cleaner.io.max.bytes.per.second';
+
+/** What was set for all brokers while they run goes before the file of this one. */
+export function cleanerRate(
+  ofAll: ReadonlyMap<string, string> | undefined,
+  config: { readonly [RATE]: number },
+): number {
+  const rate = ofAll?.get(RATE);
+  return rate === undefined ? config[RATE] : CLEANER_PROPERTIES[RATE].parse(rate);
+}

@@ -174,7 +174,7 @@ function* processFindings({ process, cleaner }: Sources, broker: string): Genera
       problem: `${broker} has been behind with compaction for ${Math.floor(behindMs / 3_600_000)} h`,
       cause: 'More is written to compacted topics than it may read and write for them',
       consequence: 'These topics grow',
-      remedy: 'Raise log.cleaner.io.max.bytes.per.second',
+      remedy: 'Let it go faster: flotilla configs set --cluster log.cleaner.io.max.bytes.per.second=BYTES',
     };
   }
 }

@@ -46,7 +46,7 @@ export interface LogCleanerOptions {
   /** log.cleaner.dedupe.buffer.size */
   readonly tableBytes: number;
   /** log.cleaner.io.max.bytes.per.second */
-  readonly bytesPerSecond: number;
+  readonly bytesPerSecond: () => number;
   /** By all replicas of the broker, so far. */
   readonly entriesApplied: () => number;
   partitions(): Iterable<LedPartition>;
