@@ -256,7 +256,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     newProducers,
     largeRecordBytes,
     memberBytes,
-    lake: lake?.lake,
+    lake: lake && (isLong ? withRareCommits(lake.lake) : lake.lake),
     backup,
     tier: backup && tier,
     // What these look at is every record.
@@ -265,6 +265,12 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     hasLogins,
     transactions: users?.quota === undefined ? transactions : undefined,
   };
+}
+
+/** Each commit rewrites a list of all snapshots: thousands of them would take all the time of a long run. */
+function withRareCommits(lake: LakePlan): LakePlan {
+  const intervalMs = 10 * Number(lake.topicConfigs['iceberg.commit.interval.ms']);
+  return { ...lake, topicConfigs: { ...lake.topicConfigs, 'iceberg.commit.interval.ms': `${intervalMs}` } };
 }
 
 function drawTransactions(random: SeededRandom): ClusterPlan['transactions'] {
