@@ -155,7 +155,10 @@ async function throttle(client: KafkaClient, rate: number | 'off'): Promise<void
   const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
   const change = { name: 'leader.replication.throttled.rate', value: rate === 'off' ? null : `${rate * 1e6}` };
   for (const id of ids) await alterConfigs(client, { kind: 'broker', name: `${id}` }, [change]);
-  print(`${capital(brokers(ids))}: ${rate === 'off' ? 'no limit' : `at most ${rate} MB/s each`} for filling replicas`);
+  const limit = rate === 'off' ? 'no limit' : `at most ${rate} MB/s each`;
+  print(
+    `${capital(brokers(ids))}: ${limit} for filling replicas${rate === 'off' ? '; moves give way to producers' : ''}`,
+  );
 }
 
 async function move(client: KafkaClient, topic: string, partition: number, replicas: readonly number[]): Promise<void> {

@@ -65,8 +65,8 @@ export interface StateMachine {
 export interface CatchUpSource {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Next piece (≤ 1 MiB), undefined at the end. */
-  next(): Promise<Uint8Array | undefined>;
+  /** Next piece (≤ 1 MiB), undefined at the end. `canWait`: every voter of the group is in sync, so nothing is at risk while it takes long. */
+  next(canWait?: boolean): Promise<Uint8Array | undefined>;
   close(): Promise<void>;
 }
 

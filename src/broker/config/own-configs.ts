@@ -8,7 +8,7 @@ export const OWN_CONFIGS = {
   'leader.replication.throttled.rate': long({
     min: RATE_MIN,
     documentation:
-      'Bytes a second that this broker sends to replicas which it fills, all of them together; no limit if not set.',
+      'Bytes a second that this broker sends to replicas which it fills, all of them together; if not set, moves give way to producers.',
   }),
   'follower.replication.throttled.rate': long({
     min: RATE_MIN,

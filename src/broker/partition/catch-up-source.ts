@@ -13,7 +13,7 @@ import type { LogCut, SegmentedLog } from './log/segmented-log.ts';
 import { storedBaseOffset } from './log/stored-batch.ts';
 import { encodePartitionState } from './partition-checkpoint.ts';
 
-/** A throttled catch-up goes in small steps: clients wait behind each at both ends, however far apart they are. */
+/** A paced catch-up goes in small steps: clients wait behind each at both ends, however far apart they are. */
 const STEPS_PER_SECOND = 100;
 
 export class PartitionCatchUpSource implements CatchUpSource {
@@ -24,6 +24,7 @@ export class PartitionCatchUpSource implements CatchUpSource {
   readonly #cut: LogCut;
   readonly #state: Uint8Array;
   readonly #gapsTo: number;
+  readonly #firstOffset: number;
   #nextOffset: number;
   /** Bytes read and not yet sent. */
   #rest: Uint8Array | undefined;
@@ -49,21 +50,22 @@ export class PartitionCatchUpSource implements CatchUpSource {
     this.term = at.term;
     // A restored partition may not have copied its first records yet: the follower copies them from the backup, too.
     this.#nextOffset = Math.max(followerEndOffset, cut.commonStartOffset, cut.localStartOffset);
+    this.#firstOffset = this.#nextOffset;
     log.files.pin();
   }
 
-  async next(): Promise<Uint8Array | undefined> {
+  async next(canWait = false): Promise<Uint8Array | undefined> {
     if (!this.#begun) {
       this.#begun = true;
       const wanted = this.#nextOffset;
-      await this.#readOn();
+      await this.#readOn(canWait);
       // The first batch may begin before, or behind what compaction removed.
       const fromOffset =
         this.#rest === undefined ? this.#nextOffset : Math.min(wanted, storedBaseOffset(this.#rest, 0));
       const stateBytes = this.#state.length;
       return encodeCatchUpPiece({ kind: 'begin', fromOffset, stateBytes, gapsTo: this.#gapsTo });
     }
-    if (this.#rest === undefined) await this.#readOn();
+    if (this.#rest === undefined) await this.#readOn(canWait);
     if (this.#rest !== undefined) {
       const bytes = this.#rest.subarray(0, PIECE_BODY_BYTES_MAX);
       this.#rest = this.#rest.length > bytes.length ? this.#rest.subarray(bytes.length) : undefined;
@@ -82,18 +84,23 @@ export class PartitionCatchUpSource implements CatchUpSource {
     this.#log.removeObsoleteSoon();
   }
 
-  async #readOn(): Promise<void> {
+  /** Else it would never end. */
+  get #gainsGround(): boolean {
+    return 2 * (this.#log.endOffset - this.#cut.endOffset) <= this.#nextOffset - this.#firstOffset;
+  }
+
+  async #readOn(canWait: boolean): Promise<void> {
     while (this.#nextOffset < this.#cut.endOffset && this.#rest === undefined) {
       const part = this.#cut.segments.find(({ description }) => description.nextOffset > this.#nextOffset);
       if (part === undefined) throw new Error(`No segment has offset ${this.#nextOffset} any more`);
       const offset = Math.max(this.#nextOffset, part.description.baseOffset);
       try {
         const { segment, description } = part;
-        const { catchUpPace } = this.#resources;
-        const stepBytes = Math.min(PIECE_BODY_BYTES_MAX, Math.ceil(catchUpPace.bytesPerSecond / STEPS_PER_SECOND));
+        const pace = this.#resources.catchUpPace.of(canWait && this.#gainsGround);
+        const stepBytes = Math.min(PIECE_BODY_BYTES_MAX, Math.ceil(pace.bytesPerSecond / STEPS_PER_SECOND));
         const read = await this.#log.readFile(segment, offset, stepBytes, description.sizeBytes);
         if (read === undefined) throw new Error(`The files of ${this.#log.directory} are gone`);
-        await catchUpPace.take(read.bytes.length);
+        await pace.take(read.bytes.length);
         // Compaction may have left nothing up to the end of a segment.
         this.#rest = read.bytes.length === 0 ? undefined : read.bytes;
         this.#nextOffset = read.nextOffset;

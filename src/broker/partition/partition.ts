@@ -195,6 +195,7 @@ export class Partition implements PartitionLog {
       admit: (batch, transaction) => this.#admit(batch, transaction),
       tail: this.#resources.tail,
       metrics: this.metrics,
+      catchUps: this.#resources.catchUpPace,
     });
     this.#machine.onApplied = () => this.#changed();
     this.#machine.log.keepsTail = this.isLeader;

@@ -12,6 +12,7 @@ import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { COMMAND_OVERHEAD_BYTES_MAX } from '../../std/size-limits.ts';
+import type { CatchUpPace } from './log/catch-up-pace.ts';
 import { checksumWithBatch } from './log/stored-batch.ts';
 import { encodeBatchesHeader } from './partition-command.ts';
 import type { ProduceResult } from './partition-log.ts';
@@ -69,6 +70,7 @@ interface Waiting {
 interface Proposed {
   readonly batches: readonly Waiting[];
   readonly sizeBytes: number;
+  readonly atMs: number;
 }
 
 /** The part of the hot tail that says whether the partitions' files keep up. */
@@ -96,6 +98,7 @@ export class ProduceQueue {
   readonly #admit: (batch: SequencedBatch, transaction: TransactionGrant | undefined) => Admission;
   readonly #tail: TailRoom;
   readonly #metrics: ProduceMetrics;
+  readonly #catchUps: Pick<CatchUpPace, 'didCommit'>;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
   /** Oldest first, as most of them end. A Set would keep their bytes alive until the whole heap is marked. */
@@ -120,6 +123,7 @@ export class ProduceQueue {
     readonly admit: (batch: SequencedBatch, transaction: TransactionGrant | undefined) => Admission;
     readonly tail: TailRoom;
     readonly metrics: ProduceMetrics;
+    readonly catchUps: Pick<CatchUpPace, 'didCommit'>;
   }) {
     this.#group = options.group;
     this.#clock = options.clock;
@@ -129,6 +133,7 @@ export class ProduceQueue {
     this.#admit = options.admit;
     this.#tail = options.tail;
     this.#metrics = options.metrics;
+    this.#catchUps = options.catchUps;
   }
 
   /** Bytes that wait or are in flight. */
@@ -269,7 +274,7 @@ export class ProduceQueue {
     // The checksum of each batch was looked at when it came.
     let payloadChecksum = crc32c(payload[0]);
     for (let at = 1; at < payload.length; at++) payloadChecksum = checksumWithBatch(payload[at]!, payloadChecksum);
-    const proposed: Proposed = { batches, sizeBytes };
+    const proposed: Proposed = { batches, sizeBytes, atMs: this.#clock.monotonicMs() };
     this.#waitingBytes -= sizeBytes;
     this.#inFlightBytes += sizeBytes;
     this.#proposed.push(proposed);
@@ -296,6 +301,7 @@ export class ProduceQueue {
 
   #applied(proposed: Proposed, results: readonly BatchResult[]): void {
     this.#movedMs = this.#clock.monotonicMs();
+    this.#catchUps.didCommit(proposed.atMs, this.#movedMs);
     const metrics = this.#metrics;
     const logStartOffset = this.#logStartOffset();
     const { batches } = proposed;

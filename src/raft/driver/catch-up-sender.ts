@@ -298,7 +298,8 @@ class Sending {
       }
       if (this.#reading) return;
       this.#reading = true;
-      this.#source.next().then(
+      const { inSyncBrokers, membership } = this.#replica;
+      this.#source.next(inSyncBrokers.length === membership.voters.length).then(
         (piece) => this.#context.enqueue(() => this.#read(piece)),
         (error: unknown) => this.#failed(error),
       );

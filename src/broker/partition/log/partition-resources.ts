@@ -1,8 +1,8 @@
 /** What all partitions of a broker share. Made once by the composition root. */
 import type { Disk } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
-import { Pace } from '../../../std/pace.ts';
 import { ByteCache } from './byte-cache.ts';
+import { CatchUpPace } from './catch-up-pace.ts';
 import { FilePool } from './file-pool.ts';
 import type { PartitionDamageError } from './partition-damage-error.ts';
 import { SyncGate } from './sync-gate.ts';
@@ -30,7 +30,7 @@ export interface PartitionResources {
   /** A catch-up leaves so much space free, or ends without a trace. */
   readonly catchUpFreeBytesMin: number;
   /** Of all catch-ups that this broker sends. */
-  readonly catchUpPace: Pace;
+  readonly catchUpPace: CatchUpPace;
 }
 
 export interface PartitionResourceOptions {
@@ -63,7 +63,7 @@ export function createPartitionResources(options: PartitionResourceOptions): Par
     catchUpFreeBytesMin: options.catchUpFreeBytesMin ?? 0,
     tail: new TailCache(options.tailBytesMax ?? 64 * 1024 * 1024),
     files: new FilePool(disk, options.filesMax ?? FILES_MAX, onFailure),
-    catchUpPace: new Pace({ clock, timers }, options.catchUpBytesPerSecond ?? Number.POSITIVE_INFINITY),
+    catchUpPace: new CatchUpPace({ clock, timers }, options.catchUpBytesPerSecond ?? (() => Number.POSITIVE_INFINITY)),
     syncs: new SyncGate(SYNCING_BYTES_MAX),
     indexes: new ByteCache(options.indexBytesMax ?? 16 * 1024 * 1024),
   };

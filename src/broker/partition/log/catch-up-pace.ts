@@ -1,0 +1,76 @@
+/**
+ * How fast a broker sends its files to replicas that it fills. A throttle holds for all of them. Without one, those
+ * that can wait give way to producers: they slow down while commits take longer than usual, and speed up otherwise.
+ */
+import type { Environment } from '../../../std/environment.ts';
+import { Pace } from '../../../std/pace.ts';
+
+/** Whatever else slows commits down, moves go on. */
+const RATE_MIN = 8_000_000;
+const LOOK_MS = 250;
+const SLOWER = 0.6;
+const FASTER = 1.1;
+const TOLERATED_SHARE = 1.25;
+const TOLERATED_MS = 0.5;
+/** For so long without a commit nobody is in the way, and for so long without a step nothing moves. */
+const QUIET_MS = 2_000;
+/** What is usual is a mean over about so many commits, in which one that took very long counts for little. */
+const USUAL_COMMITS = 2_000;
+const OUTLIER_SHARE = 4;
+
+export class CatchUpPace {
+  readonly #environment: Pick<Environment, 'clock' | 'timers'>;
+  readonly #throttled: Pace;
+  readonly #yielding: Pace;
+  #rate = RATE_MIN;
+  readonly #usual = { ms: 0, commits: 0 };
+  #look = { atMs: Number.NEGATIVE_INFINITY, commits: 0, commitMs: 0, sentBytes: 0 };
+  #commitAtMs = Number.NEGATIVE_INFINITY;
+  #stepAtMs = Number.NEGATIVE_INFINITY;
+
+  /** `throttle`: bytes a second, infinite if there is none. */
+  constructor(environment: Pick<Environment, 'clock' | 'timers'>, throttle: () => number) {
+    this.#environment = environment;
+    this.#throttled = new Pace(environment, throttle);
+    this.#yielding = new Pace(environment, () => this.#rate);
+  }
+
+  /** Records of producers were committed in a partition that this broker leads. */
+  didCommit(proposedAtMs: number, nowMs: number): void {
+    const tookMs = nowMs - proposedAtMs;
+    this.#commitAtMs = nowMs;
+    this.#look.commits++;
+    this.#look.commitMs += tookMs;
+    if (nowMs - this.#stepAtMs < QUIET_MS) return;
+    const usual = this.#usual;
+    const countedMs = usual.commits === 0 ? tookMs : Math.min(tookMs, OUTLIER_SHARE * usual.ms + TOLERATED_MS);
+    usual.commits = Math.min(USUAL_COMMITS, usual.commits + 1);
+    usual.ms += (countedMs - usual.ms) / usual.commits;
+  }
+
+  /** For the next step of a catch-up. */
+  of(canWait: boolean): Pick<Pace, 'bytesPerSecond' | 'take'> {
+    const nowMs = this.#environment.clock.monotonicMs();
+    this.#stepAtMs = nowMs;
+    const givesWay = canWait && nowMs - this.#commitAtMs < QUIET_MS;
+    if (!givesWay || Number.isFinite(this.#throttled.bytesPerSecond)) return this.#throttled;
+    if (nowMs - this.#look.atMs >= LOOK_MS) this.#adjust(nowMs);
+    return {
+      bytesPerSecond: this.#rate,
+      take: (sizeBytes) => {
+        this.#look.sentBytes += sizeBytes;
+        return this.#yielding.take(sizeBytes);
+      },
+    };
+  }
+
+  #adjust(nowMs: number): void {
+    const { atMs, commits, commitMs, sentBytes } = this.#look;
+    this.#look = { atMs: nowMs, commits: 0, commitMs: 0, sentBytes: 0 };
+    const isFelt = commitMs > commits * (TOLERATED_SHARE * this.#usual.ms + TOLERATED_MS);
+    // A rate far above what the machines achieve would take long to come down.
+    const achieved = (1000 * sentBytes) / (nowMs - atMs);
+    const next = Math.min(2 * achieved, this.#rate * (isFelt ? SLOWER : FASTER));
+    this.#rate = Math.max(RATE_MIN, next);
+  }
+}
