@@ -123,9 +123,13 @@ test('a full disk', () =>
 
 test('a disk that changes bytes', () =>
   expectNamed(/Broker 2 (found . damaged place|has damaged files)/, async () => {
-    const paths = readdirSync(cluster.dataDirectory(2), { recursive: true, encoding: 'utf8' });
-    const segment = paths.find((path) => path.includes(`/${TOPIC}-0.`) && path.endsWith('.log'))!;
-    const file = openSync(join(cluster.dataDirectory(2), segment), 'r+');
+    const segment = (): string | undefined =>
+      readdirSync(cluster.dataDirectory(2), { recursive: true, encoding: 'utf8' }).find(
+        (path) => path.includes(`/${TOPIC}-`) && path.endsWith('.log'),
+      );
+    // Records stay in the WAL alone until there are enough of them.
+    await expect.poll(segment, PATIENTLY).toBeDefined();
+    const file = openSync(join(cluster.dataDirectory(2), segment()!), 'r+');
     writeSync(file, 'damage', 100);
     closeSync(file);
     await cluster.scrub();

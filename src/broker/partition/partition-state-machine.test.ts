@@ -564,6 +564,25 @@ describe('catch-up', () => {
     expect(await leader.time.settle(opened)).toBeUndefined();
   });
 
+  it('gives way to producers only while it gains on them', async () => {
+    const [leader, follower] = [new PartitionFixture(), new PartitionFixture()];
+    await leader.start();
+    await follower.start();
+    const write = (count: number): void => {
+      for (let i = 0; i < count; i++) leader.apply(batchesCommand([testBatch({ valueBytes: 10_000 })]));
+      const nowMs = leader.resources.clock.monotonicMs();
+      leader.resources.catchUpPace.didCommit(nowMs - 1, nowMs);
+    };
+    write(100);
+    const source = (await leader.time.settle(leader.machine.openCatchUp(follower.machine.catchUpPosition())))!;
+    const nextBytes = async (): Promise<number> => (await leader.time.settle(source.next(true)))!.length;
+    await nextBytes();
+    for (let step = 0; step < 3; step++) expect(await nextBytes()).toBeLessThan(100_000);
+    write(20);
+    expect(await nextBytes()).toBeGreaterThan(500_000);
+    await source.close();
+  });
+
   it('streams from files that stay although the log start passes them and checkpoints follow', async () => {
     const leader = new PartitionFixture({ settings: { segmentBytes: 400 } });
     await leader.start();
