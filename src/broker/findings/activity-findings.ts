@@ -70,7 +70,8 @@ function* slowReplication({ counts: { commits = 0, slowCommits = 0 } }: Activity
     problem: `Broker ${id} waits long for the other replicas of what it leads`,
     cause: `${slowCommits} of ${commits} writes took more than ${SLOW_COMMIT_MS} ms in the last minute. Unless other brokers are named as slow, the network between them is slow or full`,
     consequence: 'Producers wait that long',
-    remedy: 'Measure delay and loss between the brokers (ping). If replicas are being filled: flotilla cluster throttle 10',
+    remedy:
+      'Measure delay and loss between the brokers (ping). If replicas are being filled: flotilla cluster throttle 10',
   };
 }
 

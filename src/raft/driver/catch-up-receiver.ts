@@ -17,6 +17,7 @@ import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { installState } from './install-state.ts';
+import { isSpare } from './is-spare.ts';
 import { decodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
@@ -89,7 +90,10 @@ export class CatchUpReceiver {
     if (replica === undefined || core === undefined || replica.replicaId !== item.to) return 'Unknown replica';
     if (core.term !== item.term || core.leaderId !== item.from) return 'Another leader is followed';
     if (replica.frozen) return 'Another catch-up is under way';
-    if (this.#receiving.size >= this.#context.config.catchUpsReceivingMax) return 'Too many catch-ups are under way';
+    // Spare replicas may be filled slowly: others do not wait for them.
+    const spare = isSpare(replica, replica.replicaId);
+    const alike = [...this.#receiving.keys()].filter((other) => isSpare(other, other.replicaId) === spare);
+    if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many catch-ups are under way';
     return undefined;
   }
 

@@ -14,6 +14,7 @@ import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
+import { isSpare } from './is-spare.ts';
 import { encodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
@@ -34,9 +35,15 @@ interface Wanted {
   readonly behindEntries: number;
 }
 
+interface Lane {
+  readonly waiting: Fifo<Wanted>;
+  running: number;
+}
+
 export class CatchUpSender {
   readonly #context: DriverContext;
-  readonly #waiting = new Fifo<Wanted>();
+  /** Those that can wait may go slowly, so they have places of their own. */
+  readonly #lanes = { urgent: newLane(), patient: newLane() };
   readonly #running = new Map<number, Sending>();
   readonly #holds = new Map<string, Hold>();
   #nextId = 1;
@@ -47,19 +54,20 @@ export class CatchUpSender {
 
   /** The core needs `follower` brought up to date. Answered by a snapshotSent event, whatever happens. */
   start(replica: GroupReplica, follower: ReplicaId): void {
-    this.#waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
-    this.#startNext();
+    const lane = canWait(replica, follower) ? this.#lanes.patient : this.#lanes.urgent;
+    lane.waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
+    this.#startNext(lane);
   }
 
-  #startNext(): void {
-    while (this.#running.size < this.#context.config.catchUpsSendingMax) {
-      const next = this.#waiting.shift();
+  #startNext(lane: Lane): void {
+    while (lane.running < this.#context.config.catchUpsSendingMax) {
+      const next = lane.waiting.shift();
       if (next === undefined) return;
-      this.#begin(next);
+      this.#begin(lane, next);
     }
   }
 
-  #begin(wanted: Wanted): void {
+  #begin(lane: Lane, wanted: Wanted): void {
     const { replica, follower, term } = wanted;
     const brokerId = replica.brokerOf(follower);
     const peer = brokerId === undefined ? undefined : this.#context.peers.get(brokerId);
@@ -71,16 +79,18 @@ export class CatchUpSender {
     const id = this.#nextId++;
     const sending = new Sending(this.#context, id, replica, follower, peer, (index, reason) => {
       this.#running.delete(id);
+      lane.running--;
       this.#ended(replica, follower, index, reason);
       const behindEntries = index === undefined ? 0 : replica.commitIndex - index;
       // Only while that gains ground: a throttle may be below what clients write.
       const isAgain =
         behindEntries > this.#context.config.catchUpAgainEntries && behindEntries <= wanted.behindEntries / 2;
-      if (isAgain) this.#begin({ ...wanted, behindEntries });
+      if (isAgain) this.#begin(lane, { ...wanted, behindEntries });
       else this.#report(replica, term, follower, index);
-      this.#startNext();
+      this.#startNext(lane);
     });
     this.#running.set(id, sending);
+    lane.running++;
     sending.begin((fromIndex) => this.#hold(replica, follower, fromIndex));
   }
 
@@ -168,6 +178,15 @@ export class CatchUpSender {
   close(): void {
     for (const sending of [...this.#running.values()]) sending.abort('The broker stops', false);
   }
+}
+
+function newLane(): Lane {
+  return { waiting: new Fifo(), running: 0 };
+}
+
+/** The group lacks nothing without this follower. */
+function canWait(replica: GroupReplica, follower: ReplicaId): boolean {
+  return isSpare(replica, follower) && replica.inSyncBrokers.length === replica.membership.voters.length;
 }
 
 function holderName(follower: ReplicaId): string {
@@ -298,8 +317,7 @@ class Sending {
       }
       if (this.#reading) return;
       this.#reading = true;
-      const { inSyncBrokers, membership } = this.#replica;
-      this.#source.next(inSyncBrokers.length === membership.voters.length).then(
+      this.#source.next(canWait(this.#replica, this.#follower)).then(
         (piece) => this.#context.enqueue(() => this.#read(piece)),
         (error: unknown) => this.#failed(error),
       );

@@ -61,6 +61,7 @@ export interface RaftDriverConfig {
   /** A checkpoint is made when a state machine applied so many bytes since the last one. */
   readonly checkpointBytes: number;
 
+  /** At a time, and as many again for replicas that are only being added. */
   readonly catchUpsSendingMax: number;
   readonly catchUpsReceivingMax: number;
   /** Bytes of a catch-up under way, per stream. */

@@ -1,5 +1,6 @@
-/** What is committed during a catch-up reaches the follower as state, too, as long as that gains ground. */
+/** When a follower gets a catch-up: again while that gains ground, and a voter without waiting for learners. */
 import { expect, test } from 'vitest';
+import type { Member } from '../../src/raft/core/types.ts';
 import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
 import { groupId } from '../../src/std/brands.ts';
@@ -47,4 +48,42 @@ test.each([
   expect(follower.driver!.metrics.catchUpsInstalled).toBe(catchUps);
   const ids = Array.from({ length: proposed }, (_, at) => at + 1);
   expect(follower.listOf(GROUP)!.items.map(({ id }) => id)).toEqual(ids);
+});
+
+test('a voter does not wait behind the catch-up of a learner', async () => {
+  const limits = { catchUpsSendingMax: 1, catchUpsReceivingMax: 1 };
+  const { time, brokers } = await smallCluster(3, 4, limits, 'partition');
+  const leader = brokers.find((broker) => broker.driver?.get(GROUP)?.isReady)!;
+  const follower = brokers.find((broker) => broker !== leader)!;
+  const [moving, lacking] = [...leader.driver!.all()].filter(({ isReady }) => isReady);
+  const isFollower = ({ brokerId }: Member): boolean => brokerId === follower.brokerId;
+  const { voters } = moving!.membership;
+  const others = voters.filter((voter) => !isFollower(voter));
+  expect(await time.settle(moving!.changeVoters(others, voters.filter(isFollower)))).toBe(true);
+  await time.runFor(500);
+  let id = 0;
+  const writeWithoutFollower = async (): Promise<void> => {
+    for (let round = 0; round < 24; round++) {
+      for (const group of [moving!, lacking!]) {
+        for (let left = 3; left > 0; left--) group.propose([encodeCommand(++id, LARGE_BYTES)], () => {});
+      }
+      await time.runFor(200);
+      for (const broker of brokers) for (const { groupId } of [moving!, lacking!]) broker.driver?.checkpoint(groupId);
+      await time.runFor(100);
+    }
+  };
+  follower.crash(new SeededRandom(1), false);
+  await writeWithoutFollower();
+
+  // The learner's catch-up never ends, and the voter's fails until that one has begun.
+  let hasBegun = false;
+  moving!.stateMachine.openCatchUp = () => {
+    hasBegun = true;
+    return new Promise(() => {});
+  };
+  const open = lacking!.stateMachine.openCatchUp.bind(lacking!.stateMachine);
+  lacking!.stateMachine.openCatchUp = (position) => (hasBegun ? open(position) : Promise.resolve(undefined));
+  follower.start();
+  await time.runUntilTrue(() => follower.listOf(lacking!.groupId)?.items.length === id / 2, 20_000);
+  expect(follower.driver!.metrics.catchUpsInstalled).toBe(1);
 });
