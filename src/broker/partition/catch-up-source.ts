@@ -84,7 +84,7 @@ export class PartitionCatchUpSource implements CatchUpSource {
     this.#log.removeObsoleteSoon();
   }
 
-  /** Else it would never end. */
+  /** Twice as many records were sent as were written meanwhile. A slower move might never end. */
   get #gainsGround(): boolean {
     return 2 * (this.#log.endOffset - this.#cut.endOffset) <= this.#nextOffset - this.#firstOffset;
   }
