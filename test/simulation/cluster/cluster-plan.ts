@@ -2,6 +2,7 @@
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
+import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
 import { drawLake, LAKE_FAULTS, type LakePlan } from './lake-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
 import { drawTier, type TierPlan } from './tier-plan.ts';
@@ -119,6 +120,8 @@ export interface ClusterPlan {
   readonly users: UsersPlan | undefined;
   /** Brokers serve nobody who has not logged in; where there are no {@link users}, who are known by certificates. */
   readonly hasLogins: boolean;
+  /** Undefined: no client behaves like kafkajs. */
+  readonly kafkajs: KafkajsPlan | undefined;
 }
 
 /** Brokers whose stores may be lost or damaged at a time: a minority of every group. */
@@ -233,6 +236,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   });
   const hasLogins = random.chance(0.2) && users === undefined;
   const transactions = drawTransactions(random.fork());
+  const kafkajs = drawKafkajs(random.fork());
   return {
     ...plan,
     replicationFactor,
@@ -264,6 +268,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     users,
     hasLogins,
     transactions: users?.quota === undefined ? transactions : undefined,
+    kafkajs,
   };
 }
 

@@ -32,6 +32,7 @@ import {
   type ReplicaView,
   viewOf,
 } from './coverage.ts';
+import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
 import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
 import { imageOf, newestImage } from './node-image.ts';
@@ -125,6 +126,8 @@ export class ClusterSimulation {
   readonly #compacted: CompactedTopic | undefined;
   /** Undefined: nobody writes in transactions. */
   readonly #transactional: TransactionalTopic | undefined;
+  /** Undefined: no client behaves like kafkajs. */
+  readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #tempo = new Tempo();
   readonly #coverage: Coverage = {};
   readonly #lines: string[] = [];
@@ -158,6 +161,7 @@ export class ClusterSimulation {
     this.#oracle.onAppended = (groupId, baseOffset, bytes) => {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
+      this.#kafkajs?.appended(groupId, bytes);
     };
     this.#oracle.onApplied = (groupId, machine) => this.#backup?.tier.didApply(groupId, machine.tier);
     this.#network.onSend = (_from, _to, channel, bytes) => this.#oracle.sent(channel, bytes);
@@ -196,6 +200,7 @@ export class ClusterSimulation {
           failed: (node, error) => this.#faults.brokerFailed(node, error),
         }),
     );
+    this.#kafkajs = this.#createKafkajs(fail);
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -288,10 +293,8 @@ export class ClusterSimulation {
   }
 
   #createTransactional(fail: (error: unknown) => void): TransactionalTopic | undefined {
-    const { transactions, lake, tier, compaction, brokers, requestTimeoutMs, replicationFactor } = this.plan;
+    const { transactions, lake, tier, brokers, requestTimeoutMs, replicationFactor } = this.plan;
     if (transactions === undefined) return undefined;
-    // Its hundreds of keys would take a tiny table minutes.
-    const isCompacted = (compaction?.overrides['log.cleaner.dedupe.buffer.size'] ?? 0) > 1;
     return new TransactionalTopic({
       random: new SeededRandom(transactions.seed),
       client: {
@@ -303,11 +306,39 @@ export class ClusterSimulation {
         broken: fail,
       },
       replicationFactor,
-      configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...(isCompacted && OFTEN_COMPACTED) },
+      configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...this.#compactionConfigs() },
       oracle: this.#oracle.transactions,
       log: (line) => this.#log(line),
       fail,
     });
+  }
+
+  #createKafkajs(fail: (error: unknown) => void): KafkajsWorkload | undefined {
+    const { kafkajs, tier, faults, requestTimeoutMs, replicationFactor } = this.plan;
+    if (kafkajs === undefined) return undefined;
+    const isUpgraded = faults.includes('upgrade');
+    return new KafkajsWorkload({
+      plan: kafkajs,
+      client: {
+        time: this.#time,
+        network: this.#clients,
+        bootstrap: this.#nodes.map(({ port }) => port),
+        requestTimeoutMs,
+        tempo: this.#tempo,
+        broken: fail,
+      },
+      nodes: this.#nodes,
+      replicationFactor,
+      // A lower feature level rejects these configs, and the clients have to run before it is raised.
+      configs: isUpgraded ? {} : { ...tier?.topicConfigs, ...this.#compactionConfigs() },
+      isUpgraded,
+      log: (line) => this.#log(line),
+    });
+  }
+
+  /** For topics with many keys, which would take a tiny table minutes. */
+  #compactionConfigs(): Readonly<Record<string, string>> {
+    return (this.plan.compaction?.overrides['log.cleaner.dedupe.buffer.size'] ?? 0) > 1 ? OFTEN_COMPACTED : {};
   }
 
   /** Runs the seed to its end. Rejects with a {@link SimulationFailure}. */
@@ -336,6 +367,7 @@ export class ClusterSimulation {
     );
     if (!formed && !plan.chaosFromStart) throw new Violation(`The cluster did not form within ${FORM_MS} ms`);
     this.#workload.start();
+    this.#kafkajs?.start();
     if (!plan.chaosFromStart) {
       const served = await this.#runUntil(this.#time.now + FORM_MS, () => this.#workload.isRunning);
       if (!served) throw new Violation('The topics of the workload were not created by a healthy cluster');
@@ -365,6 +397,7 @@ export class ClusterSimulation {
     await this.#becomeEmpty(core);
     for (const node of this.#nodes) this.#collect(node);
     this.#lake?.addCoverage(this.#coverage);
+    this.#kafkajs?.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
     this.#backup?.tier.addCoverage(this.#coverage);
     return {
@@ -465,6 +498,9 @@ export class ClusterSimulation {
     this.#tempo.scale = 1;
     this.#log('every partition acknowledges');
     await this.#settle(this.#workload.stop(), CONVERGE_MS, 'The requests of the clients');
+    if (this.#kafkajs !== undefined) {
+      await this.#settle(this.#kafkajs.stop(), CONVERGE_MS, 'A send of kafkajs to every partition');
+    }
     if (this.#compacted !== undefined) {
       await this.#settle(this.#compacted.stop(), CONVERGE_MS, 'The clients of the compacted topic');
     }
@@ -686,6 +722,9 @@ export class ClusterSimulation {
       this.#coverage['transactions.committed'] = ledger.count('committed');
       this.#coverage['transactions.aborted'] = ledger.count('aborted');
       this.#coverage['transactions.unknown'] = ledger.count('unknown');
+    }
+    if (this.#kafkajs !== undefined) {
+      await this.#settle(this.#kafkajs.readLast(), CONVERGE_MS, 'Reading everything with kafkajs');
     }
     await this.#settle(this.#compareReplicas(core), CONVERGE_MS, 'Comparing the replicas');
     const verdict = checkHistory(this.#history.events);

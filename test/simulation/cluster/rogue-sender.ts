@@ -74,6 +74,8 @@ export class RogueSender extends Actor {
         },
       ],
       {
+        // As librdkafka writes it, and kafkajs: only ApiVersions tells the two apart.
+        leaderEpoch: 0,
         producerId: this.#identity!.producerId,
         producerEpoch: this.#identity!.producerEpoch,
         baseSequence: this.#sequence + (hasGap ? GAP : 0),

@@ -243,8 +243,8 @@ export class SimulatedClientNetwork {
     return broken;
   }
 
-  /** Resolves with the client's end. */
-  connect(port: number, user = WORKLOAD_USER): Promise<Socket> {
+  /** Resolves with the client's end. Without an `address` it has one that no other connection has. */
+  connect(port: number, user = WORKLOAD_USER, address?: string): Promise<Socket> {
     return new Promise((resolve, reject) => {
       this.time.after(this.latencyMs(this.random), () => {
         const listening = this.#listening.get(port);
@@ -253,7 +253,8 @@ export class SimulatedClientNetwork {
           this.time.after(1_000, () => reject(new Error('No answer')));
           return;
         }
-        const connection = new Connection(this, { remoteAddress: `client-${this.#nextClient++}`, user }, listening);
+        const remoteAddress = address ?? `client-${this.#nextClient++}`;
+        const connection = new Connection(this, { remoteAddress, user }, listening);
         this.#connections.add(connection);
         this.connectionsPeak = Math.max(this.connectionsPeak, this.#connections.size);
         connection.broker.deliver(() => {

@@ -6,6 +6,7 @@ import { Connection } from '../../../src/client/connection.ts';
 import { type Credentials, logIn } from '../../../src/client/log-in.ts';
 import { RequestError } from '../../../src/client/request-error.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src/kafka-protocol/api.ts';
+import { apiVersionsApi } from '../../../src/kafka-protocol/messages/api-versions.ts';
 import { findCoordinatorApi } from '../../../src/kafka-protocol/messages/find-coordinator.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -15,6 +16,7 @@ import type { Tempo } from './tempo.ts';
 
 const METADATA_VERSION = 8;
 const FIND_COORDINATOR_VERSION = 2;
+const SOFTWARE = { clientSoftwareName: 'simulated', clientSoftwareVersion: '1' };
 const GROUP = 0;
 const TRANSACTIONAL_ID = 1;
 
@@ -57,6 +59,8 @@ export class VirtualClient {
     const socket = await network.connect(port, user).catch(() => undefined);
     if (socket === undefined) return undefined;
     const connection = new Connection(socket, { timers: time, clientId: 'simulated', broken });
+    // As Java and librdkafka do. Without it brokers take the client for kafkajs.
+    connection.request(apiVersionsApi, 3, SOFTWARE).catch(() => undefined);
     return network.login === undefined ? connection : this.#logIn(connection, network.login);
   }
 

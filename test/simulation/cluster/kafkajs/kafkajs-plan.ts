@@ -1,0 +1,70 @@
+/** What a seed decides about its kafkajs clients, if it has any. */
+import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
+import { type ClientSettings, DEFAULT_SETTINGS } from './client-process.ts';
+
+export interface SenderPlan {
+  readonly kind: 'default' | 'idempotent' | 'transactional';
+  readonly isKeyed: boolean;
+  /** Sends at a time; 1: each is awaited. */
+  readonly concurrency: number;
+  /** Records of a send. 61 divide among no number of partitions, so a keyless retry moves them; 0: any count. */
+  readonly count: 0 | 1 | 61;
+  readonly isCompressed: boolean;
+  readonly hasOneAddress: boolean;
+  readonly settings: ClientSettings;
+}
+
+export interface KafkajsPlan {
+  readonly seed: number;
+  /** With two, senders use `sendBatch()`. */
+  readonly topics: number;
+  readonly partitions: number;
+  readonly senders: readonly SenderPlan[];
+  /** For each consumer, whether it reads committed records only. */
+  readonly consumers: readonly boolean[];
+  /** The mean pause between two sends. */
+  readonly paceMs: number;
+  /** The share of the responses to Produce that are lost with their connection. */
+  readonly lostResponses: number;
+  /** An operator exempts clients from the gateway now and then. */
+  readonly turnsSwitch: boolean;
+}
+
+const SHARE = 0.45;
+/** Dense runs last seconds, in which the default settings reach few retries and no timeout. */
+const SETTINGS: readonly ClientSettings[] = [
+  DEFAULT_SETTINGS,
+  { ...DEFAULT_SETTINGS, initialRetryMs: 20, retries: 12 },
+  { ...DEFAULT_SETTINGS, initialRetryMs: 20, retries: 1, metadataMaxAgeMs: 500 },
+  { initialRetryMs: 20, retries: 3, metadataMaxAgeMs: 1_000, requestTimeoutMs: 400 },
+];
+
+export function drawKafkajs(random: SeededRandom): KafkajsPlan | undefined {
+  return random.chance(SHARE) ? drawClients(random) : undefined;
+}
+
+export function drawClients(random: SeededRandom): KafkajsPlan {
+  const topics = random.pick([1, 1, 2]);
+  return {
+    seed: random.uint32(),
+    topics,
+    partitions: topics === 1 ? random.pick([2, 3, 6]) : 2,
+    senders: Array.from({ length: random.between(2, 4) }, () => drawSender(random)),
+    consumers: random.pick([[true], [false], [true, false]]),
+    paceMs: random.pick([40, 100]),
+    lostResponses: random.pick([0, 0.04, 0.15]),
+    turnsSwitch: random.chance(0.2),
+  };
+}
+
+export function drawSender(random: SeededRandom): SenderPlan {
+  return {
+    kind: random.pick(['default', 'idempotent', 'idempotent', 'transactional']),
+    isKeyed: random.chance(0.5),
+    concurrency: random.pick([1, 1, 4]),
+    count: random.pick([0, 1, 61]),
+    isCompressed: random.chance(0.25),
+    hasOneAddress: random.chance(0.8),
+    settings: random.pick(SETTINGS),
+  };
+}
