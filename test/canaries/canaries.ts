@@ -17,8 +17,8 @@ export interface Canary extends Edit {
   readonly name: string;
   /** What is wrong then, and where such a bug was seen. */
   readonly bug: string;
-  /** core: pure Raft cores; raft: cores, driver and WAL with lists; partition: the same with production partitions; cluster: whole brokers and clients; lake: the same, of which topics are exported; backup: the same, with a backup; story: one of test/simulation/stories. */
-  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'story';
+  /** core: pure Raft cores; raft: cores, driver and WAL with lists; partition: the same with production partitions; cluster: whole brokers and clients; lake: the same, of which topics are exported; backup: the same, with a backup; kafkajs: the same, with such clients; story: one of test/simulation/stories. */
+  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'story';
   /** Which story, of that harness. */
   readonly story?: StoryName;
   /** What else keeps the promise today, taken away as well. */

@@ -40,6 +40,7 @@ const COMMANDS: Record<Canary['harness'], readonly [string, ...string[]]> = {
   cluster: [SIMULATION, '--repeat-every', '0'],
   lake: ['test/canaries/lake-seeds.ts'],
   backup: ['test/canaries/backup-seeds.ts'],
+  kafkajs: ['test/canaries/kafkajs-seeds.ts'],
 };
 const RANKS: Record<Canary['harness'], number> = {
   cluster: 0,
@@ -48,7 +49,8 @@ const RANKS: Record<Canary['harness'], number> = {
   partition: 3,
   lake: 4,
   backup: 5,
-  story: 6,
+  kafkajs: 6,
+  story: 7,
 };
 /** Seeds of cores cost next to nothing. */
 const CORE_SEEDS_FACTOR = 10;

@@ -331,7 +331,7 @@ export class ClusterSimulation {
       replicationFactor,
       // A lower feature level rejects these configs, and the clients have to run before it is raised.
       configs: isUpgraded ? {} : { ...tier?.topicConfigs, ...this.#compactionConfigs() },
-      isUpgraded,
+      mayLackGateway: isUpgraded,
       log: (line) => this.#log(line),
     });
   }

@@ -113,7 +113,7 @@ async function append(cluster: StoryCluster, count: number): Promise<void> {
   }
 }
 
-async function restore({ client }: StoryCluster): Promise<true | undefined> {
+export async function restore({ client }: StoryCluster): Promise<true | undefined> {
   const options = Buffer.from(JSON.stringify({ from: 's3://backups' }));
   const answer = await client.ask(restoreApi, 0, { command: 'start', options }, ANSWER_MS);
   client.switchBroker();

@@ -11,6 +11,13 @@ import { earlyCoordinator } from './early-coordinator.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
+import { frozenLeader } from './kafkajs/frozen-leader.ts';
+import { gatewayFaults } from './kafkajs/gateway-faults.ts';
+import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
+import { guardedGateway } from './kafkajs/guarded-gateway.ts';
+import { otherClients } from './kafkajs/other-clients.ts';
+import { rememberedDigests } from './kafkajs/remembered-digests.ts';
+import { returningGateway } from './kafkajs/returning-gateway.ts';
 import { largeRecord } from './large-record.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
@@ -42,6 +49,10 @@ export const STORIES = {
   diskStaysFull,
   earlyCoordinator,
   followerAhead,
+  frozenLeader,
+  gatewayFaults,
+  gentleRestarts,
+  guardedGateway,
   idleProducers,
   grownAndShrunk,
   largeRecord,
@@ -49,14 +60,17 @@ export const STORIES = {
   leaderBeginsAgain,
   movedOntoAbsent,
   officeLost,
+  otherClients,
   pendingPositions,
   pipelinedProducer,
   recreatedTopic,
+  rememberedDigests,
   removedReplica,
   restoredCluster,
   restoredTieredTopic,
   restoredTopic,
   restoredTransactions,
+  returningGateway,
   revokedMeanwhile,
   slowEndings,
   staleCoordinator,

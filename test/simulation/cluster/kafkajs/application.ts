@@ -30,6 +30,8 @@ export class Application {
   view: ClusterView;
   /** A transaction may be open. */
   isInTransaction = false;
+  resolvedSends = 0;
+  failedSends = 0;
   #isActive = true;
 
   constructor(options: ApplicationOptions) {
@@ -122,8 +124,13 @@ export class Application {
       const outcome = failure?.message ?? `resolved at broker ${this.gatewayId}`;
       log(`send ${send.number} of ${name} after ${send.attempts} attempts: ${outcome}`);
     }
-    if (failure === undefined) ledger.resolved(send);
-    return failure === undefined;
+    if (failure !== undefined) {
+      this.failedSends++;
+      return false;
+    }
+    this.resolvedSends++;
+    ledger.resolved(send);
+    return true;
   }
 
   /** In steps, so that a sender wakes up when a calm stretch ends. */

@@ -31,8 +31,8 @@ export interface KafkajsWorkloadOptions {
   readonly nodes: readonly SimulatedNode[];
   readonly replicationFactor: number;
   readonly configs: Readonly<Record<string, string>>;
-  /** The cluster begins at a lower feature level. */
-  readonly isUpgraded: boolean;
+  /** The cluster begins at a lower feature level, or clients are exempted by others than the plan's operator. */
+  readonly mayLackGateway: boolean;
   readonly log: (line: string) => void;
 }
 
@@ -121,7 +121,7 @@ export class KafkajsWorkload {
 
   /** A client in a process of its own. */
   newView(clientId: string, own: Partial<ClientOptions> = {}, isProducer = true): ClusterView {
-    const { client, plan, nodes, isUpgraded } = this.#options;
+    const { client, plan, nodes, mayLackGateway } = this.#options;
     const random = this.#random.fork();
     const process = new ClientProcess({
       time: client.time,
@@ -142,7 +142,7 @@ export class KafkajsWorkload {
     this.#processes.push(process);
     return new ClusterView(process, this.topics, (port) => {
       const node = nodes.find((each) => each.port === port)!;
-      const isAlwaysOn = !isUpgraded && !plan.turnsSwitch && node.highestFeatureLevel >= GATEWAY_FEATURE_LEVEL;
+      const isAlwaysOn = !mayLackGateway && !plan.turnsSwitch && node.highestFeatureLevel >= GATEWAY_FEATURE_LEVEL;
       const wasOn = isAlwaysOn ? () => true : watchPromise(node, clientId);
       return (leaders) => {
         const isPromised = wasOn();
