@@ -114,7 +114,7 @@ for (const id of ids) {
     random,
     log: SILENT_LOG,
     storage,
-    transport: new MemoryTransport({ brokerId: id, storeId: text, session: 1, featureLevel: 1 }),
+    transport: new MemoryTransport({ brokerId: id, storeId: text, session: 1, featureLevel: 1, canForward: true }),
     createStateMachine: () => new CountingStateMachine(),
     fatal: (error) => {
       console.error(error);

@@ -1,5 +1,5 @@
 /**
- * What carries messages between brokers: one link per pair of brokers, with three ordered, reliable channels. Over gRPC in production
+ * What carries messages between brokers: one link per pair of brokers, with four ordered, reliable channels. Over gRPC in production
  * (grpc-transport.ts), over virtual time in the simulator.
  *
  * A link is up only after both sides proved cluster id, broker id, store id, session and protocol version. Within one life of a link, messages of a
@@ -7,8 +7,11 @@
  */
 import type { BrokerId } from '../std/brands.ts';
 
-/** control: liveness, votes, acknowledgements, small requests. append: entries. bulk: catch-up. */
-export const CHANNEL = { control: 0, append: 1, bulk: 2 } as const;
+/**
+ * control: liveness, votes, acknowledgements, small requests. append: entries. bulk: catch-up.
+ * forward: client requests that a gateway passes to partition leaders (see {@link LinkInfo.canForward}).
+ */
+export const CHANNEL = { control: 0, append: 1, bulk: 2, forward: 3 } as const;
 export type Channel = (typeof CHANNEL)[keyof typeof CHANNEL];
 
 /** Largest message that a transport takes. */
@@ -52,6 +55,8 @@ export interface LinkInfo {
   readonly clientAddresses?: readonly NamedAddress[] | undefined;
   /** Over mutual TLS. */
   readonly isEncrypted?: boolean;
+  /** The link has the forward channel. Without it, `send` on that channel returns false. */
+  readonly canForward?: boolean;
 }
 
 /** refused: nobody listens at any of the peer's addresses (its process is dead). broken: the connection ended. rejected: identity does not fit (reason in the log). */

@@ -70,10 +70,10 @@ export function messagesOf(broker: ContractBroker, peer: number, channel: Channe
 
 /** Brokers of this contract know the first feature level only. */
 function infoOf({ id, storeId, session }: ContractBroker): LinkInfo {
-  return { brokerId: id, storeId, session, featureLevel: 1 };
+  return { brokerId: id, storeId, session, featureLevel: 1, canForward: true };
 }
 
-const CHANNELS: readonly Channel[] = [CHANNEL.control, CHANNEL.append, CHANNEL.bulk];
+const CHANNELS: readonly Channel[] = Object.values(CHANNEL);
 const numbered = (value: number, length = 4): Uint8Array => {
   const bytes = new Uint8Array(length);
   new DataView(bytes.buffer).setUint32(0, value);

@@ -8,7 +8,7 @@ import { smallCluster } from './small-cluster.ts';
 
 const SILENCE_MAX_MS = RAFT_DRIVER_DEFAULTS.channelSilenceMaxMs;
 
-for (const channel of [CHANNEL.append, CHANNEL.bulk]) {
+for (const channel of [CHANNEL.append, CHANNEL.bulk, CHANNEL.forward]) {
   it(`ends a link whose channel ${channel} brings nothing although heartbeats do, and only then`, async () => {
     const { time, network, brokers } = await smallCluster(3, 3);
     const group = groupId(1);

@@ -7,6 +7,7 @@
 
 import { isPart, PARTS_FEATURE_LEVEL, sizeOf } from '../../src/raft/driver/message-parts.ts';
 import {
+  CHANNEL,
   type Channel,
   type LinkDownReason,
   type LinkInfo,
@@ -21,7 +22,7 @@ import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { EventHash } from './event-hash.ts';
 import type { SimulatedMachineTime, SimulatedTime } from './simulated-clock.ts';
 
-const CHANNELS = 3;
+const CHANNELS = 4;
 const REDIAL_MAX_MS = 50;
 
 interface Message {
@@ -53,6 +54,7 @@ interface Life {
   /** The processes it connects; not those that came after them. */
   readonly processes: readonly [SimulatedTransport, SimulatedTransport];
   readonly lanes: readonly [Lane, Lane];
+  readonly canForward: boolean;
 }
 
 /** A pair of brokers. */
@@ -126,7 +128,10 @@ export class SimulatedNetwork {
     return this.#hash.value;
   }
 
-  /** The transport of a new process. At most one process of a broker lives at a time. */
+  /**
+   * The transport of a new process. At most one process of a broker lives at a time.
+   * With `canForward: false` it plays an older broker, whose links have no forward channel.
+   */
   process(machine: SimulatedMachineTime, info: LinkInfo, admit?: Admit): SimulatedTransport {
     assert(!this.#processes.has(info.brokerId), 'A broker has one process');
     const transport = new SimulatedTransport(this, machine, info, admit);
@@ -284,12 +289,13 @@ export class SimulatedNetwork {
       number: ++this.#lives,
       processes: [low, high],
       lanes: [new Lane(pair.low, pair.high), new Lane(pair.high, pair.low)],
+      canForward: low.info.canForward !== false && high.info.canForward !== false,
     };
     pair.life = life;
     pair.attempts = 0;
     this.#note(`up ${pair.low} ${pair.high}`);
-    low.deliverUp(high.info, life.number);
-    high.deliverUp(low.info, life.number);
+    low.deliverUp({ ...high.info, canForward: life.canForward }, life.number);
+    high.deliverUp({ ...low.info, canForward: life.canForward }, life.number);
   }
 
   #pair(some: BrokerId, other: BrokerId): Pair {
@@ -325,7 +331,7 @@ export class SimulatedNetwork {
     pieces: readonly Uint8Array[],
   ): boolean {
     const found = this.#lane(from, to, life);
-    if (found === undefined) return false;
+    if (found === undefined || (channel === CHANNEL.forward && !found.life.canForward)) return false;
     const { lane, pair } = found;
     const length = sizeOf(pieces);
     assert(length <= this.messageBytesMax, `A message of ${length} bytes is larger than a link takes`);

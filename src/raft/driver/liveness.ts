@@ -20,6 +20,11 @@ const SILENT_LINK_TIMEOUTS = 5;
  * bytes that never come; a window that is never opened again) would be noticed by nobody. So they carry an empty message now and then, and one on which nothing arrives ends the link.
  */
 const QUIET_CHANNELS = [CHANNEL.append, CHANNEL.bulk] as const;
+const QUIET_CHANNELS_WITH_FORWARD = [...QUIET_CHANNELS, CHANNEL.forward] as const;
+
+function quietChannelsOf(peer: Peer): readonly Channel[] {
+  return peer.link?.canForward ? QUIET_CHANNELS_WITH_FORWARD : QUIET_CHANNELS;
+}
 
 export class Liveness {
   readonly #context: DriverContext;
@@ -164,13 +169,13 @@ export class Liveness {
     for (const peer of this.#context.peers.values()) {
       if (peer.link === undefined) continue;
       // A channel without room has something that will arrive, or is what the peer finds out.
-      for (const channel of QUIET_CHANNELS) transport.send(peer.brokerId, channel, startPeerMessage().finish());
+      for (const channel of quietChannelsOf(peer)) transport.send(peer.brokerId, channel, startPeerMessage().finish());
     }
   }
 
   #checkChannels(peer: Peer): void {
     const { nowMs, config } = this.#context;
-    for (const channel of QUIET_CHANNELS) {
+    for (const channel of quietChannelsOf(peer)) {
       if (nowMs - peer.channelHeardMs[channel] <= config.channelSilenceMaxMs) continue;
       peer.channelHeardMs.fill(nowMs);
       this.#context.resetLink(peer, `Nothing arrives on its channel ${channel}, although heartbeats do`);

@@ -27,7 +27,7 @@ export class Peer {
   live = false;
   lastHeardMs = Number.NEGATIVE_INFINITY;
   /** When something arrived on each channel, by channel, in this life of the link. */
-  readonly channelHeardMs: [control: number, append: number, bulk: number] = [0, 0, 0];
+  readonly channelHeardMs: [control: number, append: number, bulk: number, forward: number] = [0, 0, 0, 0];
   /** Its disk stalls: not fit to lead or to count. */
   stalled = false;
   diskFull = false;
@@ -69,7 +69,12 @@ export class Peer {
   readonly bulkBacklog = new Fifo<readonly Uint8Array[]>();
   bulkBacklogBytes = 0;
   /** By channel. */
-  readonly partialMessages = [new PartialMessage(), new PartialMessage(), new PartialMessage()] as const;
+  readonly partialMessages = [
+    new PartialMessage(),
+    new PartialMessage(),
+    new PartialMessage(),
+    new PartialMessage(),
+  ] as const;
   /** Messages of entries that the transport had no room for. */
   readonly appendBacklog: (readonly Uint8Array[])[] = [];
 

@@ -116,7 +116,7 @@ class GrpcWorld implements TransportWorld {
       acceptPeer: () => undefined,
       ownStoreIsStale: (reason) => stale.push(reason),
       fatal: (error) => fatal.push(error),
-      budgets: [2 ** 20, 4 * 2 ** 20, 3 * 2 ** 20],
+      budgets: [2 ** 20, 4 * 2 ** 20, 3 * 2 ** 20, 4 * 2 ** 20],
       retryMsMax: 40,
       rejectedRetryMs: 40,
       ...changes,
@@ -333,7 +333,7 @@ describe('GrpcTransport', () => {
     const b = await world.start(2);
     await until(() => bothUp(a, b));
     // Connections of an attempt that came too early may take a moment to end; one more that stays would never let this pass.
-    await until(() => proxy.carrying().length === 6);
+    await until(() => proxy.carrying().length === 8);
     proxy.close();
   });
 
@@ -342,7 +342,7 @@ describe('GrpcTransport', () => {
     const a = await world.start(1);
     a.transport.setPeers([{ brokerId: brokerId(2), host: '127.0.0.1', port: world.portOf(3) }]);
     const b = await world.start(2);
-    for (let i = 0; i < 6; i++) {
+    for (let i = 0; i < 8; i++) {
       await until(() => bothUp(a, b));
       const downs = linkHistory(b, 1).filter((word) => word === 'broken').length;
       proxy.carrying()[i]?.destroy();
@@ -578,11 +578,25 @@ describe('GrpcTransport', () => {
       expect(linkHistory(b, 1)).not.toContain('up');
       streams[5]?.stream.write(confirmation);
       await until(() => linkHistory(b, 1).includes('up'));
+      expect(lastLink(b)?.canForward).toBe(false);
+      expect(b.transport.send(brokerId(1), CHANNEL.forward, [new Uint8Array([43])])).toBe(false);
       b.transport.send(brokerId(1), CHANNEL.append, [new Uint8Array([43])]);
       await until(() => streams[4]?.frames.length === 2);
       expect(streams.map(({ frames }) => frames.length)).toEqual([1, 1, 1, 1, 2, 1]);
       streams[4]?.stream.write([new Uint8Array([1])]);
       await until(() => linkHistory(b, 1).at(-1) !== 'up');
+      for (const { stream } of streams) stream.destroy();
+    });
+
+    it('makes a link of eight streams in version 3, with the forward channel on 6 and 7', async () => {
+      const { b, streams } = await dial(Array(8).fill(9), [0, 1, 2, 3, 4, 5, 6, 7], 3);
+      await until(() => streams.every(({ frames }) => frames.length === 1));
+      for (const { stream } of streams) stream.write(confirmation);
+      streams[6]?.stream.write([new Uint8Array([42])]);
+      await until(() => messagesOf(b, 1, CHANNEL.forward).length === 1);
+      b.transport.send(brokerId(1), CHANNEL.forward, [new Uint8Array([43])]);
+      await until(() => streams[7]?.frames.length === 2);
+      expect(streams.map(({ frames }) => frames.length)).toEqual([1, 1, 1, 1, 1, 1, 1, 2]);
       for (const { stream } of streams) stream.destroy();
     });
 

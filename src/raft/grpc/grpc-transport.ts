@@ -11,10 +11,12 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import type { PeerTransportOptions } from '../peer-network.ts';
 import {
+  CHANNEL,
   type Channel,
   type HostPort,
   isSamePlace,
   type LinkDownReason,
+  type LinkInfo,
   type MessagePieces,
   type PeerAddress,
   type Transport,
@@ -39,7 +41,7 @@ export interface GrpcTransportOptions extends PeerTransportOptions {
 }
 
 const MIB = 2 ** 20;
-const BUDGETS: ChannelBudgets = [8 * MIB, 16 * MIB, 8 * MIB];
+const BUDGETS: ChannelBudgets = [8 * MIB, 16 * MIB, 8 * MIB, 16 * MIB];
 /** A refused connection costs next to nothing, and what passes until a restarted peer is dialed is time without it. */
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 100;
@@ -334,7 +336,16 @@ export class GrpcTransport implements Transport {
     assert(peer.link === undefined, 'One link at a time');
     const { storeId, session, featureLevel, clientAddresses } = identity;
     const isEncrypted = pairs.every(({ incoming, outgoing }) => incoming.certificate && outgoing.certificate);
-    const info = { brokerId, storeId, session, featureLevel, clientAddresses, ...(isEncrypted ? { isEncrypted } : {}) };
+    const canForward = pairs[CHANNEL.forward] !== undefined;
+    const info: LinkInfo = {
+      brokerId,
+      storeId,
+      session,
+      featureLevel,
+      clientAddresses,
+      canForward,
+      ...(isEncrypted ? { isEncrypted } : {}),
+    };
     if (pairs.some(({ incoming, outgoing }) => incoming.ended || outgoing.ended)) {
       destroyAll(pairs);
       this.#retryLater(peer);

@@ -12,8 +12,8 @@ import { handshakeFrame } from './frame-codec.ts';
 import { streamsOf } from './link-streams.ts';
 import { ClientAddressSchema, type Frame, type Handshake, HandshakeSchema, RefusalSchema } from './peer_pb.ts';
 
-/** Versions of the peer protocol that this code speaks. 2: a stream for each direction of a channel (link-streams.ts). */
-export const PROTOCOL_VERSION = { min: 1, max: 2 } as const;
+/** Versions of the peer protocol that this code speaks. They differ in the streams of a link (link-streams.ts). */
+export const PROTOCOL_VERSION = { min: 1, max: 3 } as const;
 
 const STORE_ID_BYTES = 16;
 const INCARNATION_BYTES = 8;

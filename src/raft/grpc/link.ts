@@ -6,10 +6,10 @@ import { assert } from '../../std/assert.ts';
 import { CHANNEL, type Channel, type LinkInfo, MESSAGE_BYTES_MAX, type MessagePieces } from '../transport.ts';
 import type { ChannelStream } from './channel-stream.ts';
 import { isPayload } from './frame-codec.ts';
-import { CHANNELS, type StreamPair } from './link-streams.ts';
+import type { StreamPair } from './link-streams.ts';
 
 /** Bytes of a channel that may wait for the network, by channel. One message fits into an empty queue whatever its size. */
-export type ChannelBudgets = readonly [control: number, append: number, bulk: number];
+export type ChannelBudgets = readonly [control: number, append: number, bulk: number, forward: number];
 
 export interface LinkEvents {
   /** See {@link TransportHandlers.message}. */
@@ -32,19 +32,17 @@ export class Link {
   readonly #events: LinkEvents;
   #open = true;
 
-  /** `pairs` in the order of {@link CHANNELS}. Frames are read only after {@link start}. */
+  /** `pairs` is indexed by channel. Frames are read only after {@link start}. */
   constructor(peer: LinkInfo, pairs: readonly StreamPair[], budgets: ChannelBudgets, events: LinkEvents) {
-    assert(pairs.length === CHANNELS.length, 'A link has a pair of streams for each channel');
     this.peer = peer;
     this.#events = events;
-    this.#channels = CHANNELS.map((channel) => ({
-      ...(pairs[channel] as StreamPair),
-      budgetBytes: budgets[channel],
+    this.#channels = pairs.map((pair) => ({
+      ...pair,
+      budgetBytes: budgets[pair.channel],
       queuedBytes: 0,
       refused: false,
     }));
-    for (const channel of CHANNELS) {
-      const { incoming, outgoing } = this.#channel(channel);
+    for (const { channel, incoming, outgoing } of pairs) {
       for (const stream of [incoming, outgoing]) {
         assert(!stream.ended, 'A link is made of streams that live');
         stream.onEnd = (reason) => this.#end(reason);
@@ -74,8 +72,8 @@ export class Link {
   }
 
   send(channel: Channel, pieces: MessagePieces): boolean {
-    if (!this.#open) return false;
-    const state = this.#channel(channel);
+    const state = this.#channels[channel];
+    if (!this.#open || state === undefined) return false;
     let length = 0;
     for (const piece of pieces) length += piece.length;
     assert(length <= MESSAGE_BYTES_MAX, `A message of ${length} bytes is above the limit of ${MESSAGE_BYTES_MAX}`);
@@ -96,7 +94,7 @@ export class Link {
   }
 
   queuedBytes(channel: Channel): number {
-    return this.#channel(channel).queuedBytes;
+    return this.#channels[channel]?.queuedBytes ?? 0;
   }
 
   /** Ends it without an event. */
@@ -108,10 +106,6 @@ export class Link {
 
   #streams(): Set<ChannelStream> {
     return new Set(this.#channels.flatMap(({ incoming, outgoing }) => [incoming, outgoing]));
-  }
-
-  #channel(channel: Channel): LinkChannel {
-    return this.#channels[channel] as LinkChannel;
   }
 
   #end(reason: string): void {

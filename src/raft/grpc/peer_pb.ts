@@ -318,8 +318,8 @@ export type Handshake = Message<"flotilla.peer.v1.Handshake"> & {
   linkNonce: Uint8Array;
 
   /**
-   * Below 3: the channel on which the dialer sends (and, in version 1 of the protocol, the other side as well). From 3 on:
-   * the accepting side sends on the channel that is three less.
+   * The dialer sends on 0 (control), 1 (append), 2 (bulk) and 6 (forward), the acceptor on 3, 4, 5 and 7.
+   * Version 2 has no forward channel. Version 1 has only 0 to 2, and both sides send on them.
    *
    * @generated from field: uint32 stream = 10;
    */
