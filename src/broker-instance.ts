@@ -225,6 +225,7 @@ export class BrokerInstance {
     return [
       { name: 'requests', ...usageOf(this.#front.requestMemory) },
       { name: 'responses', ...usageOf(this.#front.responseMemory) },
+      { name: 'forwarded', ...usageOf(this.#front.forwardedMemory) },
       { name: 'proposed', usedBytes: proposedBytes, limitBytes: config.brokerProposedBytesMax },
       { name: 'received', usedBytes: receivedBytes, limitBytes: config.brokerReceivedBytesMax },
       { name: 'tail', usedBytes: tail.usedBytes, limitBytes: tail.budgetBytes },
@@ -623,6 +624,7 @@ export class BrokerInstance {
     const listener = this.#front.prepare({
       services,
       groups: replicas.driver,
+      forwarding: replicas.driver.forwarding,
       authorizer: this.#authorizer,
       quotas: replicas.quotas,
       coordinator,
@@ -649,6 +651,7 @@ export class BrokerInstance {
     this.#admin = this.#createAdmin(services, replicas, coordinator);
     await this.#remote?.beforeServing(services.controller.image.ownership.owner);
     await listener.open();
+    if (!this.#isStopping) this.#front.gateway?.start();
     this.#watchFreshness(services.controller, listener);
     coordinator.start();
     this.#transactions?.start();
@@ -701,6 +704,7 @@ export class BrokerInstance {
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#isServing = false;
+    this.#front.gateway?.resign();
     this.#freshness?.stop();
     this.#formation?.stop();
     this.#introduction?.stop();
@@ -783,6 +787,7 @@ export class BrokerInstance {
       denials: this.#front.denials,
       quotas,
       records: this.#front.records,
+      gateway: this.#front.gatewayMetrics,
       cluster: services.controller,
       groups: driver,
       driver: driver.metrics,

@@ -3,11 +3,13 @@ import type { ClusterServices } from './broker/cluster/cluster-services.ts';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import type { DescriptorShares } from './broker/descriptor-shares.ts';
 import type { Finding } from './broker/findings/finding.ts';
+import { Gateway } from './broker/gateway/gateway.ts';
+import { GatewayMetrics } from './broker/gateway/gateway-metrics.ts';
 import type { GroupCoordinator } from './broker/groups/group-coordinator.ts';
 import { backupHandler, placementHandler, restoreHandler } from './broker/handlers/controller-commands.ts';
 import { doctorHandler, type Reports } from './broker/handlers/doctor.ts';
 import { groupHandlers } from './broker/handlers/group-handlers.ts';
-import type { RecordCounters } from './broker/handlers/handler-services.ts';
+import type { HandlerServices, RecordCounters } from './broker/handlers/handler-services.ts';
 import { createHandlers } from './broker/handlers/handlers.ts';
 import { lakeHandler } from './broker/handlers/lake.ts';
 import { transactionHandlers } from './broker/handlers/transaction-handlers.ts';
@@ -24,6 +26,7 @@ import type { Authorizer } from './broker/security/authorizer.ts';
 import type { ClientQuotas } from './broker/security/client-quotas.ts';
 import type { TransactionCoordinator } from './broker/transactions/transaction-coordinator.ts';
 import type { Lake } from './lake/lake.ts';
+import type { ForwardChannel } from './raft/forward-channel.ts';
 import type { RaftGroups } from './raft/raft-group.ts';
 import type { RemoteStorage } from './remote-storage.ts';
 import type { Restores } from './restore/restores.ts';
@@ -50,6 +53,7 @@ export interface ClientFrontOptions {
 export interface ServedParts {
   readonly services: ClusterServices;
   readonly groups: RaftGroups;
+  readonly forwarding: ForwardChannel;
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
   readonly coordinator: GroupCoordinator;
@@ -75,9 +79,12 @@ export class ClientFront {
   };
   readonly requestMemory: MemoryBudget;
   readonly responseMemory: MemoryBudget;
+  readonly forwardedMemory: MemoryBudget;
+  readonly gatewayMetrics = new GatewayMetrics();
   readonly #options: ClientFrontOptions;
   readonly #audit: AuditLog;
   #listener: ClientListener | undefined;
+  #gateway: Gateway | undefined;
   #sasl: SaslServers | undefined;
   /** Undefined: users are as the broker started with them. */
   #reloadedUsers: BrokerConfig | undefined;
@@ -89,11 +96,17 @@ export class ClientFront {
     this.logins = new LoginMetrics(this.#audit);
     this.requestMemory = new MemoryBudget(config['queued.max.request.bytes']);
     this.responseMemory = new MemoryBudget(config['fetch.max.buffered.bytes']);
+    this.forwardedMemory = new MemoryBudget(config['queued.max.request.bytes']);
   }
 
   /** Undefined before {@link prepare}. */
   get listener(): ClientListener | undefined {
     return this.#listener;
+  }
+
+  /** Undefined before {@link prepare}. */
+  get gateway(): Gateway | undefined {
+    return this.#gateway;
   }
 
   /** The listener that {@link ClientListener.open} lets clients in by. */
@@ -118,6 +131,7 @@ export class ClientFront {
 
   async close(): Promise<void> {
     await this.#listener?.close(CLOSE_TIMEOUT_MS);
+    this.#gateway?.stop();
   }
 
   #createListener(parts: ServedParts): ClientListener {
@@ -137,7 +151,7 @@ export class ClientFront {
     });
     if (this.#reloadedUsers !== undefined) sasl.reloadUsers(this.#reloadedUsers);
     this.#sasl = sasl;
-    const handlers = createHandlers({
+    const handlerServices: HandlerServices = {
       cluster: services.controller,
       groups,
       elections: services.elections,
@@ -150,7 +164,15 @@ export class ClientFront {
       responseMemory: this.responseMemory,
       recordRefusal: () => remote?.ownership.refusal,
       space: () => disk.space(),
+    };
+    this.#gateway = new Gateway(handlerServices, {
+      channel: parts.forwarding,
+      random,
+      metrics: this.gatewayMetrics,
+      forwardedMemory: this.forwardedMemory,
+      onFailure,
     });
+    const handlers = createHandlers(handlerServices, this.#gateway.handlers);
     for (const handler of groupHandlers(coordinator, transactions)) handlers.add(handler);
     for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
     handlers.add(lakeHandler(lake, this.#audit));

@@ -24,12 +24,13 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 };
 /** Room of src/broker → the rooms that it may not import: each is above it, or beside it. */
 const BROKER_ROOMS: Record<string, readonly string[]> = {
-  partition: ['cluster', 'coordinator', 'groups', 'handlers', 'network', 'transactions'],
+  handlers: ['gateway'],
+  partition: ['cluster', 'coordinator', 'gateway', 'groups', 'handlers', 'network', 'transactions'],
   cluster: ['coordinator', 'groups', 'handlers', 'network', 'transactions'],
   coordinator: ['groups', 'handlers', 'network', 'partition', 'transactions'],
   groups: ['handlers', 'network', 'transactions'],
   transactions: ['groups', 'handlers', 'network'],
-  network: ['handlers', 'partition', 'groups', 'transactions'],
+  network: ['gateway', 'handlers', 'partition', 'groups', 'transactions'],
   config: ['cluster', 'groups', 'handlers', 'network'],
   security: ['cluster', 'config', 'coordinator', 'groups', 'handlers', 'network', 'partition'],
 };

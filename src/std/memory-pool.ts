@@ -6,12 +6,13 @@ export interface MemoryPool {
 }
 
 /**
- * requests: being read or served. responses: not sent yet. proposed: not applied yet. received: from leaders elsewhere, not flushed yet. tail: newest records, and what waits for partition files. entries: recent
+ * requests: being read or served. responses: not sent yet. forwarded: from gateways, not answered yet. proposed: not applied yet. received: from leaders elsewhere, not flushed yet. tail: newest records, and what waits for partition files. entries: recent
  * entries of the WAL. cold: from the bucket, for consumers. copies: on their way to the bucket. restored: from a backup, for consumers.
  */
 export type MemoryPoolName =
   | 'requests'
   | 'responses'
+  | 'forwarded'
   | 'proposed'
   | 'received'
   | 'tail'

@@ -328,6 +328,7 @@ export class FakeBroker {
       fetchBytesMax: Number.POSITIVE_INFINITY,
       clientId: 'client',
       connectionId: 1,
+      connection: { openedMs: 0, apiVersionsVersion: 3 },
       isClosed: false,
       closedFor,
       holdBack: () => undefined,

@@ -9,6 +9,7 @@ import { CLEANER_PROPERTIES } from './cleaner-properties.ts';
 import { boolean, CONFIG_TYPE, int, long, oneOf, type ParsedConfig, secret, text } from './config-definition.ts';
 import { CONNECTION_PROPERTIES } from './connection-properties.ts';
 import { isWildcard, parseEndpoint, parseVoters } from './endpoint.ts';
+import { GATEWAY_PROPERTIES } from './gateway-properties.ts';
 import { LAKE_PROPERTIES } from './lake-properties.ts';
 import { parseAdvertisedListeners, parseListeners, parseProtocolMap } from './listener.ts';
 import { OAUTH_PROPERTIES } from './oauth-properties.ts';
@@ -424,6 +425,7 @@ export const BROKER_PROPERTIES = {
   ...BACKUP_PROPERTIES,
   ...TRANSACTION_PROPERTIES,
   ...CLEANER_PROPERTIES,
+  ...GATEWAY_PROPERTIES,
   ...TIER_PROPERTIES,
   ...LAKE_PROPERTIES,
   ...AUTHORIZER_PROPERTIES,

@@ -275,13 +275,14 @@ export function isInBackup({ configs }: { readonly configs: ReadonlyMap<string, 
 
 export type TopicConfigName = keyof typeof TOPIC_CONFIGS;
 
-/** Broker properties that may be changed at run time for the whole cluster: those that topics fall back to, and the pace of compaction. */
+/** Broker properties that may be changed at run time for the whole cluster: those that topics fall back to, and a few more. */
 export const DYNAMIC_BROKER_PROPERTIES: ReadonlySet<BrokerPropertyName> = new Set([
   ...Object.values(TOPIC_CONFIGS)
     .flatMap((definition) => definition.synonyms)
     .filter((synonym) => synonym.factor === undefined)
     .map((synonym) => synonym.property),
   'log.cleaner.io.max.bytes.per.second',
+  'gateway.exempt.client.ids',
 ]);
 
 /** Where a value could come from, the one that holds first. */

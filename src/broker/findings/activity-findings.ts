@@ -1,4 +1,5 @@
 /** What is wrong going by the last minute of this broker: slowness, links that break, clients that are turned away. */
+import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../config/gateway-properties.ts';
 import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
 import { counted, type Finding } from './finding.ts';
 import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
@@ -26,6 +27,25 @@ export function* activityFindings({ cluster, process, lastMinute, isDiskStalled 
   if (ofMachine.length === 0) yield* slowReplication(activity, brokerId);
   yield* lossFindings(activity, brokerId, process().isLogBlocked === true);
   yield* clientFindings(activity, brokerId);
+  yield* unprotectedProducers(activity, cluster.image.featureLevel);
+}
+
+/** The same sentences on every broker, so that the doctor says them once. */
+function* unprotectedProducers({ counts }: Activity, featureLevel: number): Generator<Finding> {
+  if ((counts.unprotectedProduces ?? 0) === 0) return;
+  const isLevelLow = featureLevel < GATEWAY_FEATURE_LEVEL;
+  yield {
+    code: 'kafkajs-unprotected',
+    severity: 'warning',
+    problem: 'kafkajs producers wrote without a gateway in the last minute',
+    cause: isLevelLow
+      ? `Gateways need feature level ${GATEWAY_FEATURE_LEVEL}, and the cluster is at ${featureLevel}`
+      : `Their client ids match ${EXEMPT_CLIENT_IDS}, or the feature level was raised within that minute`,
+    consequence: 'When a leader changes, kafkajs can report success for records that it never sent',
+    remedy: isLevelLow
+      ? 'Once all brokers run this version: flotilla cluster raise'
+      : `Exempt only the client ids of admin tools: flotilla configs set --cluster ${EXEMPT_CLIENT_IDS}=IDS`,
+  };
 }
 
 function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boolean): Generator<Finding> {

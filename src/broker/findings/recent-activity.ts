@@ -40,7 +40,8 @@ export class RecentActivity {
   }
 }
 
-export function activityOf({ process, driver, commitBoundsMs, walFlush, requests, scrub }: MetricSources): Activity {
+export function activityOf(sources: MetricSources): Activity {
+  const { process, driver, commitBoundsMs, walFlush, requests, scrub, gateway } = sources;
   const { eventLoopDelayMs, logLinesDropped = 0 } = process();
   const commits = { bounds: commitBoundsMs, counts: driver.commitCounts };
   const answers = [...requests.apis()].find(({ apiName }) => apiName === produceApi.name)?.errorCounts ?? [];
@@ -55,6 +56,7 @@ export function activityOf({ process, driver, commitBoundsMs, walFlush, requests
       linksBroken: driver.linksLost - driver.peersDied,
       damageFound: scrub()?.metrics.damageFound ?? 0,
       connectionsRefused: requests.connectionsRefused,
+      unprotectedProduces: gateway.unprotectedRequests,
       logLinesDropped,
     },
     produceErrors: Object.fromEntries(refusals.map(([code, count]) => [errorName(code), count])),

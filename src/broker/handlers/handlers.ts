@@ -1,5 +1,5 @@
 /** All handlers but those of consumer groups, as one table. What is in the table is what ApiVersions names. */
-import { HandlerTable } from '../network/dispatch.ts';
+import { type AnyHandler, HandlerTable } from '../network/dispatch.ts';
 import { alterClientQuotasHandler } from './alter-client-quotas.ts';
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from './alter-configs.ts';
 import { alterPartitionReassignmentsHandler } from './alter-partition-reassignments.ts';
@@ -31,15 +31,22 @@ import { saslAuthenticateHandler, saslHandshakeHandler } from './sasl.ts';
 import { unregisterBrokerHandler } from './unregister-broker.ts';
 import { updateFeaturesHandler } from './update-features.ts';
 
-export function createHandlers(services: HandlerServices): HandlerTable {
+/** The APIs that say who leads a partition, or are served by its leader. */
+function leaderHandlers(services: HandlerServices): AnyHandler[] {
+  return [produceHandler, fetchHandler, listOffsetsHandler, metadataHandler, deleteRecordsHandler].map((create) =>
+    create(services),
+  );
+}
+
+/** A gateway brings its own `leaders`. */
+export function createHandlers(
+  services: HandlerServices,
+  leaders: readonly AnyHandler[] = leaderHandlers(services),
+): HandlerTable {
   const table = new HandlerTable([
-    produceHandler(services),
-    fetchHandler(services),
-    listOffsetsHandler(services),
-    metadataHandler(services),
+    ...leaders,
     createTopicsHandler(services),
     deleteTopicsHandler(services),
-    deleteRecordsHandler(services),
     initProducerIdHandler(services),
     offsetForLeaderEpochHandler(services),
     describeConfigsHandler(services),

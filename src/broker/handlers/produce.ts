@@ -15,7 +15,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { assert } from '../../std/assert.ts';
-import type { TopicImage } from '../cluster/metadata-image.ts';
+import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
@@ -29,7 +29,24 @@ type PartitionResponse = TopicResponse['partitionResponses'][number];
 
 const HINTED_FROM_VERSION = 10;
 
-export function produceHandler(services: HandlerServices): AnyHandler {
+/** Takes the batches of one request to their leaders, wherever they are. */
+export interface ProduceRoute {
+  add(
+    topic: TopicImage,
+    partition: PartitionPlacement,
+    records: Uint8Array,
+    done: (result: ProduceResult) => void,
+  ): void;
+  /** After the last batch was added. */
+  start(): void;
+  /** Every partition of the request succeeded. */
+  acknowledged(): void;
+}
+
+type RouteProduce = (context: RequestContext, options: ProduceOptions) => ProduceRoute;
+
+/** Without `routeOf`, batches go to the local replicas. */
+export function produceHandler(services: HandlerServices, routeOf?: RouteProduce): AnyHandler {
   return defineHandler({
     api: produceApi,
     access: [TOPIC.write, TRANSACTIONAL_ID.write],
@@ -37,7 +54,7 @@ export function produceHandler(services: HandlerServices): AnyHandler {
     handle(request, context) {
       // A client that is gone repeats what it got no answer for, but not what it asked no answer for.
       if (context.isClosed && request.acks !== 0) return undefined;
-      return new Promise((resolve) => produce(services, request, context, resolve));
+      return new Promise((resolve) => produce(services, request, context, routeOf, resolve));
     },
   });
 }
@@ -46,6 +63,7 @@ function produce(
   services: HandlerServices,
   request: ProduceRequest,
   context: RequestContext,
+  routeOf: RouteProduce | undefined,
   resolve: (response: ProduceResponse | undefined) => void,
 ): void {
   const { cluster } = services;
@@ -60,6 +78,7 @@ function produce(
           transactionalId: request.transactionalId,
         }
       : undefined;
+  const route = options && routeOf?.(context, options);
   const hinted = new Set<number>();
   const responses: { name: string; partitionResponses: PartitionResponse[] }[] = [];
   let failure: ProduceResult | undefined;
@@ -67,6 +86,7 @@ function produce(
   let unanswered = 1;
   const answered = (): void => {
     if (--unanswered > 0) return;
+    if (failure === undefined) route?.acknowledged();
     if (acks !== 0) {
       resolve({ responses, nodeEndpoints: hinted.size === 0 ? [] : endpointsOf(cluster, hinted, context.listener) });
       return;
@@ -90,17 +110,20 @@ function produce(
         partitionResponses[position] = toResponse(services, topic, index, result, context.apiVersion, hinted);
         answered();
       };
-      const access = localPartition(cluster, topic, index);
-      if (!isAllowed) done(refused(TOPIC.write.errorCode));
+      const placement = route && topic?.partitions[index];
+      const access = placement === undefined ? localPartition(cluster, topic, index) : undefined;
+      if (!isAllowed) done(failedProduce(TOPIC.write.errorCode));
       else if (options === undefined)
-        done(refused(refusal?.errorCode ?? ErrorCode.INVALID_REQUIRED_ACKS, refusal?.message));
-      else if (access.kind === 'error') done(refused(access.errorCode));
+        done(failedProduce(refusal?.errorCode ?? ErrorCode.INVALID_REQUIRED_ACKS, refusal?.message));
+      else if (access?.kind === 'error') done(failedProduce(access.errorCode));
       else if (topic!.isInternal)
-        done(refused(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic ${name} is written by brokers only`));
-      else if (records === null) done(refused(ErrorCode.INVALID_RECORD, 'Records are missing'));
+        done(failedProduce(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic ${name} is written by brokers only`));
+      else if (records === null) done(failedProduce(ErrorCode.INVALID_RECORD, 'Records are missing'));
+      else if (access === undefined) route!.add(topic!, placement!, records, done);
       else access.log.produce(records, options, done);
     }
   }
+  route?.start();
   answered();
 }
 
@@ -138,7 +161,7 @@ function refusalOfAll(services: HandlerServices): ReturnType<typeof refusalOf> {
   return message === undefined ? undefined : { errorCode: ErrorCode.POLICY_VIOLATION, message };
 }
 
-function refused(errorCode: ErrorCode, message: string | null = null): ProduceResult {
+export function failedProduce(errorCode: ErrorCode, message: string | null = null): ProduceResult {
   return { errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1, errorMessage: message };
 }
 

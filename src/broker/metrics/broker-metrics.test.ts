@@ -8,6 +8,7 @@ import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
 import { Histogram, SIZE_BOUNDS_BYTES } from '../../std/histogram.ts';
 import { SILENT_LOG } from '../../std/log.ts';
+import { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import { AuditLog } from '../security/audit-log.ts';
 import { createMetricsRegistry } from './broker-metrics.ts';
 import { DenialMetrics } from './denial-metrics.ts';
@@ -63,6 +64,7 @@ function setUp({ hasLake = true } = {}) {
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine));
   const registry = createMetricsRegistry({
+    gateway: new GatewayMetrics(),
     requests,
     logins,
     listeners: {

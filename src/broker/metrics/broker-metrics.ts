@@ -7,6 +7,7 @@ import type { MetricSources, ProcessSources } from './metric-sources.ts';
 import { registerBackupMetrics } from './register-backup-metrics.ts';
 import { registerClusterMetrics } from './register-cluster-metrics.ts';
 import { registerCompactionMetrics } from './register-compaction-metrics.ts';
+import { registerGatewayMetrics } from './register-gateway-metrics.ts';
 import { registerLakeMetrics } from './register-lake-metrics.ts';
 import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
@@ -32,6 +33,7 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   'Write-ahead log': registerWal,
   'Search for damage': registerScrub,
   Transactions: registerTransactionMetrics,
+  'kafkajs gateway': registerGatewayMetrics,
   'Compacted topics': registerCompactionMetrics,
   'Tiered topics': registerTierMetrics,
   Backup: registerBackupMetrics,

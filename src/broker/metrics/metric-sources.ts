@@ -6,6 +6,7 @@ import type { HistogramView } from '../../std/histogram.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics } from '../partition/compaction/log-cleaner.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
@@ -176,6 +177,7 @@ type Counted =
   | 'linksBroken'
   | 'damageFound'
   | 'connectionsRefused'
+  | 'unprotectedProduces'
   | 'logLinesDropped';
 
 /** Events within some time; what is absent did not happen. */
@@ -199,6 +201,7 @@ export interface MetricSources extends ProcessSources {
   readonly denials: DenialMetrics;
   readonly quotas: Pick<ClientQuotas, 'waitedMs'>;
   readonly records: RecordCounters;
+  readonly gateway: GatewayMetrics;
   readonly cluster: Cluster;
   readonly groups: RaftGroups;
   readonly driver: RaftDriverMetrics;

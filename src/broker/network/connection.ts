@@ -26,7 +26,7 @@ import { ANONYMOUS, type Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import { type SaslServer, SaslSession } from '../security/sasl/sasl-session.ts';
 import { ClientThrottle, throttledResponse } from './client-throttle.ts';
-import type { HandlerTable } from './dispatch.ts';
+import type { ConnectionFacts, HandlerTable } from './dispatch.ts';
 import { InFlightRequest } from './in-flight-request.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import type { RateLimitedLog } from './rate-limited-log.ts';
@@ -66,8 +66,10 @@ export interface ConnectionEnvironment {
   readonly onFailure: (error: unknown) => void;
 }
 
-export class ClientConnection implements SocketHandlers {
+export class ClientConnection implements SocketHandlers, ConnectionFacts {
   readonly id: number;
+  readonly openedMs: number;
+  apiVersionsVersion: number | undefined;
   /** Address of the client, without its port. */
   readonly clientHost: string;
   /** Where clients log in: ANONYMOUS until this one has. */
@@ -115,7 +117,8 @@ export class ClientConnection implements SocketHandlers {
     this.session = environment.sasl === undefined ? undefined : new SaslSession(environment.sasl, this.clientHost);
     this.throttle = new ClientThrottle(environment.quotas);
     this.#parser = new FrameParser(this.#frameBytesMax);
-    this.#lastActiveMs = environment.clock.monotonicMs();
+    this.openedMs = environment.clock.monotonicMs();
+    this.#lastActiveMs = this.openedMs;
     socket.handlers = this;
   }
 
@@ -279,6 +282,7 @@ export class ClientConnection implements SocketHandlers {
     this.#backlog[this.#backlogHead++] = EMPTY;
     const sizeBytes = frame.length + FRAME_SIZE_FIELD_BYTES;
     this.#unservedBytes -= sizeBytes;
+    if (apiKey === ApiKey.ApiVersions) this.apiVersionsVersion ??= apiVersion;
 
     if (this.#isClosed && !isPipelined) {
       this.#environment.requestMemory.release(sizeBytes);

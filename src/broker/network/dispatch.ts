@@ -11,6 +11,14 @@ import type { Client, ClientRights } from '../security/authorizer.ts';
 import type { Right } from '../security/rights.ts';
 import type { SaslSession } from '../security/sasl/sasl-session.ts';
 
+/** The same object for all requests of a connection. */
+export interface ConnectionFacts {
+  /** On the monotonic clock. */
+  readonly openedMs: number;
+  /** The version of its first ApiVersions request, served or not; undefined if it has sent none. */
+  readonly apiVersionsVersion: number | undefined;
+}
+
 /** Facts about one request besides its body. */
 export interface RequestContext extends Client {
   readonly apiVersion: number;
@@ -25,6 +33,7 @@ export interface RequestContext extends Client {
   readonly fetchBytesMax: number;
   /** Unique in the life of the broker's process. */
   readonly connectionId: number;
+  readonly connection: ConnectionFacts;
   /** True once the connection is gone: nobody waits for the answer any more. */
   readonly isClosed: boolean;
   /** Whether the client may do what it asks for: `name` is that of the resource, the cluster has none. A refusal is noted for the operator. */

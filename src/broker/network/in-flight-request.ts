@@ -3,7 +3,7 @@ import type { Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import type { SaslSession } from '../security/sasl/sasl-session.ts';
 import type { ClientConnection } from './connection.ts';
-import type { AnyHandler, RequestContext } from './dispatch.ts';
+import type { AnyHandler, ConnectionFacts, RequestContext } from './dispatch.ts';
 
 /** A request that was handed over and is not answered yet. */
 export class InFlightRequest implements RequestContext {
@@ -58,6 +58,10 @@ export class InFlightRequest implements RequestContext {
 
   get connectionId(): number {
     return this.#connection.id;
+  }
+
+  get connection(): ConnectionFacts {
+    return this.#connection;
   }
 
   get isClosed(): boolean {

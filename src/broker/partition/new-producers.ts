@@ -12,7 +12,7 @@
  * Memory of the leader, not state: what it decides is in the entry.
  */
 import type { Clock } from '../../std/environment.ts';
-import type { ProducerStates, SequencedBatch } from './producer-states.ts';
+import { isSequenceBefore, type ProducerStates, type SequencedBatch } from './producer-states.ts';
 
 /** From the first leader's election on; clients have several requests under way, but not for longer than this. */
 const SETTLING_MS = 500;
@@ -20,7 +20,6 @@ const SETTLING_MS = 500;
 const ANSWER_MS_MAX = 60_000;
 /** A partition that meets more new producers at once forgets the oldest: it waits longer for them then. */
 const NEWCOMERS_MAX = 1_000;
-const SEQUENCES_HALF = 2 ** 30;
 
 interface Newcomer {
   readonly epoch: number;
@@ -64,7 +63,7 @@ export class NewProducers {
         return;
       }
       const isGivenUp = nowMs - known.seenMs > ANSWER_MS_MAX;
-      if (!isGivenUp && !isBefore(baseSequence, known.sequence)) return;
+      if (!isGivenUp && !isSequenceBefore(baseSequence, known.sequence)) return;
     }
     const sinceMs = known?.epoch === producerEpoch ? known.sinceMs : nowMs;
     this.#makeRoom();
@@ -72,10 +71,10 @@ export class NewProducers {
   }
 
   /** Asked by a leader that is ready, when the batch is about to be proposed. */
-  beginningOf({ producerId, producerEpoch, baseSequence }: SequencedBatch): Beginning {
+  beginningOf({ producerId, producerEpoch, baseSequence, content }: SequencedBatch): Beginning {
     const states = this.#states();
     if (states.has(producerId) || producerId <= states.highestExpiredId) return 'proceeds';
-    if (baseSequence === 0) return 'proceeds';
+    if (baseSequence === 0 || content !== undefined) return 'proceeds';
     const newcomer = this.#newcomers.get(producerId);
     // Forgotten, or it came before this leadership: the next attempt is noted.
     if (newcomer === undefined) return 'waits';
@@ -92,10 +91,4 @@ export class NewProducers {
       this.#newcomers.delete(producerId);
     }
   }
-}
-
-/** Sequences begin again at 0 after 2^31 - 1. */
-function isBefore(sequence: number, other: number): boolean {
-  const distance = other - sequence;
-  return distance > 0 ? distance < SEQUENCES_HALF : distance < -SEQUENCES_HALF;
 }

@@ -15,13 +15,16 @@
  *     removed body         = nonces of 8 bytes each; proposed from feature level 6 on
  *     compact body         = to int64 | removeTo int64; as the next one proposed from feature level 6 on
  *     compacted body       = to int64
- *     kinds from 30 on     = see transactions/transaction-command.ts
+ *     kinds 30 to 33       = see transactions/transaction-command.ts
+ *     kind 40              = see digested-batches.ts
  *
  * `timeMs` is what the leader resolved when it proposed, or -1 if it could not tell. It drives what depends on time in the state (idle producers), and a leader never stamps less than the largest one
  * that it applied. Everything else that depends on settings (limits, timestamp type) was decided before proposing and is in the batches themselves.
  */
 import { assert } from '../../std/assert.ts';
+import type { BatchContent } from './batch-content.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
+import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './digested-batches.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
 import { EXTENT_ROW_BYTES, NONCE_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './tier/extent-row.ts';
 import type { TieredExtent } from './tier/tiered-extent.ts';
@@ -59,6 +62,8 @@ export type PartitionCommand =
       readonly isResuming: true | undefined;
       /** Of the transaction that each batch belongs to, 0 for none; undefined if none does. */
       readonly numbers?: readonly number[] | undefined;
+      /** For each batch that is judged by its content; undefined if none is. */
+      readonly contents?: readonly (BatchContent | undefined)[] | undefined;
     }
   | { readonly kind: 'moveLogStart'; readonly timeMs: number; readonly to: number }
   /** Forgets producers that last wrote before `beforeMs` or whose last batch is below `beforeOffset`: thresholds, not ids, so that one which became active meanwhile stays. */
@@ -103,6 +108,7 @@ export interface BatchesInPieces {
   readonly batches: readonly Uint8Array[];
   readonly isResuming: boolean;
   readonly numbers?: readonly number[] | undefined;
+  readonly contents?: readonly (BatchContent | undefined)[] | undefined;
 }
 
 /** What goes before the `count` batches of a `batches` command; the batches follow, each as a piece of its own, and are never copied. */
@@ -173,6 +179,9 @@ export function encodeExtensionHeader(timeMs: number): Uint8Array {
 export function decodeBatchesInPieces(pieces: readonly Uint8Array[]): BatchesInPieces | undefined {
   const header = pieces[0];
   if (header === undefined || header[0] !== COMMAND_VERSION) return undefined;
+  if (header[1] === DIGESTED_BATCHES_KIND && header.length === digestedHeaderBytes(pieces.length - 1)) {
+    return { kind: 'batchesInPieces', ...decodeDigestedHeader(header), batches: pieces.slice(1), isResuming: false };
+  }
   if (header.length !== BATCHES_HEADER_BYTES) return decodeTransactionalHeader(pieces);
   const kind = header[1];
   const count = readInt32(header, COMMON_BYTES);
@@ -194,6 +203,12 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
       const batches = payload.subarray(BATCHES_HEADER_BYTES);
       const count = readInt32(payload, COMMON_BYTES);
       return { kind: 'batches', timeMs, count, batches, isResuming: kind === KIND.resuming || undefined };
+    }
+    case DIGESTED_BATCHES_KIND: {
+      const header = decodeDigestedHeader(payload);
+      const count = header.numbers.length;
+      const batches = payload.subarray(digestedHeaderBytes(count));
+      return { kind: 'batches', ...header, count, batches, isResuming: undefined };
     }
     case KIND.moveLogStart:
       assert(payload.length === COMMON_BYTES + 8, 'A moveLogStart command has the wrong length');

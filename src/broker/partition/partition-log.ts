@@ -9,6 +9,7 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BadRecord } from '../../kafka-protocol/inspect-batch.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
+import type { BatchContent } from './batch-content.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 
 /** Answer for one partition of a Produce request. */
@@ -34,6 +35,8 @@ export interface ProduceOptions {
   readonly apiVersion: number;
   /** Whose transactions the batch may belong to. */
   readonly transactionalId?: string | null;
+  /** Set if an idempotent batch is to be judged by its content. Needs feature level 9. */
+  readonly content?: BatchContent | undefined;
 }
 
 /** Bytes of record batches, whole batches back to back in pieces (a piece is a header or a range of a page or file read), ready to be sent. */

@@ -14,6 +14,7 @@ import type {
 } from '../../raft/state-machine.ts';
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
+import type { BatchContent } from './batch-content.ts';
 import { type CatchUpState, decodeCatchUpPosition, encodeCatchUpPosition } from './catch-up-codec.ts';
 import { receiveCatchUp } from './catch-up-receiver.ts';
 import { PartitionCatchUpSource } from './catch-up-source.ts';
@@ -359,7 +360,8 @@ export class PartitionStateMachine implements StateMachine {
       case 'batchesInPieces':
         return command.batches.map((batch, i) => {
           assert(storedSizeBytes(batch, 0) === batch.length, 'A piece of a batches command is one whole batch');
-          return this.#applyBatch(batch, 0, batch.length, term, command.isResuming, command.numbers?.[i]);
+          const { isResuming, numbers, contents } = command;
+          return this.#applyBatch(batch, 0, batch.length, term, isResuming, numbers?.[i], contents?.[i]);
         });
       case 'moveLogStart':
         return this.#applyMoveLogStart(command.to);
@@ -395,13 +397,13 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   #applyBatches(command: Extract<PartitionCommand, { kind: 'batches' }>, term: Term): BatchResult[] {
-    const { batches, count, isResuming = false, numbers } = command;
+    const { batches, count, isResuming = false, numbers, contents } = command;
     const results: BatchResult[] = [];
     let at = 0;
     for (let i = 0; i < count; i++) {
       const sizeBytes = storedSizeBytes(batches, at);
       assert(at + sizeBytes <= batches.length, 'A batches command ends inside of a batch');
-      results.push(this.#applyBatch(batches, at, sizeBytes, term, isResuming, numbers?.[i]));
+      results.push(this.#applyBatch(batches, at, sizeBytes, term, isResuming, numbers?.[i], contents?.[i]));
       at += sizeBytes;
     }
     assert(at === batches.length, 'A batches command has bytes behind its last batch');
@@ -416,6 +418,7 @@ export class PartitionStateMachine implements StateMachine {
     term: Term,
     isResuming: boolean,
     number = 0,
+    content?: BatchContent,
   ): BatchResult {
     const logAppendTimeMs = storedHasLogAppendTime(bytes, at) ? storedMaxTimestampMs(bytes, at) : -1;
     const producerId = storedProducerId(bytes, at);
@@ -428,6 +431,7 @@ export class PartitionStateMachine implements StateMachine {
       producerEpoch: storedProducerEpoch(bytes, at),
       baseSequence: storedBaseSequence(bytes, at),
       lastOffsetDelta: storedLastOffsetDelta(bytes, at),
+      content,
     };
     const verdict = this.#producers.check(batch, isResuming, number);
     switch (verdict.kind) {

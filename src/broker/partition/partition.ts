@@ -12,6 +12,7 @@ import { majority } from '../../raft/core/quorum.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
+import type { BatchContent } from './batch-content.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import { NewProducers } from './new-producers.ts';
@@ -315,7 +316,7 @@ export class Partition implements PartitionLog {
       return refuse(inspection.errorCode, inspection.message, inspection.badRecords);
     }
     const { batch } = inspection;
-    const sequence = batch.producerId === -1 ? undefined : sequenceOf(batch);
+    const sequence = batch.producerId === -1 ? undefined : sequenceOf(batch, options.content);
     if (sequence !== undefined) this.#noteArrival(sequence);
     const requiredFlushes = this.#requiredFlushes(options.acks);
     if (requiredFlushes === undefined) {
@@ -545,8 +546,9 @@ function resolvedBytes(batch: RecordBatch, maxTimestamp: number, logAppendTime: 
   return Buffer.concat([header, batch.records]);
 }
 
-function sequenceOf({ producerId, producerEpoch, baseSequence, lastOffsetDelta }: RecordBatch): SequencedBatch {
-  return { producerId, producerEpoch, baseSequence, lastOffsetDelta };
+function sequenceOf(batch: RecordBatch, content?: BatchContent): SequencedBatch {
+  const { producerId, producerEpoch, baseSequence, lastOffsetDelta } = batch;
+  return { producerId, producerEpoch, baseSequence, lastOffsetDelta, content };
 }
 
 /** Undefined for bytes that are no batch of an idempotent producer. */

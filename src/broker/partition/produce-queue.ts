@@ -12,6 +12,7 @@ import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { COMMAND_OVERHEAD_BYTES_MAX } from '../../std/size-limits.ts';
+import { DIGESTED_ROW_BYTES, encodeDigestedHeader } from './digested-batches.ts';
 import type { CatchUpPace } from './log/catch-up-pace.ts';
 import { checksumWithBatch } from './log/stored-batch.ts';
 import { encodeBatchesHeader } from './partition-command.ts';
@@ -33,8 +34,6 @@ const STUCK_MS = 2_000;
 const PARKED_BYTES_MAX = 8 * 1024 * 1024;
 const PARK_MS = 500;
 const TIME_RETRY_MS = 20;
-/** Of a batch's transaction, in the header of the entry. */
-const NUMBER_BYTES = 8;
 
 /** A batch that passed validation. */
 export interface QueuedBatch {
@@ -256,21 +255,18 @@ export class ProduceQueue {
     const batches: Waiting[] = [];
     const payload: Uint8Array[] = [NO_BYTES];
     let sizeBytes = 0;
-    let isTransactional = false;
     for (let index = from; index < this.#waiting.length; index++) {
       const next = this.#waiting[index]!;
       const { batch } = next;
-      const fits = batches.length === 0 || sizeBytes + batch.sizeBytes + batches.length * NUMBER_BYTES <= bytesMax;
+      const fits =
+        batches.length === 0 || sizeBytes + batch.sizeBytes + batches.length * DIGESTED_ROW_BYTES <= bytesMax;
       if (!fits || batch.requiredFlushes !== requiredFlushes) break;
       if (batches.length > 0 && (isResuming || this.#admissionOf(next).kind !== 'normal')) break;
       batches.push(next);
       payload.push(batch.bytes(timeMs));
       sizeBytes += batch.sizeBytes;
-      isTransactional ||= batch.transaction !== undefined;
     }
-    payload[0] = isTransactional
-      ? encodeTransactionalHeader(timeMs, batches.map(numberOf), isResuming)
-      : encodeBatchesHeader(timeMs, batches.length, isResuming);
+    payload[0] = headerOf(batches, timeMs, isResuming);
     // The checksum of each batch was looked at when it came.
     let payloadChecksum = crc32c(payload[0]);
     for (let at = 1; at < payload.length; at++) payloadChecksum = checksumWithBatch(payload[at]!, payloadChecksum);
@@ -371,6 +367,18 @@ export class ProduceQueue {
       else this.#answer(waiting, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, 'Too few replicas flushed it in time');
     }
   }
+}
+
+/** The oldest form of the command that can hold these batches. */
+function headerOf(batches: readonly Waiting[], timeMs: number, isResuming: boolean): Uint8Array {
+  if (batches.some(({ batch }) => batch.sequence?.content !== undefined)) {
+    assert(!isResuming, 'A batch with a digest may begin at any sequence, so it never resumes');
+    const contents = batches.map(({ batch }) => batch.sequence?.content);
+    return encodeDigestedHeader({ timeMs, numbers: batches.map(numberOf), contents });
+  }
+  return batches.some(({ batch }) => batch.transaction !== undefined)
+    ? encodeTransactionalHeader(timeMs, batches.map(numberOf), isResuming)
+    : encodeBatchesHeader(timeMs, batches.length, isResuming);
 }
 
 /** 0: it belongs to no transaction. */

@@ -7,11 +7,15 @@
  * although its offset is not, if all sequences of the epoch were seen from 0 on: a client whose oldest batch timed out twice has had more than five behind it.
  *
  * A repetition belongs to the transaction of the original: an old client may give up a batch, abort, and use its sequence again for another one.
+ *
+ * A batch with a {@link BatchContent} follows another rule, because no error can repair its client's counter: it is a
+ * duplicate if sequence, count and digest match, and is otherwise appended at any sequence (see `contentVerdict`).
  */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
+import type { BatchContent } from './batch-content.ts';
 import type { TransactionIdentity } from './transaction.ts';
 import { NO_TRANSACTIONS, type ProducerTransactions, transactionFault } from './transactions/producer-transactions.ts';
 
@@ -20,6 +24,12 @@ const SEQUENCE_MAX = 0x7fff_ffff;
 const WINDOW_BATCHES = 5;
 
 const OLD_DUPLICATE_DISTANCE_MAX = 2 ** 30;
+const SEQUENCES_HALF = 2 ** 30;
+
+/** Flags of an encoded producer. Digests are written from feature level 9 on. */
+const IS_FROM_START = 1;
+const HAS_DIGESTS = 2;
+const NO_DIGEST = -1;
 
 export interface RememberedBatch {
   readonly firstSequence: number;
@@ -27,6 +37,8 @@ export interface RememberedBatch {
   readonly baseOffset: number;
   /** -1 unless the topic stamps log append time. */
   readonly logAppendTimeMs: number;
+  /** -1 unless the batch was judged by its content. */
+  readonly digest: number;
 }
 
 interface ProducerState {
@@ -49,6 +61,7 @@ export interface SequencedBatch {
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly lastOffsetDelta: number;
+  readonly content?: BatchContent | undefined;
 }
 
 export type SequenceVerdict =
@@ -61,11 +74,47 @@ const OUT_OF_ORDER: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.OU
 /** Clients take it for an acknowledgement without an offset. */
 const OLD_DUPLICATE: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.DUPLICATE_SEQUENCE_NUMBER };
 const FENCED: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_EPOCH };
+const MUST_ABORT: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE };
 
 /** Sequence of the last record of a batch; sequences wrap to 0 after 2^31 - 1 and are never negative. */
 export function lastSequenceOf(baseSequence: number, lastOffsetDelta: number): number {
   const last = baseSequence + lastOffsetDelta;
   return last > SEQUENCE_MAX ? last - SEQUENCE_MAX - 1 : last;
+}
+
+/** Sequences wrap to 0 after 2^31 - 1. */
+export function isSequenceBefore(sequence: number, other: number): boolean {
+  const distance = other - sequence;
+  return distance > 0 ? distance < SEQUENCES_HALF : distance < -SEQUENCES_HALF;
+}
+
+/** Whether `batch` is a retry of `original`, as far as their headers and digests tell. */
+function isRetryOf(original: RememberedBatch, { baseSequence, lastOffsetDelta, content }: SequencedBatch): boolean {
+  if (original.firstSequence !== baseSequence) return false;
+  if (original.lastSequence !== lastSequenceOf(baseSequence, lastOffsetDelta)) return false;
+  return content === undefined || content.digest === original.digest;
+}
+
+/**
+ * The verdict on a batch with a digest that is no duplicate within its transaction. It is appended, with two exceptions:
+ *
+ *  - Inside a transaction, a reused sequence means that the transaction holds records of a failed attempt, which the
+ *    client sends again elsewhere. Only an abort removes them.
+ *  - A batch from before the newest one, or a copy of one from the last transaction, may be an old request that was
+ *    delayed. It would be stored twice and out of order, so its gateway must confirm that the client still wants it.
+ */
+function contentVerdict(
+  { batches }: ProducerState,
+  batch: SequencedBatch,
+  { mayRewind }: BatchContent,
+  isInsideTransaction: boolean,
+): SequenceVerdict {
+  const newest = batches.at(-1);
+  if (newest === undefined || isSequenceBefore(newest.lastSequence, batch.baseSequence)) return APPEND;
+  if (isInsideTransaction) return MUST_ABORT;
+  const mayBeDelayed =
+    isSequenceBefore(batch.baseSequence, newest.firstSequence) || batches.some((each) => isRetryOf(each, batch));
+  return mayBeDelayed && !mayRewind ? OUT_OF_ORDER : APPEND;
 }
 
 /** Below the window, and near enough not to be one that comes after the sequences have wrapped. */
@@ -117,24 +166,21 @@ export class ProducerStates {
 
   /** What becomes of a batch of transaction `number`, 0 for none; changes nothing. `isResuming`: its producer may begin anywhere if it is not known. */
   check(batch: SequencedBatch, isResuming = false, number = 0): SequenceVerdict {
-    const { producerId, producerEpoch, baseSequence } = batch;
+    const { producerId, producerEpoch, baseSequence, content } = batch;
     const state = this.#producers.get(producerId);
-    if (state === undefined) return this.#checkBeginning(batch, isResuming);
+    if (state === undefined) return this.#checkBeginning(batch, isResuming || content !== undefined);
     if (producerEpoch < state.epoch) return FENCED;
     const { transactions = NO_TRANSACTIONS } = state;
     const isSameEpoch = producerEpoch === state.epoch;
     const mayRepeat = isSameEpoch && transactions.writtenNumber === number;
     const lastSequence = lastSequenceOf(baseSequence, batch.lastOffsetDelta);
     if (mayRepeat) {
-      for (const original of state.batches) {
-        if (original.firstSequence === baseSequence && original.lastSequence === lastSequence) {
-          return { kind: 'duplicate', original };
-        }
-      }
+      for (const original of state.batches) if (isRetryOf(original, batch)) return { kind: 'duplicate', original };
     }
     const errorCode = transactionFault(transactions, number, isSameEpoch);
     if (errorCode !== undefined) return { kind: 'refused', errorCode };
-    if (!isSameEpoch) return baseSequence === 0 ? APPEND : OUT_OF_ORDER;
+    if (!isSameEpoch) return baseSequence === 0 || content !== undefined ? APPEND : OUT_OF_ORDER;
+    if (content !== undefined) return contentVerdict(state, batch, content, mayRepeat && number > 0);
     const previous = state.batches.at(-1)?.lastSequence;
     if (previous === undefined && !state.isFromStart) return this.#checkBeginning(batch, isResuming);
     if (baseSequence === (previous === undefined || previous === SEQUENCE_MAX ? 0 : previous + 1)) return APPEND;
@@ -188,6 +234,7 @@ export class ProducerStates {
       lastSequence: lastSequenceOf(batch.baseSequence, batch.lastOffsetDelta),
       baseOffset,
       logAppendTimeMs,
+      digest: batch.content?.digest ?? NO_DIGEST,
     });
   }
 
@@ -267,7 +314,8 @@ export class ProducerStates {
     for (const [producerId, state] of [...this.#producers].sort(([a], [b]) => a - b)) {
       writer.int64(producerId);
       writer.int16(state.epoch);
-      writer.int8(state.isFromStart ? 1 : 0);
+      const hasDigests = state.batches.some(({ digest }) => digest !== NO_DIGEST);
+      writer.int8((state.isFromStart ? IS_FROM_START : 0) | (hasDigests ? HAS_DIGESTS : 0));
       writer.int64(state.lastTimeMs);
       writer.int8(state.batches.length);
       for (const batch of state.batches) {
@@ -275,6 +323,7 @@ export class ProducerStates {
         writer.int32(batch.lastSequence);
         writer.int64(batch.baseOffset);
         writer.int64(batch.logAppendTimeMs);
+        if (hasDigests) writer.int64(batch.digest);
       }
     }
   }
@@ -284,9 +333,11 @@ export class ProducerStates {
     states.#highestExpiredId = reader.int64();
     for (let left = reader.int32(); left > 0; left--) {
       const producerId = reader.int64();
+      const epoch = reader.int16();
+      const flags = reader.int8();
       const state: ProducerState = {
-        epoch: reader.int16(),
-        isFromStart: reader.int8() === 1,
+        epoch,
+        isFromStart: (flags & IS_FROM_START) !== 0,
         lastTimeMs: reader.int64(),
         lastOffset: 0,
         batches: [],
@@ -298,6 +349,7 @@ export class ProducerStates {
           lastSequence: reader.int32(),
           baseOffset: reader.int64(),
           logAppendTimeMs: reader.int64(),
+          digest: (flags & HAS_DIGESTS) === 0 ? NO_DIGEST : reader.int64(),
         });
       }
       state.lastOffset = state.batches.at(-1)?.baseOffset ?? 0;

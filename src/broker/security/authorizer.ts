@@ -45,7 +45,7 @@ export interface Authorizer {
   isSuperUser(client: Client): boolean;
 }
 
-const EVERY_RIGHT: ClientRights = {
+export const EVERY_RIGHT: ClientRights = {
   has: () => true,
   hasSomewhere: () => true,
   operationsOn: () => EVERY_OPERATION,

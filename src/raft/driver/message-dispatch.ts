@@ -11,6 +11,7 @@ import type { CatchUpReceiver } from './catch-up-receiver.ts';
 import type { CatchUpSender } from './catch-up-sender.ts';
 import type { DriverContext } from './driver-context.ts';
 import { isEntryIntact } from './entry-checksum.ts';
+import type { Forwarding } from './forwarding.ts';
 import type { GroupReplica } from './group-replica.ts';
 import type { Leading } from './leading.ts';
 import type { Liveness } from './liveness.ts';
@@ -33,6 +34,7 @@ export interface DispatchParts {
   readonly liveness: Liveness;
   readonly leading: Leading;
   readonly requests: PeerRequests;
+  readonly forwarding: Forwarding;
   readonly catchUpSender: CatchUpSender;
   readonly catchUpReceiver: CatchUpReceiver;
   readonly repair: RepairWatch;
@@ -87,6 +89,9 @@ export class MessageDispatch {
       case 'request':
       case 'response':
         this.#parts.requests.received(peer, item);
+        return true;
+      case 'forwarded':
+        this.#parts.forwarding.received(peer, item.pieces[0]!);
         return true;
       case 'catchUpPosition':
       case 'catchUpCredit':

@@ -93,7 +93,9 @@ export type PeerItem =
   | Heartbeat
   | HeartbeatAck
   | CatchUpItem
-  | RequestItem;
+  | RequestItem
+  /** Opaque to the driver. Written from pieces, read as one. */
+  | { readonly kind: 'forwarded'; readonly pieces: readonly Uint8Array[] };
 
 const ITEM = {
   preVote: 1,
@@ -107,6 +109,7 @@ const ITEM = {
   heartbeatAck: 11,
   request: 12,
   response: 13,
+  forwarded: 14,
   catchUpStart: 20,
   catchUpPosition: 21,
   catchUpOpen: 22,
@@ -151,6 +154,9 @@ export function writePeerItem(writer: WireWriter, item: PeerItem): void {
       return;
     case 'response':
       writer.byte(ITEM.response).number(item.id).flag(item.ok).bytes([item.payload]);
+      return;
+    case 'forwarded':
+      writer.byte(ITEM.forwarded).bytes(item.pieces);
       return;
     case 'catchUpStart':
       writer.byte(ITEM.catchUpStart).number(item.id).number(item.groupId);
@@ -245,6 +251,8 @@ function readItem(reader: WireReader): PeerItem {
       return { kind: 'request', id: reader.number(), service: reader.text(), payload: reader.bytes() };
     case ITEM.response:
       return { kind: 'response', id: reader.number(), ok: reader.flag(), payload: reader.bytes() };
+    case ITEM.forwarded:
+      return { kind: 'forwarded', pieces: [reader.bytes()] };
     case ITEM.catchUpStart:
       return {
         kind: 'catchUpStart',

@@ -41,6 +41,7 @@ import type { DriverContext } from './driver-context.ts';
 import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
 import { Following } from './following.ts';
+import { Forwarding } from './forwarding.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { type LaggingFollower, laggingFollowers } from './lagging-followers.ts';
 import { LeaderTable } from './leader-table.ts';
@@ -120,6 +121,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
   readonly storage: ReplicaStorage;
   readonly transport: Transport;
   readonly metrics = new RaftDriverMetrics();
+  readonly forwarding: Forwarding = new Forwarding(this);
   readonly log: Log;
   readonly deadlines = new DeadlineHeap();
   readonly peers = new Map<BrokerId, Peer>();
@@ -214,6 +216,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
       liveness: this.#liveness,
       leading: this.#leading,
       requests: this.#requests,
+      forwarding: this.forwarding,
       catchUpSender: this.#catchUpSender,
       catchUpReceiver: this.#catchUpReceiver,
       repair: this.#repair,
@@ -357,6 +360,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
       this.#liveness.write();
       this.#letGo();
       this.#table.flush();
+      this.forwarding.flush();
       if (this.#applyLoop.hasWork) {
         this.#applyLoop.runFollowers(this.clock.monotonicMs() - startMs);
         this.#letGo();
@@ -380,6 +384,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
       this.#appendSender.flush(peer);
       this.#controlSender.flush(peer);
     }
+    this.forwarding.flush();
   }
 
   #takeInput(): void {
@@ -641,7 +646,9 @@ export class RaftDriver implements RaftGroups, DriverContext {
 
   #linkUp(link: LinkInfo): void {
     const peer = this.peers.get(link.brokerId);
-    if (peer !== undefined) this.#liveness.linkUp(peer, link);
+    if (peer === undefined) return;
+    this.#liveness.linkUp(peer, link);
+    this.forwarding.linkChanged(peer);
   }
 
   #linkDown(brokerId: BrokerId, reason: LinkDownReason): void {
@@ -651,6 +658,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
     this.#catchUpSender.linkDown(peer);
     this.#catchUpReceiver.linkDown(peer);
     this.#requests.linkDown(peer);
+    this.forwarding.linkChanged(peer);
   }
 
   reviewFollowing(replica: GroupReplica): void {

@@ -54,6 +54,8 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
     // Who holds nothing may always read one piece.
     requests: connectionsPeak * chunkBytesPeak,
     responses: connectionsPeak * (bufferedResponseBytesMax + message),
+    // One more call of a gateway is accepted below the limit.
+    forwarded: Math.max(4 * 2 ** 20, entryBytesMax),
     // One proposal is always allowed.
     proposed: entryBytesMax,
     received: message,
@@ -81,6 +83,7 @@ export function isAtRest({ name, usedBytes, limitBytes }: MemoryPool): boolean {
   switch (name) {
     case 'requests':
     case 'responses':
+    case 'forwarded':
     case 'proposed':
     case 'received':
     case 'copies':

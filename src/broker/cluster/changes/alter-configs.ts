@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
 import { changeBrokerConfigs, changeOwnConfigs, changeTopicConfigs } from '../../config/config-change.ts';
+import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../../config/gateway-properties.ts';
 import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
@@ -123,6 +124,12 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
   if (change.resourceName !== '') return nextOwnConfigs(state, change);
   const next = changeBrokerConfigs(state.brokerConfigs.get('') ?? new Map(), change.operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
+  if (next.configs.has(EXEMPT_CLIENT_IDS) && state.featureLevel < GATEWAY_FEATURE_LEVEL) {
+    return refuse(
+      ErrorCode.INVALID_CONFIG,
+      `Config ${EXEMPT_CLIENT_IDS} needs feature level ${GATEWAY_FEATURE_LEVEL}, the cluster is at ${state.featureLevel}: flotilla cluster raise`,
+    );
+  }
   const flaw = localRetentionFlaw(resolveTopicSettings(new Map(), new Map([['', next.configs]]), context.defaults));
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
   return { resource: 'broker', name: '', configs: [...next.configs] };

@@ -1,0 +1,114 @@
+/** Record batches on their way from a gateway to their leader: the bytes, and what the leader does with them. */
+import { defineApi } from '../../kafka-protocol/api.ts';
+import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { array, bool, int16, int32, int64, records, string } from '../../kafka-protocol/schema.ts';
+import type { GroupId } from '../../std/brands.ts';
+import type { HandlerServices } from '../handlers/handler-services.ts';
+import { failedProduce } from '../handlers/produce.ts';
+import type { MemoryBudget } from '../network/memory-budget.ts';
+import type { BatchContent } from '../partition/batch-content.ts';
+import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
+import type { CallService, WriteBody } from './peer-calls.ts';
+
+const NO_DIGEST = -1;
+
+const { request, response } = defineApi({
+  key: ApiKey.Produce,
+  name: 'ForwardedProduce',
+  versions: '0',
+  request: {
+    acks: int16('0+'),
+    timeoutMs: int32('0+'),
+    apiVersion: int16('0+'),
+    transactionalId: string('0+', { nullable: '0+' }),
+    batches: array('0+', {
+      groupId: int64('0+'),
+      term: int64('0+'),
+      digest: int64('0+'),
+      mayRewind: bool('0+'),
+      records: records('0+'),
+    }),
+  },
+  response: {
+    results: array('0+', {
+      errorCode: int16('0+'),
+      baseOffset: int64('0+'),
+      logAppendTimeMs: int64('0+'),
+      logStartOffset: int64('0+'),
+    }),
+  },
+});
+
+export interface ForwardedBatch {
+  readonly groupId: GroupId;
+  /** The term in which the gateway saw this broker lead. In a later one, the batch may have been retried elsewhere. */
+  readonly term: number;
+  readonly content: BatchContent | undefined;
+  readonly records: Uint8Array;
+}
+
+type Leader = Pick<HandlerServices, 'cluster' | 'recordRefusal'>;
+
+export function writeBatches(options: ProduceOptions, batches: readonly ForwardedBatch[]): WriteBody {
+  const { acks, timeoutMs, apiVersion, transactionalId = null } = options;
+  const rows = batches.map(({ groupId, term, content, records }) => ({
+    groupId,
+    term,
+    digest: content?.digest ?? NO_DIGEST,
+    mayRewind: content?.mayRewind ?? false,
+    records,
+  }));
+  return (writer) => request.write(writer, { acks, timeoutMs, apiVersion, transactionalId, batches: rows }, 0);
+}
+
+/** Without messages, for which the forwarded versions of Produce have no field. */
+export function readResults(reader: ByteReader): ProduceResult[] {
+  return response.read(reader, 0).results.map(({ errorCode, baseOffset, logAppendTimeMs, logStartOffset }) => ({
+    errorCode: errorCode as ErrorCode,
+    baseOffset,
+    logAppendTimeMs,
+    logStartOffset,
+    errorMessage: null,
+  }));
+}
+
+/** The gateway has authorized the batch. The partition validates it as it does any other. */
+export function appendForwarded(
+  leader: Leader,
+  { groupId, term, content, records }: ForwardedBatch,
+  { acks, timeoutMs, apiVersion, transactionalId = null }: ProduceOptions,
+  done: (result: ProduceResult) => void,
+): void {
+  const log = leader.cluster.partitionByGroup(groupId);
+  if (log?.leaderEpoch !== term) done(failedProduce(ErrorCode.NOT_LEADER_OR_FOLLOWER));
+  else if (leader.recordRefusal() !== undefined) done(failedProduce(ErrorCode.POLICY_VIOLATION));
+  else log.produce(records, { acks, timeoutMs, apiVersion, transactionalId, content }, done);
+}
+
+/** `memory` bounds what all gateways together have waiting at this leader. */
+export function batchService(leader: Leader, memory: MemoryBudget): CallService {
+  return (_, reader, reply) => {
+    if (memory.isExhausted) {
+      reply(undefined);
+      return undefined;
+    }
+    const sizeBytes = reader.remaining;
+    memory.take(sizeBytes);
+    const forwarded = request.read(reader, 0);
+    const results: ProduceResult[] = new Array(forwarded.batches.length);
+    let unanswered = results.length;
+    for (const [position, { groupId, term, digest, mayRewind, records }] of forwarded.batches.entries()) {
+      const content = digest === NO_DIGEST ? undefined : { digest, mayRewind };
+      const batch = { groupId: groupId as GroupId, term, content, records };
+      appendForwarded(leader, batch, forwarded as ProduceOptions, (result) => {
+        results[position] = result;
+        if (--unanswered > 0) return;
+        memory.release(sizeBytes);
+        reply((writer) => response.write(writer, { results }, 0));
+      });
+    }
+    return undefined;
+  };
+}

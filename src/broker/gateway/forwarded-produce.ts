@@ -1,0 +1,256 @@
+/**
+ * One Produce request at a gateway. Its batches go to their leaders, and are sent again until they are stored, the
+ * time is up or the client is gone.
+ */
+import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { BrokerId, GroupId } from '../../std/brands.ts';
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
+import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import { failedProduce, type ProduceRoute } from '../handlers/produce.ts';
+import type { RequestContext } from '../network/dispatch.ts';
+import type { BatchContent } from '../partition/batch-content.ts';
+import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
+import { appendForwarded, readResults, writeBatches } from './forwarded-batches.ts';
+import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS, reachableLeader } from './gateway-parts.ts';
+import { isIdempotentKafkajsBatch } from './kafkajs-fingerprint.ts';
+import type { PartitionLane } from './partition-lane.ts';
+import type { CallControl, CallOutcome } from './peer-calls.ts';
+
+/** Too few replicas or a full disk can last, and the application should hear of it about as soon as without a gateway. */
+const REJECTION_HOLD_MS = 2_000;
+/** A call takes batches up to this size. A larger batch has a call of its own. */
+const CALL_BYTES_MAX = 4 * 2 ** 20;
+const NOT_LEADER = failedProduce(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+
+/** What a request needs from its connection and from the other requests of its broker. */
+export interface ProduceSurroundings {
+  laneOf(groupId: GroupId): PartitionLane;
+  mayPredatePause(arrivedMs: number): boolean;
+  hasRoomAt(leader: BrokerId): boolean;
+  /** Counts bytes that were sent to another broker, or with a negative number that it has answered for. */
+  countInFlight(leader: BrokerId, bytes: number): void;
+  /** Has the connection's requests send what they can, in order of arrival. */
+  sendWaiting(): void;
+  /** The same after the current turn of the event loop. */
+  sendWaitingSoon(): void;
+}
+
+interface Batch {
+  readonly topicId: string;
+  readonly groupId: GroupId;
+  readonly records: Uint8Array;
+  readonly content: BatchContent | undefined;
+  readonly lane: PartitionLane;
+  readonly done: (result: ProduceResult) => void;
+  state: 'waiting' | 'sent' | 'answered';
+  /** Of the last attempt; -1 before the first. */
+  term: number;
+  /** Before this time it is only sent to a newer leader. */
+  retryAtMs: number;
+  lastFailure: ProduceResult;
+}
+
+interface Call {
+  readonly leader: BrokerId;
+  readonly batches: Batch[];
+  sizeBytes: number;
+  /** Set while a response from another broker is awaited. */
+  control: CallControl | undefined;
+}
+
+export class ForwardedProduce implements ProduceRoute {
+  readonly arrivedMs: number;
+  /** Its records stay in the broker's request memory until the last batch is answered. */
+  sizeBytes = 0;
+  readonly #parts: GatewayParts;
+  readonly #around: ProduceSurroundings;
+  readonly #context: RequestContext;
+  readonly #options: ProduceOptions;
+  readonly #batches: Batch[] = [];
+  #calls: Call[] = [];
+  #waiting = 0;
+  #unanswered = 0;
+
+  constructor(parts: GatewayParts, around: ProduceSurroundings, context: RequestContext, options: ProduceOptions) {
+    this.#parts = parts;
+    this.#around = around;
+    this.#context = context;
+    this.#options = options;
+    this.arrivedMs = parts.clock.monotonicMs();
+  }
+
+  get isAnswered(): boolean {
+    return this.#unanswered === 0;
+  }
+
+  get hasWaiting(): boolean {
+    return this.#waiting > 0;
+  }
+
+  add(topic: TopicImage, { groupId }: PartitionPlacement, records: Uint8Array, done: Batch['done']): void {
+    if (records.length > BATCH_BYTES_MAX) return done(failedProduce(ErrorCode.MESSAGE_TOO_LARGE));
+    const lane = this.#around.laneOf(groupId);
+    const content = isIdempotentKafkajsBatch(records, this.#context)
+      ? lane.witness.contentOf(records, this.arrivedMs, this.#parts.random)
+      : undefined;
+    this.#batches.push({
+      topicId: topic.topicId,
+      groupId,
+      records,
+      content,
+      lane,
+      done,
+      state: 'waiting',
+      term: -1,
+      retryAtMs: 0,
+      lastFailure: NOT_LEADER,
+    });
+    this.sizeBytes += records.length;
+    this.#waiting++;
+    this.#unanswered++;
+  }
+
+  start(): void {
+    this.#around.sendWaiting();
+  }
+
+  acknowledged(): void {
+    for (const { content, lane } of this.#batches) if (content !== undefined) lane.witness.acknowledged();
+  }
+
+  /** Sends the batches whose turn it is. `pass` is the same for all requests of the connection, which call in order. */
+  send(pass: number, nowMs: number): void {
+    if (this.#waiting === 0) return;
+    if (this.#isAbandoned()) return this.giveUp();
+    const calls: Call[] = [];
+    let lacksLeader = false;
+    for (const batch of this.#batches) {
+      if (batch.state !== 'waiting') continue;
+      const target = reachableLeader(this.#parts, batch.groupId);
+      if (target === undefined && this.#parts.cluster.image.topicById(batch.topicId) === undefined) {
+        this.#answer(batch, failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+        continue;
+      }
+      lacksLeader ||= target === undefined;
+      const isDue = target !== undefined && (target.term > batch.term || nowMs >= batch.retryAtMs);
+      if (!isDue || !this.#around.hasRoomAt(target.leader) || !batch.lane.admit(target.term, pass)) {
+        batch.lane.holdBack(pass);
+        continue;
+      }
+      if (batch.term !== -1) this.#parts.metrics.retriedBatches++;
+      batch.state = 'sent';
+      batch.term = target.term;
+      this.#waiting--;
+      addTo(calls, target.leader, batch);
+    }
+    for (const call of calls) this.#start(call);
+    if (lacksLeader && this.#parts.choice.isBetterElsewhere) {
+      closeClient(this.#parts, this.#context, 'cut_off');
+      this.giveUp();
+    }
+  }
+
+  isOverdue(nowMs: number): boolean {
+    const { acks, timeoutMs } = this.#options;
+    return nowMs - this.arrivedMs > (acks === -1 ? Math.min(timeoutMs, HOLD_MS_MAX) : HOLD_MS_MAX);
+  }
+
+  /** Answers every open batch with an error that clients retry. */
+  giveUp(): void {
+    for (const call of this.#calls) {
+      call.control?.cancel();
+      this.#endCall(call);
+    }
+    for (const batch of this.#batches) {
+      if (batch.state === 'waiting') this.#answer(batch, batch.lastFailure);
+      else if (batch.state === 'sent') this.#answer(batch, failedProduce(ErrorCode.REQUEST_TIMED_OUT));
+    }
+  }
+
+  /** A client that asked for no response does not retry, so its batches are sent whatever became of it. */
+  #isAbandoned(): boolean {
+    if (this.#options.acks === 0) return false;
+    if (this.#around.mayPredatePause(this.arrivedMs)) closeClient(this.#parts, this.#context, 'paused');
+    return this.#context.isClosed;
+  }
+
+  #start(call: Call): void {
+    const parts = this.#parts;
+    const { leader, batches } = call;
+    if (leader === parts.cluster.brokerId) {
+      for (const batch of batches) appendForwarded(parts, batch, this.#options, (each) => this.#settle(batch, each));
+      return;
+    }
+    const ended = (outcome: CallOutcome): void => {
+      this.#endCall(call);
+      if (outcome.kind === 'stale' && this.#options.acks !== 0) closeClient(parts, this.#context, 'paused');
+      const results = outcome.kind === 'answered' ? readResults(outcome.response) : undefined;
+      for (const [position, batch] of batches.entries()) this.#settle(batch, results?.[position] ?? NOT_LEADER);
+    };
+    call.control = parts.peers.call(leader, ApiKey.Produce, writeBatches(this.#options, batches), ended);
+    if (call.control === undefined) return ended({ kind: 'failed' });
+    parts.metrics.forwardedRequests++;
+    this.#around.countInFlight(leader, call.sizeBytes);
+    this.#calls.push(call);
+  }
+
+  #endCall(call: Call): void {
+    if (call.control === undefined) return;
+    call.control = undefined;
+    this.#calls = this.#calls.filter((other) => other !== call);
+    this.#around.countInFlight(call.leader, -call.sizeBytes);
+  }
+
+  #settle(batch: Batch, result: ProduceResult): void {
+    if (batch.state !== 'sent') return;
+    if (result.errorCode === ErrorCode.NONE) return this.#answer(batch, result);
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && batch.content !== undefined) {
+      batch.lane.witness.challenged(nowMs);
+      return this.#answer(batch, NOT_LEADER);
+    }
+    if (!isWorthRetrying(result.errorCode, batch.lane, nowMs - this.arrivedMs)) return this.#answer(batch, result);
+    batch.state = 'waiting';
+    batch.retryAtMs = nowMs + RETRY_MS;
+    if (result.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) batch.lastFailure = result;
+    this.#waiting++;
+    batch.lane.ended(true);
+    this.#around.sendWaitingSoon();
+  }
+
+  #answer(batch: Batch, result: ProduceResult): void {
+    if (batch.state === 'sent') batch.lane.ended(false);
+    else this.#waiting--;
+    batch.state = 'answered';
+    this.#unanswered--;
+    if (this.#unanswered === 0 || batch.lane.isIdle) this.#around.sendWaitingSoon();
+    batch.done(result);
+  }
+}
+
+function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, heldMs: number): boolean {
+  switch (errorCode) {
+    case ErrorCode.NOT_LEADER_OR_FOLLOWER:
+    // The replica has moved away. Whether the topic is gone shows before the next attempt.
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+      return true;
+    case ErrorCode.NOT_ENOUGH_REPLICAS:
+    case ErrorCode.KAFKA_STORAGE_ERROR:
+      return heldMs < REJECTION_HOLD_MS;
+    case ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:
+      return lane.hasFailure;
+    default:
+      return false;
+  }
+}
+
+function addTo(calls: Call[], leader: BrokerId, batch: Batch): void {
+  const call = calls.findLast((each) => each.leader === leader);
+  if (call === undefined || call.sizeBytes + batch.records.length > CALL_BYTES_MAX) {
+    calls.push({ leader, batches: [batch], sizeBytes: batch.records.length, control: undefined });
+    return;
+  }
+  call.batches.push(batch);
+  call.sizeBytes += batch.records.length;
+}

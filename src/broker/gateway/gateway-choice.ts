@@ -1,0 +1,105 @@
+/**
+ * Which broker is a client's gateway. Brokers may disagree: each Metadata response is safe by itself, because it names
+ * one broker for everything.
+ */
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
+import { type BrokerId, brokerId } from '../../std/brands.ts';
+import { crc32c } from '../../std/crc32c.ts';
+import type { Clock } from '../../std/environment.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { RequestContext } from '../network/dispatch.ts';
+import type { PeerCalls } from './peer-calls.ts';
+
+/** Brokers notice a death or a return one after the other. A difference that lasts this long is real. */
+const SETTLING_MS = 750;
+
+type Asker = Pick<RequestContext, 'clientHost' | 'clientId' | 'listener'>;
+
+export interface GatewayChoiceOptions {
+  readonly cluster: Pick<Cluster, 'brokerId' | 'image' | 'controllerId' | 'liveBrokers' | 'addressOf'>;
+  readonly peers: Pick<PeerCalls, 'reach' | 'reachOf'>;
+  readonly clock: Clock;
+  /** The only listener whose address is known for a broker that has no link. */
+  readonly registeredListener: string;
+}
+
+export class GatewayChoice {
+  readonly #options: GatewayChoiceOptions;
+  #turn = 0;
+  #worseSinceMs: number | undefined;
+
+  constructor(options: GatewayChoiceOptions) {
+    this.#options = options;
+  }
+
+  /** Whether a client that waits here for a leader is better served by another broker. */
+  get isBetterElsewhere(): boolean {
+    return this.#worseSinceMs !== undefined && this.#options.clock.monotonicMs() - this.#worseSinceMs >= SETTLING_MS;
+  }
+
+  /** Keeps {@link isBetterElsewhere} current; called several times a second. */
+  review(): void {
+    const { cluster, peers, clock } = this.#options;
+    const { reach } = peers;
+    const isWorse = this.#isCutOff || cluster.liveBrokers().some((broker) => peers.reachOf(broker) > reach);
+    this.#worseSinceMs = isWorse ? (this.#worseSinceMs ?? clock.monotonicMs()) : undefined;
+  }
+
+  /** The response with one broker as the leader of every partition; undefined if no broker can be named. */
+  nameGateway(response: MetadataResponse, asker: Asker): MetadataResponse | undefined {
+    const lacksLeader = response.topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId === -1));
+    if (lacksLeader && this.#isCutOff) return this.#nameUnreachable(response, asker);
+    const listed = response.brokers.map(({ nodeId }) => brokerId(nodeId));
+    const reachMax = Math.max(...listed.map((broker) => this.#reachOf(broker)));
+    const gateway = rendezvous(
+      listed.filter((broker) => this.#reachOf(broker) === reachMax),
+      `${asker.clientHost} ${asker.clientId ?? ''}`,
+    );
+    return gateway === undefined ? undefined : withLeader(response, gateway);
+  }
+
+  get #isCutOff(): boolean {
+    const { cluster } = this.#options;
+    return cluster.controllerId === undefined && cluster.liveBrokers().length * 2 <= cluster.image.brokers.size;
+  }
+
+  /** The brokers that this one does not hear from may be the majority. They take turns, since some may be dead. */
+  #nameUnreachable(response: MetadataResponse, { listener }: Asker): MetadataResponse | undefined {
+    const { cluster, registeredListener } = this.#options;
+    if (listener !== registeredListener) return undefined;
+    const live = cluster.liveBrokers();
+    const others = [...cluster.image.brokers.keys()].filter((broker) => !live.includes(broker));
+    const nodeId = others[this.#turn++ % others.length];
+    const address = nodeId === undefined ? undefined : cluster.addressOf(nodeId, listener);
+    if (nodeId === undefined || address === undefined) return undefined;
+    return withLeader({ ...response, brokers: [...response.brokers, { nodeId, ...address }] }, nodeId);
+  }
+
+  #reachOf(broker: BrokerId): number {
+    const { cluster, peers } = this.#options;
+    return broker === cluster.brokerId ? peers.reach : peers.reachOf(broker);
+  }
+}
+
+/** A client keeps its broker while others come and go. */
+function rendezvous(brokers: readonly BrokerId[], client: string): BrokerId | undefined {
+  const key = crc32c(Buffer.from(client));
+  const scores = brokers.map((broker) => mix(key ^ mix(broker)));
+  return brokers[scores.indexOf(Math.max(...scores))];
+}
+
+/** MurmurHash3's finalizer. A CRC alone is linear, and would favour some brokers. */
+function mix(value: number): number {
+  const first = Math.imul(value ^ (value >>> 16), 0x85eb_ca6b);
+  const second = Math.imul(first ^ (first >>> 13), 0xc2b2_ae35);
+  return (second ^ (second >>> 16)) >>> 0;
+}
+
+function withLeader(response: MetadataResponse, leaderId: BrokerId): MetadataResponse {
+  const topics = response.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((partition) => ({ ...partition, errorCode: ErrorCode.NONE, leaderId })),
+  }));
+  return { ...response, topics };
+}

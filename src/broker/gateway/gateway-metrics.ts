@@ -1,0 +1,12 @@
+/** Why a gateway closed a client's connection. */
+export type CloseReason = 'paused' | 'cut_off' | 'empty_request';
+
+export class GatewayMetrics {
+  /** Requests sent to other brokers. */
+  forwardedRequests = 0;
+  /** Batches sent again after a leader failed or rejected them. */
+  retriedBatches = 0;
+  /** Produce requests of kafkajs clients that have no gateway: the feature level is too low, or they are exempt. */
+  unprotectedRequests = 0;
+  readonly closedConnections: Record<CloseReason, number> = { paused: 0, cut_off: 0, empty_request: 0 };
+}

@@ -1,0 +1,43 @@
+import type { ForwardChannel } from '../../raft/forward-channel.ts';
+import type { LeaderAnnouncement } from '../../raft/raft-group.ts';
+import type { GroupId } from '../../std/brands.ts';
+import type { Random } from '../../std/environment.ts';
+import type { HandlerServices } from '../handlers/handler-services.ts';
+import type { RequestContext } from '../network/dispatch.ts';
+import type { GatewayChoice } from './gateway-choice.ts';
+import type { CloseReason, GatewayMetrics } from './gateway-metrics.ts';
+import type { PeerCalls } from './peer-calls.ts';
+
+/** A gateway gives up before kafkajs's request timeout of 30 s does, so that the client hears why. */
+export const HOLD_MS_MAX = 20_000;
+export const RETRY_MS = 50;
+
+const CLOSE_MESSAGES: Readonly<Record<CloseReason, string>> = {
+  paused: 'This gateway was paused or cut off, so the client may have retried its request through another one',
+  cut_off: 'This gateway cannot reach a partition leader, and another broker may',
+  empty_request: 'A Produce request has no partitions; after a response, kafkajs would skip this broker in its retry',
+};
+
+/** What the forwarders of one broker share. */
+export interface GatewayParts extends HandlerServices {
+  readonly random: Random;
+  readonly channel: ForwardChannel;
+  readonly peers: PeerCalls;
+  readonly choice: GatewayChoice;
+  readonly metrics: GatewayMetrics;
+}
+
+/** A group's leader, if it is ready and this broker can pass requests to it. */
+export function reachableLeader(parts: GatewayParts, groupId: GroupId): LeaderAnnouncement | undefined {
+  const announcement = parts.groups.leaderOf(groupId);
+  if (announcement?.ready !== true) return undefined;
+  const { leader } = announcement;
+  return leader === parts.cluster.brokerId || parts.peers.canCall(leader) ? announcement : undefined;
+}
+
+/** kafkajs then refreshes its metadata and sends the whole request again. */
+export function closeClient({ metrics }: GatewayParts, context: RequestContext, reason: CloseReason): void {
+  if (context.isClosed) return;
+  metrics.closedConnections[reason]++;
+  context.closeConnection(CLOSE_MESSAGES[reason]);
+}

@@ -1,0 +1,160 @@
+/**
+ * A broker as the gateway of kafkajs clients, and as the leader that other gateways call (docs/kafkajs.md).
+ *
+ * When kafkajs retries a send, it skips the brokers that have responded, although their partitions or its records may
+ * have moved since. So it is told that one broker leads everything. A send is then one request, a retry repeats all of
+ * it, and that broker forwards to the true leaders.
+ */
+import { ApiKey } from '../../kafka-protocol/api-keys.ts';
+import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
+import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts';
+import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
+import type { ForwardChannel } from '../../raft/forward-channel.ts';
+import type { Random, TimerHandle } from '../../std/environment.ts';
+import { GATEWAY_FEATURE_LEVEL, isExemptClient } from '../config/gateway-properties.ts';
+import { deleteRecordsHandler } from '../handlers/delete-records.ts';
+import { fetchHandler } from '../handlers/fetch.ts';
+import type { HandlerServices } from '../handlers/handler-services.ts';
+import { listOffsetsHandler } from '../handlers/list-offsets.ts';
+import { metadataHandler } from '../handlers/metadata.ts';
+import { produceHandler } from '../handlers/produce.ts';
+import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
+import type { MemoryBudget } from '../network/memory-budget.ts';
+import { forwardOffsets } from './forward-offsets.ts';
+import { batchService } from './forwarded-batches.ts';
+import { ForwardedFetch } from './forwarded-fetch.ts';
+import { GatewayChoice } from './gateway-choice.ts';
+import type { GatewayMetrics } from './gateway-metrics.ts';
+import { closeClient, type GatewayParts } from './gateway-parts.ts';
+import { isKafkajs, mayHaveGateway } from './kafkajs-fingerprint.ts';
+import { leaderService } from './leader-requests.ts';
+import { PauseWatch } from './pause-watch.ts';
+import { type CallService, PeerCalls } from './peer-calls.ts';
+import { ProduceForwarder } from './produce-forwarder.ts';
+
+const TICK_MS = 250;
+
+export interface GatewayOptions {
+  readonly channel: ForwardChannel;
+  readonly random: Random;
+  readonly metrics: GatewayMetrics;
+  /** For the batches that other gateways have waiting here. */
+  readonly forwardedMemory: MemoryBudget;
+  readonly onFailure: (error: unknown) => void;
+}
+
+export class Gateway {
+  /** They take the place of the ordinary handlers of their APIs, and call those for all other clients. */
+  readonly handlers: readonly AnyHandler[];
+  readonly #parts: GatewayParts;
+  readonly #pauses: PauseWatch;
+  readonly #produces: ProduceForwarder;
+  #timer: TimerHandle | undefined;
+
+  constructor(services: HandlerServices, { channel, random, metrics, forwardedMemory, onFailure }: GatewayOptions) {
+    const { cluster, groups, config, clock, timers } = services;
+    const fetch = fetchHandler(services);
+    const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
+    const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory)]]);
+    for (const each of [fetch, ...offsets])
+      served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
+    const peers = new PeerCalls({ channel, groups, brokers: () => cluster.image.brokers.keys(), services: served });
+    const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
+    this.#parts = { ...services, random, channel, peers, choice, metrics };
+    this.#pauses = new PauseWatch(clock, Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS));
+    this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
+    this.handlers = [
+      this.#metadata(),
+      this.#produce(),
+      this.#fetch(fetch),
+      ...offsets.map((each) => this.#offsets(each)),
+    ];
+  }
+
+  /** Once clients can connect: from now on other brokers may name this one. */
+  start(): void {
+    this.#parts.peers.start();
+    this.#parts.groups.onLeadersChanged(() => this.#produces.wake());
+    this.#tick();
+  }
+
+  /** The first step of a graceful stop. Its clients are still served, but it gets no new ones. */
+  resign(): void {
+    this.#parts.peers.resign();
+  }
+
+  /** Once its clients are gone. */
+  stop(): void {
+    this.#timer?.cancel();
+    this.#produces.stop();
+  }
+
+  #tick(): void {
+    this.#pauses.check();
+    this.#parts.choice.review();
+    this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
+  }
+
+  get #isEnabled(): boolean {
+    return this.#parts.cluster.image.featureLevel >= GATEWAY_FEATURE_LEVEL;
+  }
+
+  /** Exempt clients are forwarded for, too: one may still have the metadata from before it became exempt. */
+  #forwards(apiKey: number, context: RequestContext): boolean {
+    return mayHaveGateway(apiKey, context) && this.#isEnabled;
+  }
+
+  #isProtected({ clientId }: RequestContext): boolean {
+    const { cluster, config } = this.#parts;
+    return this.#isEnabled && !isExemptClient(clientId ?? '', cluster.image.brokerConfigs.get(''), config);
+  }
+
+  #metadata(): AnyHandler {
+    const ordinary = metadataHandler(this.#parts);
+    const nameGateway = (response: MetadataResponse, context: RequestContext): MetadataResponse | undefined => {
+      if (!this.#isProtected(context)) return response;
+      const named = this.#parts.choice.nameGateway(response, context);
+      if (named === undefined) closeClient(this.#parts, context, 'cut_off');
+      return named;
+    };
+    return {
+      ...ordinary,
+      handle(request, context) {
+        const response = ordinary.handle(request, context) as MetadataResponse | Promise<MetadataResponse>;
+        if (!isKafkajs(ApiKey.Metadata, context)) return response;
+        return Promise.resolve(response).then((ordinaryResponse) => nameGateway(ordinaryResponse, context));
+      },
+    };
+  }
+
+  #produce(): AnyHandler {
+    const ordinary = produceHandler(this.#parts);
+    const forwarding = produceHandler(this.#parts, (context, options) => this.#produces.route(context, options));
+    const handle = (request: unknown, context: RequestContext): unknown => {
+      const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
+      if (isFromKafkajs && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
+      if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
+      if (!isFromKafkajs || (request as ProduceRequest).topicData.length > 0)
+        return forwarding.handle(request, context);
+      return closeClient(this.#parts, context, 'empty_request');
+    };
+    return { ...ordinary, handle };
+  }
+
+  #fetch(ordinary: AnyHandler): AnyHandler {
+    const handle = (body: unknown, context: RequestContext): unknown => {
+      const request = body as FetchRequest;
+      if (!this.#forwards(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
+      return new ForwardedFetch(this.#parts, ordinary, request, context).run();
+    };
+    return { ...ordinary, handle };
+  }
+
+  #offsets(ordinary: AnyHandler): AnyHandler {
+    const handle = (request: unknown, context: RequestContext): unknown =>
+      this.#forwards(ordinary.api.key, context)
+        ? forwardOffsets(this.#parts, ordinary, request as never, context)
+        : ordinary.handle(request, context);
+    return { ...ordinary, handle };
+  }
+}

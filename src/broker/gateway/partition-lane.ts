@@ -1,0 +1,41 @@
+import { SequenceWitness } from './sequence-witness.ts';
+
+/**
+ * Keeps the batches of one connection for one partition in order. Several may be in flight, but only to one leader.
+ * After a failure nothing is sent until all of them are back, so that the retries begin with the oldest.
+ */
+export class PartitionLane {
+  readonly witness = new SequenceWitness();
+  #inFlight = 0;
+  #term = -1;
+  #hasFailure = false;
+  #heldBackInPass = -1;
+
+  get isIdle(): boolean {
+    return this.#inFlight === 0;
+  }
+
+  /** A batch waits for its retry while later ones are still in flight. */
+  get hasFailure(): boolean {
+    return this.#hasFailure;
+  }
+
+  /** Counts a batch as sent to the leader of `term`, unless it would overtake an earlier one. */
+  admit(term: number, pass: number): boolean {
+    if (pass === this.#heldBackInPass) return false;
+    if (this.#inFlight > 0 && (this.#hasFailure || term !== this.#term)) return false;
+    this.#inFlight++;
+    this.#term = term;
+    return true;
+  }
+
+  /** A batch cannot be sent in this pass over the connection's requests, so no later one may be. */
+  holdBack(pass: number): void {
+    this.#heldBackInPass = pass;
+  }
+
+  ended(willRetry: boolean): void {
+    this.#inFlight--;
+    this.#hasFailure = this.#inFlight > 0 && (this.#hasFailure || willRetry);
+  }
+}

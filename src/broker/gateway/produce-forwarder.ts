@@ -1,0 +1,141 @@
+/** The Produce requests that a gateway holds: their order within each connection, their deadlines and their memory. */
+import type { BrokerId, GroupId } from '../../std/brands.ts';
+import type { TimerHandle } from '../../std/environment.ts';
+import type { ProduceRoute } from '../handlers/produce.ts';
+import type { ConnectionFacts, RequestContext } from '../network/dispatch.ts';
+import type { ProduceOptions } from '../partition/partition-log.ts';
+import { ForwardedProduce, type ProduceSurroundings } from './forwarded-produce.ts';
+import { type GatewayParts, RETRY_MS } from './gateway-parts.ts';
+import { PartitionLane } from './partition-lane.ts';
+import type { PauseWatch } from './pause-watch.ts';
+
+/** Requests older than this may together take half of the request memory. The rest is for partitions that work. */
+const STUCK_MS = 2_000;
+/** The share of the request memory that may be in flight to one leader. Further batches wait at the gateway. */
+const LEADER_SHARE = 1 / 8;
+/** A connection forgets its lanes above this number, which only deleted topics can make it reach. */
+const LANES_MAX = 100_000;
+
+interface Producer {
+  readonly lanes: Map<GroupId, PartitionLane>;
+  /** In order of arrival. */
+  requests: ForwardedProduce[];
+  readonly around: ProduceSurroundings;
+  isScheduled: boolean;
+}
+
+export class ProduceForwarder {
+  readonly #parts: GatewayParts;
+  readonly #pauses: PauseWatch;
+  readonly #producers = new WeakMap<ConnectionFacts, Producer>();
+  /** Those that had a request since the last sweep. */
+  readonly #busy = new Set<Producer>();
+  readonly #inFlightBytes = new Map<BrokerId, number>();
+  #sweepTimer: TimerHandle | undefined;
+  #lacksRoom = false;
+  #pass = 0;
+
+  constructor(parts: GatewayParts, pauses: PauseWatch) {
+    this.#parts = parts;
+    this.#pauses = pauses;
+  }
+
+  route(context: RequestContext, options: ProduceOptions): ProduceRoute {
+    const producer = this.#producerOf(context.connection);
+    if (producer.lanes.size > LANES_MAX && producer.requests.length === 0) producer.lanes.clear();
+    const request = new ForwardedProduce(this.#parts, producer.around, context, options);
+    producer.requests.push(request);
+    this.#busy.add(producer);
+    this.#sweepTimer ??= this.#parts.timers.after(RETRY_MS, () => this.#sweep());
+    return request;
+  }
+
+  /** Leaders have changed, or one of them has room again. */
+  wake(): void {
+    for (const producer of this.#busy) this.#sendWaitingSoon(producer);
+  }
+
+  /** For a broker whose clients are gone. */
+  stop(): void {
+    this.#sweepTimer?.cancel();
+    for (const { requests } of this.#busy) for (const request of requests) request.giveUp();
+  }
+
+  #producerOf(connection: ConnectionFacts): Producer {
+    const known = this.#producers.get(connection);
+    if (known !== undefined) return known;
+    const { openedMs } = connection;
+    const lanes = new Map<GroupId, PartitionLane>();
+    const producer: Producer = {
+      lanes,
+      requests: [],
+      isScheduled: false,
+      around: {
+        laneOf: (groupId) => lanes.get(groupId) ?? lanes.set(groupId, new PartitionLane()).get(groupId)!,
+        mayPredatePause: (arrivedMs) => this.#pauses.mayPredatePause(openedMs, arrivedMs),
+        hasRoomAt: (leader) => this.#hasRoomAt(leader),
+        countInFlight: (leader, bytes) => this.#countInFlight(leader, bytes),
+        sendWaiting: () => this.#sendWaiting(producer),
+        sendWaitingSoon: () => this.#sendWaitingSoon(producer),
+      },
+    };
+    this.#producers.set(connection, producer);
+    return producer;
+  }
+
+  #sendWaiting(producer: Producer): void {
+    const pass = ++this.#pass;
+    const nowMs = this.#parts.clock.monotonicMs();
+    for (const request of producer.requests) request.send(pass, nowMs);
+    forgetAnswered(producer);
+  }
+
+  #sendWaitingSoon(producer: Producer): void {
+    forgetAnswered(producer);
+    if (producer.isScheduled || !producer.requests.some(({ hasWaiting }) => hasWaiting)) return;
+    producer.isScheduled = true;
+    this.#parts.timers.soon(() => {
+      producer.isScheduled = false;
+      this.#sendWaiting(producer);
+    });
+  }
+
+  #hasRoomAt(leader: BrokerId): boolean {
+    const { channel, config } = this.#parts;
+    const bytes = Math.max(this.#inFlightBytes.get(leader) ?? 0, channel.backlogBytes(leader));
+    if (bytes < config['queued.max.request.bytes'] * LEADER_SHARE) return true;
+    this.#lacksRoom = true;
+    return false;
+  }
+
+  #countInFlight(leader: BrokerId, bytes: number): void {
+    this.#inFlightBytes.set(leader, (this.#inFlightBytes.get(leader) ?? 0) + bytes);
+    if (bytes > 0 || !this.#lacksRoom) return;
+    this.#lacksRoom = false;
+    this.wake();
+  }
+
+  #sweep(): void {
+    const { clock, timers, config } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    let stuckBytes = 0;
+    for (const producer of this.#busy) {
+      this.#sendWaiting(producer);
+      for (const request of producer.requests) {
+        const isStuck = nowMs - request.arrivedMs > STUCK_MS;
+        if (isStuck) stuckBytes += request.sizeBytes;
+        const takesTooMuch = isStuck && stuckBytes > config['queued.max.request.bytes'] / 2;
+        if (takesTooMuch || request.isOverdue(nowMs)) request.giveUp();
+      }
+      if (producer.requests.length === 0) this.#busy.delete(producer);
+    }
+    this.#sweepTimer = this.#busy.size === 0 ? undefined : timers.after(RETRY_MS, () => this.#sweep());
+  }
+}
+
+/** Replaces the array, because a loop over it may be running. */
+function forgetAnswered(producer: Producer): void {
+  if (producer.requests.some(({ isAnswered }) => isAnswered)) {
+    producer.requests = producer.requests.filter(({ isAnswered }) => !isAnswered);
+  }
+}

@@ -1,0 +1,22 @@
+import { crc32c } from '../../std/crc32c.ts';
+import { crc32cShifted } from '../../std/crc32c-combine.ts';
+import { BATCH_HEADER_BYTES, readInt32 } from './log/stored-batch.ts';
+
+const CRC_AT = 17;
+const CHECKSUMMED_FROM = 21;
+
+/**
+ * Marks a batch whose sequence number does not identify it. kafkajs gives the sequence numbers of a failed request to
+ * whatever it sends next, so its retries are recognized by sequence and content together.
+ */
+export interface BatchContent {
+  readonly digest: number;
+  /** The gateway saw that the client really went back to this sequence, so this is no late copy of an old request. */
+  readonly mayRewind: boolean;
+}
+
+/** CRC-32C of the bytes after a batch's header, which a retry does not change. Derived from the batch's own CRC. */
+export function digestOf(batch: Uint8Array): number {
+  const header = crc32c(batch.subarray(CHECKSUMMED_FROM, BATCH_HEADER_BYTES));
+  return (crc32cShifted(header, batch.length - BATCH_HEADER_BYTES) ^ readInt32(batch, CRC_AT)) >>> 0;
+}

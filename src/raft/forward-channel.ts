@@ -1,0 +1,21 @@
+import type { BrokerId } from '../std/brands.ts';
+
+export interface ForwardListener {
+  /** The bytes are the listener's to keep. */
+  message(from: BrokerId, bytes: Uint8Array): void;
+  /** The link went down or came up. Whatever was sent before and has not arrived is lost. */
+  linkChanged(peer: BrokerId): void;
+}
+
+/**
+ * Carries a gateway's messages to other brokers, in order and on connections of its own, so that neither votes nor log
+ * entries wait behind them. It queues whatever it is given: the sender has to bound that.
+ */
+export interface ForwardChannel {
+  /** Messages that arrive before this call are dropped. */
+  listen(listener: ForwardListener): void;
+  /** False if the link is down, the peer's version has no such channel, or the message is larger than any entry. */
+  send(to: BrokerId, pieces: readonly Uint8Array[]): boolean;
+  /** Bytes that wait because the peer does not take them. */
+  backlogBytes(to: BrokerId): number;
+}
