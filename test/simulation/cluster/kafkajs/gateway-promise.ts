@@ -1,9 +1,7 @@
 /** Decides whether a broker had to name a gateway, from its metadata and never from its response. */
+import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../../../../src/broker/config/gateway-properties.ts';
 import { imageOf } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
-
-export const EXEMPT_CLIENT_IDS = 'gateway.exempt.client.ids';
-export const GATEWAY_FEATURE_LEVEL = 9;
 
 /** Call it with a request for Metadata, and what it returns with the response. */
 export function watchPromise(node: SimulatedNode, clientId: string): () => boolean {

@@ -1,9 +1,9 @@
 /** What an operator does for the kafkajs clients of a run. Each function makes one attempt, and says if it worked. */
+import { EXEMPT_CLIENT_IDS } from '../../../../src/broker/config/gateway-properties.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
 import { incrementalAlterConfigsApi } from '../../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import type { VirtualClient } from '../virtual-client.ts';
-import { EXEMPT_CLIENT_IDS } from './gateway-promise.ts';
 
 const BROKER = 4;
 const SET = 0;

@@ -9,7 +9,7 @@ import { Application } from './application.ts';
 import { asFailure } from './client-failure.ts';
 import { type ClientOptions, ClientProcess, type ClientSettings, DEFAULT_SETTINGS } from './client-process.ts';
 import { ClusterView, type Routes } from './cluster-view.ts';
-import { GATEWAY_FEATURE_LEVEL, watchPromise } from './gateway-promise.ts';
+import { watchPromise } from './gateway-promise.ts';
 import { createTopic, exemptClients } from './kafkajs-admin.ts';
 import type { KafkajsPlan, SenderPlan } from './kafkajs-plan.ts';
 import { ModelConsumer } from './model-consumer.ts';
@@ -142,8 +142,7 @@ export class KafkajsWorkload {
     this.#processes.push(process);
     return new ClusterView(process, this.topics, (port) => {
       const node = nodes.find((each) => each.port === port)!;
-      const isAlwaysOn = !mayLackGateway && !plan.turnsSwitch && node.highestFeatureLevel >= GATEWAY_FEATURE_LEVEL;
-      const wasOn = isAlwaysOn ? () => true : watchPromise(node, clientId);
+      const wasOn = mayLackGateway || plan.turnsSwitch ? watchPromise(node, clientId) : () => true;
       return (leaders) => {
         const isPromised = wasOn();
         if (isPromised && isProducer) expectOneLeader(node, leaders);
