@@ -61,7 +61,11 @@ export class Gateway {
     const peers = new PeerCalls({ channel, groups, services: served });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     this.#parts = { ...services, random, channel, peers, choice, metrics };
-    this.#pauses = new PauseWatch(clock, Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS));
+    this.#pauses = new PauseWatch(
+      clock,
+      Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS),
+      () => choice.isCutOff,
+    );
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
     this.handlers = [
       this.#metadata(),
@@ -90,7 +94,7 @@ export class Gateway {
   }
 
   #tick(): void {
-    this.#pauses.check();
+    this.#pauses.review();
     this.#parts.choice.review();
     this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
   }
