@@ -5,6 +5,7 @@
 
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
+import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 
 interface Edit {
@@ -1091,4 +1092,5 @@ export const CANARIES: readonly Canary[] = [
     replace: 'offset >= (known.get(-1) ?? 0)',
   },
   ...TRANSACTION_CANARIES,
+  ...KAFKAJS_CANARIES,
 ];

@@ -16,6 +16,7 @@ import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
 import { guardedGateway } from './kafkajs/guarded-gateway.ts';
 import { otherClients } from './kafkajs/other-clients.ts';
+import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
 import { largeRecord } from './large-record.ts';
@@ -63,6 +64,7 @@ export const STORIES = {
   otherClients,
   pendingPositions,
   pipelinedProducer,
+  pipelinedSends,
   recreatedTopic,
   rememberedDigests,
   removedReplica,

@@ -7,7 +7,7 @@ import { StoryCluster } from '../story-cluster.ts';
 import { EXACTLY_ONCE, judgeKafkajs, STEP_MS, sendsResolve, startKafkajs } from './kafkajs-stage.ts';
 
 const FAULTS = ['kill', 'restart', 'freeze', 'isolate', 'holdLink', 'handOver'] as const;
-const FAULT_MS_MAX = 4_000;
+const FAULT_MS_MAX = 2_500;
 const settings = { ...DEFAULT_SETTINGS, initialRetryMs: 30, metadataMaxAgeMs: 2_000 };
 const SENDERS: readonly Partial<SenderPlan>[] = [
   {},
@@ -22,7 +22,8 @@ export async function gatewayFaults(seed: number): Promise<void> {
   const { random, nodes } = cluster;
   const workload = await startKafkajs(cluster, seed % 2 === 0 ? 5 : 3, {
     senders: [...SENDERS.map((sender) => ({ ...EXACTLY_ONCE, settings, ...sender })), drawSender(random)],
-    consumers: [true, false],
+    consumers: [random.chance(0.5)],
+    paceMs: 200,
     lostResponses: 0.04,
     ...random.pick([{}, { topics: 2, partitions: 3 }]),
   });

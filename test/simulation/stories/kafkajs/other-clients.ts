@@ -1,6 +1,7 @@
 /** Clients that differ from kafkajs in a single respect get true leaders, error 6 and error 45. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { metadataApi } from '../../../../src/kafka-protocol/messages/metadata.ts';
+import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { createTopic, exemptClients } from '../../cluster/kafkajs/kafkajs-admin.ts';
 import { Violation } from '../../raft-oracle.ts';
 import { StoryCluster } from '../story-cluster.ts';
@@ -23,6 +24,7 @@ export async function otherClients(seed: number): Promise<void> {
   await checkMetadata(cluster);
   await checkForwarding(cluster);
   await checkSequences(cluster);
+  await checkEmptyProduce(cluster);
 }
 
 async function checkMetadata(cluster: StoryCluster): Promise<void> {
@@ -64,6 +66,15 @@ async function checkForwarding(cluster: StoryCluster): Promise<void> {
   for (const apiVersions of OTHER_API_VERSIONS) await expectAll({ apiVersions }, NOT_LEADER_OR_FOLLOWER);
   // An exempt client may still have metadata that names a gateway.
   for (const identity of [{}, { apiVersions: 2 }, { clientId: 'ui' }]) await expectAll(identity, NONE);
+}
+
+/** After a response, kafkajs would count the broker as done, and skip it when a retry has records for it. */
+async function checkEmptyProduce(cluster: StoryCluster): Promise<void> {
+  const node = cluster.random.pick(cluster.nodes);
+  const request = { acks: -1, timeoutMs: SETTLED_MS, topicData: [] };
+  await new WireClient(cluster, node, { apiVersions: 3 }).request(produceApi, 7, request);
+  const response = await new WireClient(cluster, node).requestOrClose(produceApi, 7, request);
+  if (response !== undefined) throw new Violation('kafkajs gets a response to a Produce without partitions');
 }
 
 async function checkSequences(cluster: StoryCluster): Promise<void> {

@@ -30,9 +30,20 @@ export async function rememberedDigests(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, PROPERTIES);
   await cluster.form();
   await cluster.createTopic(TOPIC);
+  await sameBytesLater(cluster);
   await afterCheckpoint(cluster);
   await afterSnapshotTransfer(cluster);
   await afterRestore(cluster, new StoryCluster(seed + 1, undefined, PROPERTIES));
+}
+
+/** Equal bytes with another sequence are another record. */
+async function sameBytesLater(cluster: StoryCluster): Promise<void> {
+  const client = await clientOf(cluster);
+  const producer = await client.newProducer();
+  for (const [baseSequence, value] of ['on', 'off', 'on'].entries()) {
+    const { baseOffset } = await client.produce(TOPIC, value, { ...producer, baseSequence });
+    if (baseOffset !== baseSequence) throw new Violation(`Record ${baseSequence} of on, off, on is at ${baseOffset}`);
+  }
 }
 
 async function afterCheckpoint(cluster: StoryCluster): Promise<void> {

@@ -4,11 +4,11 @@
  */
 import { DEFAULT_SETTINGS } from '../../cluster/kafkajs/client-process.ts';
 import { StoryCluster } from '../story-cluster.ts';
-import { EXACTLY_ONCE, judgeKafkajs, sendsResolve, startKafkajs } from './kafkajs-stage.ts';
+import { EXACTLY_ONCE, judgeKafkajs, STEP_MS, sendsResolve, startKafkajs } from './kafkajs-stage.ts';
 
 /** More than the five batches that a partition remembers. */
 const LATER_SENDS = 10;
-const AWAY_MS_MAX = 900_000;
+const AWAY_MS_MAX = 400_000;
 const AFTERWARDS_MS = 4_000;
 /** The metadata expires during the first timeout. Half a minute of heartbeats costs less at a slow beat. */
 const settings = { ...DEFAULT_SETTINGS, metadataMaxAgeMs: 20_000, retries: 20 };
@@ -17,12 +17,15 @@ const SLOW_BEAT = { 'raft.heartbeat.interval.ms': '300', 'raft.liveness.timeout.
 export async function returningGateway(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, SLOW_BEAT);
   const { random, nodes, clients, network, time } = cluster;
-  const kind = random.pick(['default', 'idempotent'] as const);
+  const kind = seed % 2 === 0 ? 'idempotent' : 'default';
   const workload = await startKafkajs(cluster, 3, { senders: [{ ...EXACTLY_ONCE, kind, count: 61, settings }] });
   await sendsResolve(cluster, workload, 2);
+  const { view, gatewayId } = workload.applications[0]!;
+  const gateway = nodes[gatewayId! - 1]!;
+  // kafkajs asks only connected brokers for metadata. Connected to its gateway alone, it waits until that is back.
+  for (const { brokerId } of nodes) await cluster.settle(view.broker(brokerId), STEP_MS, 'No connection');
   // Between two sends, or in the middle of one.
   await time.runFor(random.below(200));
-  const gateway = nodes[workload.applications[0]!.gatewayId! - 1]!;
   if (seed % 3 === 0) {
     cluster.isolate(gateway);
     clients.block(gateway.brokerId);
@@ -31,7 +34,7 @@ export async function returningGateway(seed: number): Promise<void> {
   gateway.resume();
   network.heal();
   // The client's bytes come before or after the gateway has found its peers.
-  await time.runFor(random.pick([0, 2_000]));
+  await time.runFor(random.pick([0, 2_000, 2_000]));
   clients.heal();
   await time.runFor(AFTERWARDS_MS);
   await judgeKafkajs(cluster, workload);

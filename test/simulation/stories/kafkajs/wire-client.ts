@@ -36,16 +36,25 @@ export class WireClient {
     this.#identity = identity;
   }
 
-  /** On a connection of its own. */
-  request<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>): Promise<DecodedResponseOf<A>> {
+  async request<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>): Promise<DecodedResponseOf<A>> {
+    const response = await this.requestOrClose(api, version, body);
+    if (response === undefined)
+      throw new Violation(`Broker ${this.#node.brokerId} closes the connection at ${api.name}`);
+    return response;
+  }
+
+  /** On a connection of its own. Undefined if the broker closes it. */
+  requestOrClose<A extends AnyApi>(api: A, version: number, body: EncodableRequestOf<A>) {
     const { clients, time, client } = this.#cluster;
     const { apiVersions, user, clientId = 'wire' } = this.#identity;
-    const ask = async (): Promise<DecodedResponseOf<A>> => {
+    const ask = async (): Promise<DecodedResponseOf<A> | undefined> => {
       const socket = await clients.connect(this.#node.port, user, 'wire');
       const connection = new Connection(socket, { timers: time, clientId, broken: client.options.broken });
       const software = { clientSoftwareName: 'wire', clientSoftwareVersion: '1' };
       if (apiVersions !== undefined) await connection.request(apiVersionsApi, apiVersions, software);
-      return connection.request(api, version, body).finally(() => connection.close());
+      const response = await connection.request(api, version, body).catch(() => undefined);
+      connection.close();
+      return response;
     };
     return this.#cluster.settle(ask(), STEP_MS, `Broker ${this.#node.brokerId} does not answer ${api.name}`);
   }
