@@ -6,6 +6,7 @@ import { consume } from './consume.ts';
 import { failover } from './failover.ts';
 import { floor } from './floor.ts';
 import { fsync } from './fsync.ts';
+import { kafkajs, kafkajsConsumer } from './kafkajs.ts';
 import { lake } from './lake.ts';
 import { latency } from './latency.ts';
 import { many, restart, start } from './lifecycle.ts';
@@ -26,6 +27,7 @@ export const WORKLOADS: readonly Workload[] = [
   connections,
   clients,
   fanOut,
+  kafkajs,
   reconnect,
   recordSize,
   batchSize,
@@ -36,6 +38,7 @@ export const WORKLOADS: readonly Workload[] = [
   lake,
   start,
   failover,
+  kafkajsConsumer,
   restart,
   many,
   brokers,

@@ -31,6 +31,7 @@ import { leaderService } from './leader-requests.ts';
 import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
+import { RejoinPrompt } from './rejoin-prompt.ts';
 
 const TICK_MS = 250;
 
@@ -49,6 +50,7 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #pauses: PauseWatch;
   readonly #produces: ProduceForwarder;
+  readonly #rejoins: RejoinPrompt;
   #timer: TimerHandle | undefined;
 
   constructor(services: HandlerServices, { channel, random, metrics, forwardedMemory, onFailure }: GatewayOptions) {
@@ -63,6 +65,7 @@ export class Gateway {
     this.#parts = { ...services, random, channel, peers, choice, metrics };
     this.#pauses = new PauseWatch(clock, Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS));
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
+    this.#rejoins = new RejoinPrompt(clock);
     this.handlers = [
       this.#metadata(),
       this.#produce(),
@@ -73,8 +76,10 @@ export class Gateway {
 
   /** Once clients can connect: from now on other brokers may name this one. */
   start(): void {
-    this.#parts.peers.start();
-    this.#parts.groups.onLeadersChanged(() => this.#produces.wake());
+    const { peers, groups } = this.#parts;
+    peers.start();
+    groups.onLeadersChanged(() => this.#produces.wake());
+    groups.onBrokerLivenessChanged((_, isLive) => isLive || this.#rejoins.brokerLost());
     this.#tick();
   }
 
@@ -145,7 +150,11 @@ export class Gateway {
     const handle = (body: unknown, context: RequestContext): unknown => {
       const request = body as FetchRequest;
       if (!this.#forwards(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
-      return new ForwardedFetch(this.#parts, ordinary, request, context).run();
+      const { connection } = context;
+      const prompt = isKafkajs(ApiKey.Fetch, context) ? this.#rejoins.promptFor(request, connection) : undefined;
+      if (prompt !== undefined) return prompt;
+      const fetch = new ForwardedFetch(this.#parts, ordinary, request, context);
+      return fetch.run().finally(() => this.#rejoins.responded(connection));
     };
     return { ...ordinary, handle };
   }
