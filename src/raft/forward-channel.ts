@@ -14,6 +14,8 @@ export interface ForwardListener {
 export interface ForwardChannel {
   /** Messages that arrive before this call are dropped. */
   listen(listener: ForwardListener): void;
+  /** The brokers whose link is up and has this channel, registered or not. */
+  linkedPeers(): Iterable<BrokerId>;
   /** False if the link is down, the peer's version has no such channel, or the message is larger than any entry. */
   send(to: BrokerId, pieces: readonly Uint8Array[]): boolean;
   /** Bytes that wait because the peer does not take them. */

@@ -60,7 +60,7 @@ export class Gateway {
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory)]]);
     for (const each of [fetch, ...offsets])
       served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
-    const peers = new PeerCalls({ channel, groups, brokers: () => cluster.image.brokers.keys(), services: served });
+    const peers = new PeerCalls({ channel, groups, services: served });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     this.#parts = { ...services, random, channel, peers, choice, metrics };
     this.#pauses = new PauseWatch(clock, Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS));

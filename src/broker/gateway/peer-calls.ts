@@ -59,7 +59,6 @@ interface PeerLink {
 export interface PeerCallsOptions {
   readonly channel: ForwardChannel;
   readonly groups: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
-  readonly brokers: () => Iterable<BrokerId>;
   readonly services: ReadonlyMap<number, CallService>;
 }
 
@@ -93,7 +92,7 @@ export class PeerCalls {
   }
 
   start(): void {
-    const { channel, groups, brokers } = this.#options;
+    const { channel, groups } = this.#options;
     this.#isGateway = true;
     channel.listen({
       message: (from, bytes) => this.#received(from, new ByteReader(bytes, 0, bytes.length, Number.POSITIVE_INFINITY)),
@@ -103,7 +102,7 @@ export class PeerCalls {
       if (!isLive) this.#missed(peer);
       this.#announce();
     });
-    for (const peer of brokers()) this.#sendStatus(peer, true);
+    for (const peer of channel.linkedPeers()) this.#sendStatus(peer, true);
   }
 
   /** Other brokers stop naming this one as a gateway. Calls in both directions go on. */

@@ -32,6 +32,10 @@ export class Forwarding implements ForwardChannel {
     this.#listener = listener;
   }
 
+  linkedPeers(): Iterable<BrokerId> {
+    return this.#outboxes.keys();
+  }
+
   send(to: BrokerId, pieces: readonly Uint8Array[]): boolean {
     const outbox = this.#outboxes.get(to);
     if (outbox === undefined) return false;
