@@ -13,6 +13,8 @@ export interface PlacementBroker {
   readonly brokerId: BrokerId;
   /** Null: the broker stands for a rack of its own. */
   readonly rack: string | null;
+  /** Gets a replica only when every live broker has one, and is never the preferred leader. */
+  readonly isOffline?: boolean;
 }
 
 /** How much each broker holds already. */
@@ -68,7 +70,8 @@ export function placePartitions(
     for (const { leaders } of [load, ofTopic]) add(leaders, chosen[0] as BrokerId, 1);
     placed.push(chosen);
   }
-  balanceLeaders(placed, loads, brokers.length);
+  const live = brokers.filter(({ isOffline }) => isOffline !== true);
+  balanceLeaders(placed, loads, new Set(live.map(({ brokerId }) => brokerId)));
   return placed;
 }
 
@@ -81,6 +84,7 @@ interface Loads {
 interface Candidate {
   readonly id: BrokerId;
   readonly rack: string;
+  readonly isOffline: boolean;
   /** Of the topic. */
   readonly topicReplicas: number;
   readonly replicas: number;
@@ -109,7 +113,8 @@ function chooseReplicas(
     const sum = racks.get(rack) ?? { brokers: 0, replicas: 0 };
     racks.set(rack, { brokers: sum.brokers + 1, replicas: sum.replicas + replicas });
     const topicReplicas = topic.replicas.get(id) ?? 0;
-    return { id, rack, topicReplicas, replicas, rackLoad: 0, tieBreak: random.next() };
+    const isOffline = broker.isOffline === true;
+    return { id, rack, isOffline, topicReplicas, replicas, rackLoad: 0, tieBreak: random.next() };
   });
   for (const candidate of candidates) {
     const sum = racks.get(candidate.rack);
@@ -128,7 +133,7 @@ function chooseReplicas(
   }
   const leads = ({ id }: Candidate): number => topic.leaders.get(id) ?? 0;
   const cost = ({ id, replicas }: Candidate): number => costOfOneMore(all.leaders.get(id) ?? 0, replicas + 1);
-  chosen.sort((a, b) => leads(a) - leads(b) || cost(a) - cost(b) || a.tieBreak - b.tieBreak);
+  chosen.sort((a, b) => liveFirst(a, b) || leads(a) - leads(b) || cost(a) - cost(b) || a.tieBreak - b.tieBreak);
   return chosen.map(({ id }) => id);
 }
 
@@ -140,10 +145,15 @@ function costOfOneMore(leaders: number, replicas: number): number {
   return (2 * leaders + 1) / replicas;
 }
 
+function liveFirst(a: Candidate, b: Candidate): number {
+  return Number(a.isOffline) - Number(b.isOffline);
+}
+
 function compare(a: Candidate, b: Candidate, usesOfRack: ReadonlyMap<string, number>): number {
   const byRack = (usesOfRack.get(a.rack) ?? 0) - (usesOfRack.get(b.rack) ?? 0);
   // Between equal brokers the emptier rack: it gets only so many replicas of a partition, so it must not fall behind.
   return (
+    liveFirst(a, b) ||
     byRack ||
     a.topicReplicas - b.topicReplicas ||
     a.replicas - b.replicas ||
@@ -157,7 +167,7 @@ function compare(a: Candidate, b: Candidate, usesOfRack: ReadonlyMap<string, num
  * even choice exists, so leaderships move along chains (broker A hands one to B, B one to C) until no such chain makes
  * the topic, or all topics without harm to this one, more even.
  */
-function balanceLeaders(placed: BrokerId[][], loads: Loads, brokerCount: number): void {
+function balanceLeaders(placed: BrokerId[][], loads: Loads, live: ReadonlySet<BrokerId>): void {
   const leads = (id: BrokerId): number => loads.topic.leaders.get(id) ?? 0;
   const ledBy: LedBy = new Map();
   for (const brokers of placed) {
@@ -169,7 +179,7 @@ function balanceLeaders(placed: BrokerId[][], loads: Loads, brokerCount: number)
   for (;;) {
     const sources = [...ledBy.keys()].filter((id) => ledBy.get(id)?.size !== 0);
     sources.sort((a, b) => leads(b) - leads(a) || a - b);
-    if (!sources.some((source) => moveOneLeader(ledBy, loads, source, brokerCount))) return;
+    if (!sources.some((source) => moveOneLeader(ledBy, loads, source, live))) return;
   }
 }
 
@@ -177,16 +187,16 @@ function balanceLeaders(placed: BrokerId[][], loads: Loads, brokerCount: number)
 type LedBy = Map<BrokerId, Set<BrokerId[]>>;
 
 /** Moves one leadership from `source`, through a chain, to a broker that should rather have it. False: there is no such chain. */
-function moveOneLeader(ledBy: LedBy, loads: Loads, source: BrokerId, brokerCount: number): boolean {
+function moveOneLeader(ledBy: LedBy, loads: Loads, source: BrokerId, live: ReadonlySet<BrokerId>): boolean {
   /** Broker → the partition that it would take over from its leader. */
   const cameBy = new Map<BrokerId, BrokerId[] | undefined>([[source, undefined]]);
   const queue = [source];
   for (let from = queue.shift(); from !== undefined; from = queue.shift()) {
     for (const brokers of ledBy.get(from) ?? []) {
       // Most often everybody was seen after a few partitions of thousands.
-      if (cameBy.size === brokerCount) return false;
+      if (cameBy.size === live.size) return false;
       for (const to of brokers) {
-        if (cameBy.has(to)) continue;
+        if (cameBy.has(to) || !live.has(to)) continue;
         cameBy.set(to, brokers);
         queue.push(to);
         if (!isBetter(loads, source, to)) continue;

@@ -1,11 +1,37 @@
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { refuse } from '../change-outcomes.ts';
+import type { Outcome } from '../cluster.ts';
 import type { PlacementBroker } from '../placement.ts';
 import type { PlanContext } from './plan.ts';
 
-/** Live brokers that may get new partitions. One that is drained does if there are too few others: better than no topic. */
+/**
+ * The brokers that may get new partitions of `factor` replicas, or why there are too few. Offline brokers fill up only
+ * when the live ones do not suffice. Every partition then has all live brokers, and these must be its majority.
+ */
 export function brokersForNew(
   { liveBrokers, state }: Pick<PlanContext, 'liveBrokers' | 'state'>,
   factor: number,
-): readonly PlacementBroker[] {
-  const staying = liveBrokers.filter(({ brokerId }) => !state.drained.has(brokerId));
-  return staying.length >= factor ? staying : liveBrokers;
+): readonly PlacementBroker[] | Outcome {
+  if (factor <= 0) return refuse(ErrorCode.INVALID_REPLICATION_FACTOR, 'Replication factor must be larger than 0.');
+  // A replica on a drained broker is better than no topic.
+  const preferUndrained = (brokers: readonly PlacementBroker[], needed: number): readonly PlacementBroker[] => {
+    const undrained = brokers.filter(({ brokerId }) => !state.drained.has(brokerId));
+    return undrained.length >= needed ? undrained : brokers;
+  };
+  if (liveBrokers.length >= factor) return preferUndrained(liveBrokers, factor);
+
+  const live = new Set(liveBrokers.map(({ brokerId }) => brokerId));
+  const offline = [...state.brokers.values()]
+    .filter(({ brokerId }) => !live.has(brokerId))
+    .map(({ brokerId, rack }) => ({ brokerId, rack, isOffline: true }))
+    .sort((a, b) => a.brokerId - b.brokerId);
+  const unable = (reason: string): Outcome =>
+    refuse(ErrorCode.INVALID_REPLICATION_FACTOR, `Unable to replicate the partition ${factor} time(s): ${reason}.`);
+  if (state.brokers.size < factor) return unable(`only ${state.brokers.size} broker(s) are registered`);
+  const majority = Math.floor(factor / 2) + 1;
+  if (live.size < majority) {
+    const ids = offline.map(({ brokerId }) => brokerId).join(', ');
+    return unable(`a majority needs ${majority} live brokers, and only ${live.size} are live (offline: ${ids})`);
+  }
+  return [...liveBrokers, ...preferUndrained(offline, factor - live.size)];
 }

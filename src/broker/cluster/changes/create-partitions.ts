@@ -10,7 +10,7 @@ import { brokersForNew } from './brokers-for-new.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { newPlacements } from './new-placements.ts';
 import { type PartitionBrokers, readPartitionBrokers, writePartitionBrokers } from './partition-brokers.ts';
-import { brokersRefusal, factorRefusal, PARTITIONS_PER_REQUEST_MAX, tooManyPartitions } from './placement-refusals.ts';
+import { brokersRefusal, PARTITIONS_PER_REQUEST_MAX, tooManyPartitions } from './placement-refusals.ts';
 import type { PlanContext } from './plan.ts';
 
 interface PlacedPartitions {
@@ -130,8 +130,7 @@ function placeMorePartitions(
     partitions = request.assignments.map((brokers) => brokers.map(brokerId));
   } else {
     const brokers = brokersForNew(context, factor);
-    const refusal = factorRefusal(brokers, factor);
-    if (refusal !== undefined) return refusal;
+    if ('errorCode' in brokers) return brokers;
     partitions = placePartitions(brokers, count, factor, load, context.random, loadOfTopic(topic));
   }
   budget.partitionsLeft -= count;

@@ -5,11 +5,11 @@ import { refuse } from '../change-outcomes.ts';
 import type { NewTopic, Outcome } from '../cluster.ts';
 import type { ConfigEntries } from '../config-entries.ts';
 import type { MetadataState } from '../metadata-state.ts';
-import { type PlacementBroker, type PlacementLoad, placePartitions } from '../placement.ts';
+import { type PlacementLoad, placePartitions } from '../placement.ts';
 import { isInternalTopic } from '../topic-name.ts';
 import { brokersForNew } from './brokers-for-new.ts';
 import type { PartitionBrokers } from './partition-brokers.ts';
-import { brokersRefusal, factorRefusal, tooManyPartitions } from './placement-refusals.ts';
+import { brokersRefusal, tooManyPartitions } from './placement-refusals.ts';
 import type { PlanContext } from './plan.ts';
 import { unservedConfig } from './unserved-config.ts';
 
@@ -55,13 +55,9 @@ export function placeTopic(
       .map((assignment) => assignment.brokerIds.map(brokerId));
   } else {
     const factor = topic.replicationFactor === -1 ? context.defaults.replicationFactor : topic.replicationFactor;
-    const brokers = isInternalTopic(topic.name) ? brokersWithDead(context, factor) : brokersForNew(context, factor);
-    const refusal = factorRefusal(brokers, factor);
-    if (refusal !== undefined) return refusal;
+    const brokers = brokersForNew(context, factor);
+    if ('errorCode' in brokers) return brokers;
     partitions = placePartitions(brokers, partitionCount, factor, load, context.random);
-    // Who is there leads.
-    const isDead = (id: BrokerId): boolean => !context.liveBrokers.some((broker) => broker.brokerId === id);
-    partitions = partitions.map((ids) => [...ids.filter((id) => !isDead(id)), ...ids.filter(isDead)]);
   }
   budget.partitionsLeft -= partitionCount;
   return {
@@ -94,18 +90,4 @@ export function assignmentRefusal(state: MetadataState, topic: NewTopic): Outcom
     sorted.map((assignment) => assignment.brokerIds),
     sorted[0]?.brokerIds.length ?? 0,
   );
-}
-
-/**
- * The live brokers and, where they are too few but most of what `factor` asks for, dead ones beside them. For topics
- * that brokers need themselves: the first consumer group must not have to wait for a dead broker. Every partition then
- * has all live brokers, so a quorum, and the dead ones take their replicas when they come back.
- */
-function brokersWithDead(context: PlanContext, factor: number): readonly PlacementBroker[] {
-  const { liveBrokers, state } = context;
-  if (liveBrokers.length >= factor || liveBrokers.length <= factor / 2) return brokersForNew(context, factor);
-  const live = new Set(liveBrokers.map((broker) => broker.brokerId));
-  const dead = [...state.brokers.values()].filter((broker) => !live.has(broker.brokerId));
-  dead.sort((some, other) => some.brokerId - other.brokerId);
-  return [...liveBrokers, ...dead.slice(0, factor - liveBrokers.length)];
 }

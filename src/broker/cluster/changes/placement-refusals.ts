@@ -28,19 +28,6 @@ export function brokersRefusal(
   return undefined;
 }
 
-export function factorRefusal(brokers: readonly PlacementBroker[], factor: number): Outcome | undefined {
-  if (factor <= 0) {
-    return refuse(ErrorCode.INVALID_REPLICATION_FACTOR, 'Replication factor must be larger than 0.');
-  }
-  const live = brokers.length;
-  if (factor <= live) return undefined;
-  // Never fewer replicas than asked for.
-  return refuse(
-    ErrorCode.INVALID_REPLICATION_FACTOR,
-    `Unable to replicate the partition ${factor} time(s): ${live} broker(s) live.`,
-  );
-}
-
 /** Of a topic that comes from a backup, with as many replicas as it had. */
 export function restoredFactorRefusal(
   liveBrokers: readonly PlacementBroker[],
