@@ -3,12 +3,12 @@
  * upgrade. Earlier versions kept it there; such a cluster is found, and moves home when it is started.
  */
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { homeClusterDirectory } from '../../src/node/local-cluster.ts';
 
 export function clusterDirectory(environment: NodeJS.ProcessEnv, root: string): string {
   if (isSet(environment.FLOTILLA_DIR)) return resolve(environment.FLOTILLA_DIR);
-  return isClone(root) || isInPackage(environment, root) ? join(root, '.flotilla') : homeDirectory(environment);
+  return isClone(root) || isInPackage(environment, root) ? join(root, '.flotilla') : homeClusterDirectory(environment);
 }
 
 /** Whether the cluster lies in an installed package. */
@@ -19,7 +19,7 @@ export function isInPackage(environment: NodeJS.ProcessEnv, root: string): boole
 /** Moves the cluster that {@link isInPackage}, of which nothing runs. Returns what to tell the user. */
 export function moveOutOfPackage(environment: NodeJS.ProcessEnv, root: string): string {
   const from = join(root, '.flotilla');
-  const to = homeDirectory(environment);
+  const to = homeClusterDirectory(environment);
   try {
     if (existsSync(to)) throw new Error(`${to} exists`);
     mkdirSync(dirname(to), { recursive: true });
@@ -32,11 +32,6 @@ export function moveOutOfPackage(environment: NodeJS.ProcessEnv, root: string): 
 
 function isClone(root: string): boolean {
   return existsSync(join(root, 'src'));
-}
-
-function homeDirectory(environment: NodeJS.ProcessEnv): string {
-  const data = environment.XDG_DATA_HOME;
-  return join(isSet(data) ? resolve(data) : join(homedir(), '.local', 'share'), 'flotilla');
 }
 
 function isSet(value: string | undefined): value is string {

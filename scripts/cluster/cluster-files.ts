@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'dot-properties';
+import { LOCAL_NODES_DEFAULT, LOCAL_NODES_MAX, LOCAL_PORT_DEFAULT } from '../../src/node/local-cluster.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';
 import { SecureCluster } from './secure-cluster.ts';
@@ -13,10 +14,8 @@ import { SecureCluster } from './secure-cluster.ts';
 /** dist/scripts/cluster/ → the repository, or the installed package. */
 export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 
-const PORT_DEFAULT = 9092;
-export const NODES_DEFAULT = 3;
-/** Raft ports begin 100 above the Kafka ports. */
-export const NODES_MAX = 100;
+export const NODES_DEFAULT = LOCAL_NODES_DEFAULT;
+export const NODES_MAX = LOCAL_NODES_MAX;
 const HOST = '127.0.0.1';
 
 /** What cluster.sh itself decides for each broker. */
@@ -119,7 +118,7 @@ export class ClusterFiles {
       secure: existing === undefined ? wish.secure === true : existing.secure !== undefined,
       nodes: wish.nodes ?? existing?.nodes ?? NODES_DEFAULT,
       ...(existing === undefined ? {} : { firstNodes: existing.#firstNodes }),
-      port: existing?.port ?? portIn(environment) ?? PORT_DEFAULT,
+      port: existing?.port ?? portIn(environment) ?? LOCAL_PORT_DEFAULT,
       properties: { ...existing?.properties, ...wish.properties },
     });
   }

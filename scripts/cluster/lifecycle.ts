@@ -86,7 +86,8 @@ async function retiredBrokers(nodes: number | undefined): Promise<number[]> {
 
 function connectionTo(files: ClusterFiles): ConnectionOptions {
   const commandConfig = files.secure?.adminConfig;
-  return { bootstrapServer: [files.kafkaEndpoint(1)], timeout: LEVEL_TIMEOUT_S, commandConfig };
+  const bootstrapServer = files.ids.map((id) => files.kafkaEndpoint(id));
+  return { bootstrapServer, timeout: LEVEL_TIMEOUT_S, commandConfig, isQuiet: true };
 }
 
 async function raiseLevel(files: ClusterFiles): Promise<void> {

@@ -90,13 +90,13 @@ export class SecureCluster {
 
   /** [client, what to type]; lines after the first continue it. */
   instructions(bootstrapServers: string): [client: string, text: string][] {
-    const [first] = bootstrapServers.split(',');
+    const brokers = bootstrapServers.split(',').map((server) => `'${server}'`);
     const login = `{ mechanism: '${MECHANISM.toLowerCase()}', username: '${USER}', password: '${this.#passwords()[USER]}' }`;
     return [
       ['users', `${USER} writes and reads, ${ADMIN} may do everything; passwords are in ${this.#directory}`],
       [
         'kafkajs',
-        `new Kafka({ brokers: ['${first}'], sasl: ${login},\n  ssl: { ca: [readFileSync('${this.#file('ca.pem')}')] } })`,
+        `new Kafka({ brokers: [${brokers.join(', ')}], sasl: ${login},\n  ssl: { ca: [readFileSync('${this.#file('ca.pem')}')] } })`,
       ],
       [
         'Java',
@@ -104,7 +104,7 @@ export class SecureCluster {
       ],
       ['librdkafka', `the properties in ${this.#file(`${USER}.librdkafka.conf`)}`],
       ['kcat', `kcat -F ${this.#file(`${USER}.librdkafka.conf`)} -L`],
-      ['flotilla', `export FLOTILLA_BOOTSTRAP_SERVER=${first} FLOTILLA_COMMAND_CONFIG=${this.adminConfig}`],
+      ['flotilla', `export FLOTILLA_BOOTSTRAP_SERVER=${bootstrapServers} FLOTILLA_COMMAND_CONFIG=${this.adminConfig}`],
     ];
   }
 

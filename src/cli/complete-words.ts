@@ -95,7 +95,9 @@ async function askCluster(placeholder: string, typed: Typed, words: string[]): P
   if (ask === undefined) return [];
   const parser = addConnectionOptions(new Command()).helpOption(false).allowUnknownOption().allowExcessArguments();
   const options = parser.exitOverride().parse(words, { from: 'user' }).opts<ConnectionOptions>();
-  return (await withClient({ ...options, timeout: TIMEOUT_SECONDS }, (client) => ask(client, typed))).sort();
+  return (
+    await withClient({ ...options, timeout: TIMEOUT_SECONDS, isQuiet: true }, (client) => ask(client, typed))
+  ).sort();
 }
 
 async function brokerIds(client: KafkaClient): Promise<string[]> {

@@ -1,30 +1,44 @@
 /** The options by which every command finds its cluster, and the client that they make. */
+import { fileURLToPath } from 'node:url';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLOSED } from '../client/connection.ts';
-import { type Endpoint, KafkaClient } from '../client/kafka-client.ts';
+import { addressOf, type Endpoint, KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
+import { localClusterPorts } from '../node/local-cluster.ts';
 import { connectSocket } from '../node/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import { type ClientSecurity, readClientProperties } from './client-properties.ts';
 import { positiveNumber } from './option-values.ts';
+import { unansweredNotices } from './unanswered-notices.ts';
 
 export interface ConnectionOptions {
   readonly bootstrapServer: readonly Endpoint[];
   readonly timeout: number;
   /** See `client-properties.ts`. Undefined: the cluster is open. */
   readonly commandConfig?: string | undefined;
+  /** Says nothing on standard error about brokers that do not answer. */
+  readonly isQuiet?: boolean;
 }
 
 const DEFAULT_PORT = 9092;
 const DEFAULT_SERVER = `127.0.0.1:${DEFAULT_PORT}`;
 
+let localBrokers: readonly Endpoint[] | undefined;
+
+function findLocalBrokers(): readonly Endpoint[] {
+  // This code runs from the bundle in dist/src.
+  const root = fileURLToPath(new URL('../..', import.meta.url));
+  return localClusterPorts(process.env, [root, '.']).map((port) => ({ host: '127.0.0.1', port }));
+}
+
 export function addConnectionOptions(command: Command): Command {
+  localBrokers ??= findLocalBrokers();
   return command
     .addOption(
       new Option('--bootstrap-server <HOST:PORT,...>', 'brokers to ask, any of the cluster')
         .env('FLOTILLA_BOOTSTRAP_SERVER')
         .argParser(parseEndpoints)
-        .default(parseEndpoints(DEFAULT_SERVER), DEFAULT_SERVER),
+        .default(localBrokers, localBrokers.map(addressOf).join()),
     )
     .option(
       '--command-config <FILE>',
@@ -49,6 +63,7 @@ export function parseEndpoints(text: string): Endpoint[] {
 export function createClient(
   options: ConnectionOptions,
   { credentials, tls }: ClientSecurity = options.commandConfig ? readClientProperties(options.commandConfig) : {},
+  onUnanswered?: KafkaClientOptions['onUnanswered'],
 ): KafkaClient {
   return new KafkaClient({
     bootstrap: options.bootstrapServer,
@@ -58,12 +73,14 @@ export function createClient(
     clock: nodeClock,
     clientId: 'flotilla',
     timeoutMs: Math.ceil(options.timeout * 1000),
+    onUnanswered,
   });
 }
 
 /** Runs `use` with a client of the cluster, which is closed in the end. */
 export async function withClient<T>(options: ConnectionOptions, use: (client: KafkaClient) => Promise<T>): Promise<T> {
-  const client = createClient(options);
+  const notices = unansweredNotices(options.bootstrapServer, options.timeout, (line) => process.stderr.write(line));
+  const client = createClient(options, undefined, options.isQuiet ? undefined : notices);
   try {
     return await use(client);
   } catch (error) {

@@ -29,6 +29,8 @@ export interface KafkaClientOptions {
   readonly login?: { readonly credentials: Credentials; readonly random: Random } | undefined;
   /** For each question, however often it is asked. */
   readonly timeoutMs: number;
+  /** Called while no broker has answered yet, whenever one fails or stays silent for a second. */
+  readonly onUnanswered?: ((endpoint: Endpoint, reason: string) => void) | undefined;
 }
 
 export type Metadata = DecodedResponseOf<typeof metadataApi>;
@@ -65,6 +67,7 @@ export class KafkaClient {
   /** As the last Metadata response had them. */
   #brokers: Metadata['brokers'] = [];
   #lastAnswering: Endpoint | undefined;
+  #hasReachedBroker = false;
   #isClosed = false;
 
   constructor(options: KafkaClientOptions) {
@@ -81,7 +84,7 @@ export class KafkaClient {
 
   /** A client with connections of its own: a broker answers in order, so a request that waits holds up all behind it. */
   fork(): KafkaClient {
-    return new KafkaClient({ ...this.#options, bootstrap: this.#serversInTurn() });
+    return new KafkaClient({ ...this.#options, bootstrap: this.#serversInTurn(), onUnanswered: undefined });
   }
 
   /** The wait between two attempts. */
@@ -267,13 +270,25 @@ export class KafkaClient {
   }
 
   async #openBroker(endpoint: Endpoint, timeoutMs: number): Promise<OpenBroker> {
-    const { timers, clientId, connect } = this.#options;
-    const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
-    if (this.#isClosed) connection.close();
-    // Version 0 is what every broker answers.
-    const { apiKeys } = await connection.request(apiVersionsApi, 0, {}, timeoutMs);
-    const versions = new Map(apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]));
-    return this.#logIn({ connection, versions, renewAtMs: Number.POSITIVE_INFINITY });
+    const { timers, clientId, connect, onUnanswered } = this.#options;
+    const report = (reason: string): void => {
+      if (!this.#hasReachedBroker && !this.#isClosed) onUnanswered?.(endpoint, reason);
+    };
+    const silence = onUnanswered && timers.after(SECOND_OPINION_MS, () => report('silent for 1 s'));
+    try {
+      const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
+      if (this.#isClosed) connection.close();
+      // Version 0 is what every broker answers.
+      const { apiKeys } = await connection.request(apiVersionsApi, 0, {}, timeoutMs);
+      this.#hasReachedBroker = true;
+      const versions = new Map(apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]));
+      return this.#logIn({ connection, versions, renewAtMs: Number.POSITIVE_INFINITY });
+    } catch (error) {
+      report((error as Error).message);
+      throw error;
+    } finally {
+      silence?.cancel();
+    }
   }
 
   async #logIn(broker: OpenBroker): Promise<OpenBroker> {
@@ -299,7 +314,7 @@ export function isRefusal(error: unknown): boolean {
   return error instanceof RequestError || error instanceof UnservedApiError;
 }
 
-function addressOf({ host, port }: Endpoint): string {
+export function addressOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
 }
 

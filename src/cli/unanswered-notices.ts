@@ -1,0 +1,17 @@
+import { addressOf, type Endpoint } from '../client/kafka-client.ts';
+
+/** Tells the user, once for each bootstrap server that does not answer, what the command tries next. */
+export function unansweredNotices(
+  servers: readonly Endpoint[],
+  timeoutSeconds: number,
+  write: (line: string) => void,
+): (server: Endpoint, reason: string) => void {
+  const remaining = new Set(servers.map(addressOf));
+  return (server, reason) => {
+    const address = addressOf(server);
+    if (!remaining.delete(address)) return;
+    const why = reason.includes('ECONNREFUSED') ? 'connection refused' : reason.trim().split('\n')[0];
+    const next = remaining.size > 0 ? [...remaining].join(', ') : `again for up to ${timeoutSeconds} s`;
+    write(`flotilla: ${address} does not answer (${why}); trying ${next}\n`);
+  };
+}
