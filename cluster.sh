@@ -29,7 +29,7 @@ build() {
 
 up_to_date() {
   [ -e "$built" ] && [ -z "$(find "$root/src" "$root/scripts" "$root"/tsconfig*.json "$root/package.json" \
-    \( -name '*.ts' -o -name '*.tsx' -o -name '*.css' -o -name '*.html' -o -name '*.json' \) ! -name '*.test.ts' -newer "$built" -print -quit)" ]
+    \( -name '*.ts' -o -name '*.cts' -o -name '*.tsx' -o -name '*.css' -o -name '*.html' -o -name '*.json' \) ! -name '*.test.ts' -newer "$built" -print -quit)" ]
 }
 
 # One at a time: a second cluster.sh waits for the first one's build. A dead holder's lock is taken over.

@@ -4,7 +4,7 @@
  *
  * The native modules stay outside, each loads a binary that lies beside it.
  */
-import { chmodSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build } from 'esbuild';
@@ -49,6 +49,15 @@ for (const [source, command] of [
 }
 // Loaded by `flotilla console` alone, which finds its pages beside it.
 await build({ ...options, entryPoints: ['src/serve-console.ts'], outfile: 'dist/src/serve-console.cjs' });
+// `flotilla/kafkajs`. CommonJS serves both import and require. No banner: applications may bundle it again.
+await build({
+  ...options,
+  banner: {},
+  minifyWhitespace: false,
+  entryPoints: ['src/kafkajs/socket-factory.ts'],
+  outfile: 'dist/src/kafkajs.cjs',
+});
+copyFileSync(join(root, 'src/kafkajs/kafkajs.d.cts'), join(root, 'dist/src/kafkajs.d.cts'));
 // A test that builds has another value, with which Vite makes larger pages.
 process.env.NODE_ENV = 'production';
 await buildSite({

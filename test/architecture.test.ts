@@ -20,6 +20,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   lake: ['std', 'kafka-protocol', 'parquet', 'iceberg'],
   backup: ['std', 'kafka-protocol'],
   console: ['std', 'kafka-protocol', 'client'],
+  kafkajs: ['kafka-protocol'],
   cli: ['std', 'node', 'kafka-protocol', 'client'],
 };
 /** Room of src/broker → the rooms that it may not import: each is above it, or beside it. */
@@ -34,7 +35,13 @@ const BROKER_ROOMS: Record<string, readonly string[]> = {
   security: ['cluster', 'config', 'coordinator', 'groups', 'handlers', 'network', 'partition'],
 };
 /** Implementations of the interfaces to the machine, whatever wraps a library that touches it, and browsers. */
-const TOUCHES_THE_MACHINE = [/^src\/node\//, /^src\/raft\/grpc\//, /^src\/main\.ts$/, /^src\/console\/web\//];
+const TOUCHES_THE_MACHINE = [
+  /^src\/node\//,
+  /^src\/raft\/grpc\//,
+  /^src\/main\.ts$/,
+  /^src\/console\/web\//,
+  /^src\/kafkajs\//,
+];
 const MACHINE = [
   /\bDate\.now\b/,
   /\bnew Date\(\)/,
