@@ -108,9 +108,14 @@ program
 
 /** The demo is a program of its own: it drives cluster.sh like a user. */
 function demo(args: readonly string[]): Promise<void> {
-  const child = spawn(process.execPath, [join(REPOSITORY, 'dist', 'scripts', 'demo', 'demo.js'), ...args], {
-    stdio: 'inherit',
-  });
+  // kafkajs sets a negative timeout, about which Node 23 and later warn.
+  const child = spawn(
+    process.execPath,
+    ['--disable-warning=TimeoutNegativeWarning', join(REPOSITORY, 'dist', 'scripts', 'demo', 'demo.js'), ...args],
+    {
+      stdio: 'inherit',
+    },
+  );
   // Ctrl-C reaches the child too; it cleans up and decides the exit code.
   process.on('SIGINT', () => {});
   return new Promise((resolve, reject) => {

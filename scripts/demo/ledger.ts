@@ -1,6 +1,8 @@
 /** What a producer was told, against what a consumer reads: the whole of the promise in one comparison. */
 
 export interface ReadRecord {
+  /** `topic/partition`. */
+  readonly partition: string;
   readonly offset: number;
   readonly value: string;
 }
@@ -10,13 +12,17 @@ export interface Verdict {
   readonly readBack: number;
   /** Acknowledged values that are not there. */
   readonly lost: readonly string[];
-  /** Values that are there more than once. */
+  /** Exactly-once values that are there more than once. */
   readonly doubled: readonly string[];
-  /** Pairs that are there in another order than they were acknowledged in. */
+  /** Further copies of other values, which a retry may leave. */
+  readonly allowedDuplicates: number;
+  /** Values of aborted transactions that were read. */
+  readonly aborted: number;
+  /** Exactly-once values that lie before an earlier value of their producer in the same partition. */
   readonly reordered: number;
   /** Never acknowledged, yet present: allowed, as an unanswered request may have succeeded. */
   readonly unacknowledgedPresent: number;
-  /** max − min + 1 = count. */
+  /** No partition has a gap, apart from those with transaction markers. */
   readonly offsetsDense: boolean;
 }
 
@@ -24,34 +30,50 @@ export class Ledger {
   /** In the order in which they were acknowledged. */
   readonly acknowledged: string[] = [];
   readonly attempted: string[] = [];
+  /** Acknowledged values that must be stored once and in order → their producer. */
+  readonly exactlyOnce = new Map<string, string>();
+  readonly aborted = new Set<string>();
 
-  verify(records: readonly ReadRecord[]): Verdict {
-    const positions = new Map<string, number>();
-    const doubled: string[] = [];
-    records.forEach(({ value }, position) => {
-      if (positions.has(value)) doubled.push(value);
-      else positions.set(value, position);
-    });
-    const lost = this.acknowledged.filter((value) => !positions.has(value));
-    let reordered = 0;
-    let previous = -1;
-    for (const value of this.acknowledged) {
-      const position = positions.get(value);
-      if (position === undefined) continue;
-      if (position < previous) reordered += 1;
-      previous = Math.max(previous, position);
+  /** `records` are in order within each partition. `hasMarkers` tells where transactions leave gaps. */
+  verify(records: readonly ReadRecord[], hasMarkers: (partition: string) => boolean = () => false): Verdict {
+    const first = new Map<string, ReadRecord>();
+    const copies: string[] = [];
+    const ends = new Map<string, number>();
+    let offsetsDense = true;
+    for (const record of records) {
+      const { partition, offset, value } = record;
+      if (first.has(value)) copies.push(value);
+      else first.set(value, record);
+      offsetsDense &&= hasMarkers(partition) || offset === (ends.get(partition) ?? 0);
+      ends.set(partition, offset + 1);
     }
+    const lost = this.acknowledged.filter((value) => !first.has(value));
+    const doubled = copies.filter((value) => this.exactlyOnce.has(value));
     const known = new Set(this.acknowledged);
-    const offsets = records.map(({ offset }) => offset);
     return {
       acknowledged: this.acknowledged.length,
       readBack: this.acknowledged.length - lost.length,
       lost,
       doubled,
-      reordered,
-      unacknowledgedPresent: [...positions.keys()].filter((value) => !known.has(value)).length,
-      offsetsDense: offsets.every((offset, i) => i === 0 || offset === offsets[i - 1]! + 1),
+      allowedDuplicates: copies.length - doubled.length,
+      aborted: [...this.aborted].filter((value) => first.has(value)).length,
+      reordered: this.#countReordered(first),
+      unacknowledgedPresent: [...first.keys()].filter((value) => !known.has(value)).length,
+      offsetsDense,
     };
+  }
+
+  #countReordered(stored: ReadonlyMap<string, ReadRecord>): number {
+    const highest = new Map<string, number>();
+    let reordered = 0;
+    for (const [value, producer] of this.exactlyOnce) {
+      const record = stored.get(value);
+      if (record === undefined) continue;
+      const stream = `${producer} ${record.partition}`;
+      if (record.offset < (highest.get(stream) ?? -1)) reordered += 1;
+      else highest.set(stream, record.offset);
+    }
+    return reordered;
   }
 }
 
@@ -61,6 +83,7 @@ export function violations(verdict: Verdict): string[] {
   if (verdict.lost.length > 0) found.push(`${verdict.lost.length} acknowledged records lost`);
   if (verdict.doubled.length > 0) found.push(`${verdict.doubled.length} records doubled`);
   if (verdict.reordered > 0) found.push(`${verdict.reordered} records reordered`);
+  if (verdict.aborted > 0) found.push(`${verdict.aborted} records of aborted transactions read`);
   if (!verdict.offsetsDense) found.push('offsets are not dense');
   return found;
 }

@@ -1,116 +1,128 @@
-/** kafkajs as an application would use it, and what it was told. */
-import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
-import type { Ledger, ReadRecord } from './ledger.ts';
+/** The demo's producers, one of each style, and the ledger of what they were told. */
+import { EventEmitter, on } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Kafka, logLevel } from 'kafkajs';
+import { ApplicationProducer } from './application-producer.ts';
+import { Ledger, type Verdict } from './ledger.ts';
+import { isExactlyOnce, PRODUCER_STYLES, recordsInSend } from './producer-styles.ts';
+import { readTopics } from './read-topics.ts';
+import { progress } from './screen.ts';
 
-/** Printed by the demo: what the numbers were measured with. */
-export const CLIENT = {
-  /** One send fails for good after this many retries, 50–200 ms apart: an application that wants an answer soon. */
-  impatient: { retry: { initialRetryTime: 50, maxRetryTime: 200, retries: 3 }, requestTimeout: 1000, timeout: 800 },
-  /** Goes on until it succeeds: an application that must not lose its place. */
-  patient: { retry: { initialRetryTime: 50, maxRetryTime: 200, retries: 1_000 }, requestTimeout: 1000, timeout: 800 },
-} as const;
-export type Patience = keyof typeof CLIENT;
+export const PARTITIONS = 6;
+const SEND_PAUSE_MS = 20;
+const RECOVERY_TIMEOUT_MS = 90_000;
 
-export function connect(brokers: string[], patience: Patience): Kafka {
-  const { retry, requestTimeout } = CLIENT[patience];
-  return new Kafka({
-    clientId: 'flotilla-demo',
-    brokers,
-    logLevel: logLevel.NOTHING,
-    connectionTimeout: 500,
-    requestTimeout,
-    retry,
-  });
+interface Topics {
+  readonly main: string;
+  /** The other topic of sendBatch(). */
+  readonly second: string;
+  readonly transactions: string;
 }
 
-export async function withAdmin<T>(brokers: string[], use: (admin: Admin) => Promise<T>): Promise<T> {
-  const admin = connect(brokers, 'patient').admin();
-  await admin.connect();
-  try {
-    return await use(admin);
-  } finally {
+export class Load {
+  readonly ledger = new Ledger();
+  /** Why sends were rejected → how often. */
+  readonly errors = new Map<string, number>();
+  longestSendMs = 0;
+  readonly #brokers: string[];
+  readonly #topics: Topics;
+  readonly #producers: readonly ApplicationProducer[];
+  readonly #events = new EventEmitter<{ acknowledged: [producer: ApplicationProducer] }>();
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  private constructor(brokers: string[], topics: Topics) {
+    this.#brokers = brokers;
+    this.#topics = topics;
+    this.#producers = PRODUCER_STYLES.map((style) => new ApplicationProducer(createKafka(brokers, style.name), style));
+  }
+
+  /** Creates topics whose names begin with `name`, and connects the producers. */
+  static async connect(brokers: string[], name: string): Promise<Load> {
+    const topics = { main: name, second: `${name}-second`, transactions: `${name}-transactions` };
+    const admin = createKafka(brokers, 'admin').admin();
+    await admin.connect();
+    await admin.createTopics({ topics: Object.values(topics).map((topic) => ({ topic, numPartitions: PARTITIONS })) });
     await admin.disconnect();
-  }
-}
-
-/** An idempotent producer with one request in flight that writes down each answer. */
-export class RecordingProducer {
-  readonly #topic: string;
-  readonly #ledger: Ledger;
-  readonly #patience: Patience;
-  readonly #producer: Producer;
-
-  constructor(brokers: string[], topic: string, ledger: Ledger, patience: Patience) {
-    this.#topic = topic;
-    this.#ledger = ledger;
-    this.#patience = patience;
-    this.#producer = connect(brokers, patience).producer({
-      idempotent: true,
-      maxInFlightRequests: 1,
-      allowAutoTopicCreation: false,
-      createPartitioner: Partitioners.DefaultPartitioner,
-    });
+    const load = new Load(brokers, topics);
+    await Promise.all(load.#producers.map((producer) => producer.connect()));
+    return load;
   }
 
-  connect(): Promise<void> {
-    return this.#producer.connect();
+  /** Every producer sends 61 records, a random number, and 1. */
+  round(): Promise<void> {
+    return this.#sendWhile((turn) => turn <= 3);
   }
 
-  disconnect(): Promise<void> {
-    return this.#producer.disconnect();
+  start(): void {
+    this.#running = this.#sendWhile(() => !this.#isStopped);
   }
 
-  /** Undefined if acknowledged, else why not. */
-  async send(value: string): Promise<string | undefined> {
-    this.#ledger.attempted.push(value);
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+    await Promise.all(this.#producers.map((producer) => producer.disconnect()));
+  }
+
+  /** Resolves when every producer has had one more acknowledgement, with the time of the first. */
+  async untilAllAcknowledged(): Promise<number> {
+    const waiting = new Set(this.#producers);
+    const signal = AbortSignal.timeout(RECOVERY_TIMEOUT_MS);
+    let firstMs = Number.POSITIVE_INFINITY;
     try {
-      await this.#producer.send({
-        topic: this.#topic,
-        acks: -1,
-        timeout: CLIENT[this.#patience].timeout,
-        messages: [{ key: 'demo', value }],
-      });
-    } catch (error) {
-      return rootCause(error);
+      for await (const [producer] of on(this.#events, 'acknowledged', { signal })) {
+        firstMs = Math.min(firstMs, performance.now());
+        waiting.delete(producer);
+        if (waiting.size === 0) break;
+      }
+    } catch {
+      const names = [...waiting].map(({ style }) => style.name).join(', ');
+      throw new Error(`No acknowledgement within ${RECOVERY_TIMEOUT_MS / 1000} s for: ${names}`);
     }
-    this.#ledger.acknowledged.push(value);
-    return undefined;
+    return firstMs;
+  }
+
+  async verify(): Promise<Verdict> {
+    const records = await readTopics(createKafka(this.#brokers, 'reader'), Object.values(this.#topics));
+    return this.ledger.verify(records, (partition) => partition.startsWith(`${this.#topics.transactions}/`));
+  }
+
+  async #sendWhile(goesOn: (turn: number) => boolean): Promise<void> {
+    const lanes = this.#producers.flatMap((producer) =>
+      Array.from({ length: producer.style.lanes }, async () => {
+        for (let turn = 1; goesOn(turn); turn++) {
+          await this.#send(producer, recordsInSend(turn, Math.random()));
+          await pause(SEND_PAUSE_MS);
+        }
+      }),
+    );
+    await Promise.all(lanes);
+  }
+
+  async #send(producer: ApplicationProducer, count: number): Promise<void> {
+    const { ledger } = this;
+    const { style } = producer;
+    const { main, second, transactions } = this.#topics;
+    const topics = style.isTransactional ? [transactions] : style.isBatch ? [main, second] : [main];
+    const values = Array.from({ length: count }, (_, index) => `${ledger.attempted.length + index}`);
+    ledger.attempted.push(...values);
+    const startedMs = performance.now();
+    const outcome = await producer.send(
+      values.map((value, index) => ({ topic: topics[index % topics.length]!, key: value, value })),
+    );
+    this.longestSendMs = Math.max(this.longestSendMs, performance.now() - startedMs);
+    if (outcome.kind !== 'acknowledged') {
+      if (outcome.kind === 'aborted') for (const value of values) ledger.aborted.add(value);
+      this.errors.set(`${outcome.error}`, (this.errors.get(`${outcome.error}`) ?? 0) + 1);
+      return;
+    }
+    ledger.acknowledged.push(...values);
+    if (isExactlyOnce(style)) for (const value of values) ledger.exactlyOnce.set(value, style.name);
+    this.#events.emit('acknowledged', producer);
+    if (!this.#isStopped) progress(`${ledger.acknowledged.length} records acknowledged`);
   }
 }
 
-/** Everything in partition 0, from the beginning to its end as the admin tells it. */
-export async function readAll(brokers: string[], topic: string): Promise<ReadRecord[]> {
-  const end = await withAdmin(brokers, async (admin) => Number((await admin.fetchTopicOffsets(topic))[0]!.high));
-  if (end === 0) return [];
-  const consumer = connect(brokers, 'patient').consumer({
-    groupId: `demo-${topic}-${Date.now()}`,
-    sessionTimeout: 10_000,
-    maxWaitTimeInMs: 100,
-  });
-  await consumer.connect();
-  await consumer.subscribe({ topic, fromBeginning: true });
-  const records: ReadRecord[] = [];
-  await new Promise<void>((resolve, reject) => {
-    consumer
-      .run({
-        eachMessage: async ({ message }) => {
-          records.push({ offset: Number(message.offset), value: message.value?.toString() ?? '' });
-          if (Number(message.offset) >= end - 1) resolve();
-        },
-      })
-      .catch(reject);
-  });
-  await consumer.disconnect();
-  return records;
-}
-
-function rootCause(error: unknown): string {
-  type ClientError = Error & { originalError?: unknown; type?: string };
-  let cause = error as ClientError;
-  for (let depth = 0; depth < 5; depth++) {
-    const next = cause.originalError ?? cause.cause;
-    if (!(next instanceof Error)) break;
-    cause = next as ClientError;
-  }
-  return `${cause.type ?? cause.name}: ${cause.message}`;
+function createKafka(brokers: string[], clientId: string): Kafka {
+  return new Kafka({ clientId, brokers, logLevel: logLevel.NOTHING });
 }

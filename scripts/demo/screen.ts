@@ -9,6 +9,8 @@ export interface Row {
   readonly produced: string;
   readonly acknowledged: string;
   readonly readBack: string;
+  readonly lost: string;
+  readonly duplicates: string;
   readonly extra: string;
   readonly recovery: string;
   readonly problems: readonly string[];
@@ -20,7 +22,9 @@ const COLUMNS = [
   ['produced', 'produced'],
   ['acknowledged', 'acked'],
   ['readBack', 'read back'],
-  ['extra', 'unacked but present'],
+  ['lost', 'lost'],
+  ['duplicates', 'twice'],
+  ['extra', 'unacked, stored'],
   ['recovery', 'recovery'],
 ] as const;
 

@@ -1,9 +1,11 @@
 /**
- * The experiment of the cascading failure: brokers die one after the other, all at once, or in turn, and come back in some order, under the load of one ordered producer on one partition with a
- * replica on every broker. One row each: produced, acknowledged, read back, longest gap, recovery.
+ * Cascading failures: brokers die one after the other, all at once, or in turn, and come back in some order. kafkajs
+ * producers of every style write to six partitions with a replica on every broker. Gaps and recovery are measured by
+ * one more producer, which retries at once and so shows the cluster instead of kafkajs's backoff.
  */
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { checkHistory } from './checker/check-history.ts';
 import { Keys } from './clients/keys.ts';
 import { ClientNetwork, pause } from './clients/network.ts';
@@ -13,6 +15,8 @@ import { ChaosCluster } from './cluster/chaos-cluster.ts';
 import { Mark } from './history/history.ts';
 import { Recorder } from './history/recorder.ts';
 import { measure } from './report/measure.ts';
+import { Values } from './workload/generator.ts';
+import { KafkajsLoad } from './workload/kafkajs-load.ts';
 
 export interface CascadeOptions {
   readonly sizes: readonly number[];
@@ -42,6 +46,7 @@ interface Case {
   readonly absent?: readonly number[];
 }
 
+const PARTITIONS = 6;
 const PAUSE_MS = 1_000;
 const LOAD_MS = 2_000;
 const RESTARTED = 'restarted';
@@ -56,7 +61,7 @@ export async function runCascade(options: CascadeOptions): Promise<CascadeRow[]>
       chaosDirectory: join(options.outDirectory, `chaos-${options.port}`),
       port: options.port,
       nodes: brokers,
-      properties: { 'offsets.topic.num.partitions': '1' },
+      properties: { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
       seed: 1,
       shim: undefined,
       journal: false,
@@ -155,8 +160,23 @@ async function runCase(
   const network = new ClientNetwork(cluster.bootstrap);
   const keys = new Keys();
   const problems: string[] = [];
-  keys.addTopic(topic, 1);
-  await network.createTopics([{ name: topic, partitions: 1, replicationFactor: cluster.ids.length }], READY_TIMEOUT_MS);
+  const replicationFactor = cluster.ids.length;
+  const shape = { name: topic, partitions: PARTITIONS };
+  keys.addTopic(topic, PARTITIONS);
+  await network.createTopics([{ ...shape, replicationFactor }], READY_TIMEOUT_MS);
+  const values = new Values();
+  const random = new SeededRandom(replicationFactor);
+  const kafkajs = new KafkajsLoad({
+    network,
+    recorder,
+    keys,
+    values,
+    random,
+    topic: shape,
+    replicationFactor,
+    sendsPerSecond: 10,
+  });
+  await kafkajs.start();
   const producer = new SequencedProducer({
     network,
     recorder,
@@ -168,11 +188,10 @@ async function runCase(
   });
   let isStopped = false;
   const load = (async () => {
-    let value = 0;
     const open = new Set<Promise<void>>();
     while (!isStopped) {
       if (!(await producer.prepare())) continue;
-      const sent = producer.submit([value++], 100).then(() => {
+      const sent = producer.submit(values.take(1), 100).then(() => {
         open.delete(sent);
       });
       open.add(sent);
@@ -188,9 +207,11 @@ async function runCase(
     if (f === RESTARTED) restartedNs = recorder.now();
   });
   await awaitReady(cluster).catch((error: Error) => problems.push(error.message));
-  await pause(LOAD_MS);
+  const [stuck] = await Promise.all([kafkajs.awaitProgress(), pause(LOAD_MS)]);
+  for (const style of stuck) problems.push(`The kafkajs producer ${style} got no acknowledgement after the restart`);
   isStopped = true;
-  await load;
+  await Promise.all([load, kafkajs.stop()]);
+  await kafkajs.readTransactions().catch((error: Error) => problems.push(error.message));
   producer.close();
   const unread = await readEverything({ network, recorder, keys, requestTimeoutMs: 2_000 }, READY_TIMEOUT_MS);
   if (unread.length > 0) problems.push('It could not be read to its end');

@@ -13,6 +13,7 @@ import { Recorder } from './history/recorder.ts';
 import { BUCKET, type BucketServer, bucketServer } from './lake/bucket-server.ts';
 import { ChaosLake, EXPORTED } from './lake/chaos-lake.ts';
 import { type FaultRecord, NemesisContext } from './nemesis/nemesis.ts';
+import { describeErrors } from './report/describe-kafkajs.ts';
 import { draw, type Picture } from './report/draw.ts';
 import { type Measurement, measure, quantile, type Stall } from './report/measure.ts';
 import type { Scenario } from './scenarios.ts';
@@ -102,6 +103,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     nodes,
     properties: {
       'group.initial.rebalance.delay.ms': '100',
+      ...(scenario.transactional ? {} : { 'transaction.state.log.num.partitions': '3' }),
       ...lake?.properties,
       ...tier?.properties,
       ...scenario.properties,
@@ -138,6 +140,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       replicationFactor: 3,
       partitions: PARTITIONS,
       stepsPerSecond: scenario.transactional ? 5 : 15,
+      kafkajsSendsPerSecond: scenario.isKafkajsBusy ? 15 : 1.5,
       requestTimeoutMs: 2_000,
       hasLargeRecords: scenario.hasLargeRecords ?? false,
       readsAgain: tier !== undefined,
@@ -159,6 +162,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       random: random.fork(),
       durationMs: options.seconds * 1000,
       transactional,
+      kafkajs: workload.kafkajs,
       lakeServer: lake?.server ?? tier?.server,
       ...(scenario.churn === true ? { churn: workload.churn(random.fork()) } : {}),
       ...(scenario.shrinking === true ? { shrinking: workload.shrinking(random.fork()) } : {}),
@@ -182,16 +186,21 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       failures.push(`It could not be healed: ${(error as Error).message.trim()} (${await context.reasonsNotReady()})`);
     }
     healedAtSeconds = recorder.now() / 1e9;
-    await pause(AFTER_MS);
+    const [stuck] = await Promise.all([workload.kafkajs.awaitProgress(), pause(AFTER_MS)]);
+    for (const name of stuck) failures.push(`The kafkajs producer ${name} got no acknowledgement after healing`);
     watcher.stop();
     phases.ended('heal');
     const late = await workload.stop();
     if (late.length > 0) context.notes.push(`Clients that did not end in time: ${late.join(', ')}`);
+    const { tallies } = workload.kafkajs;
+    (scenario.failsNoSend ? failures : context.notes).push(...describeErrors(tallies, 'failedSends'));
+    context.notes.push(...describeErrors(tallies, 'otherErrors'));
     phases.ended('stop clients');
     say('reading everything');
     const unread = await workload.readEverything(FINAL_READ_TIMEOUT_MS);
     if (unread.length > 0)
       failures.push(`Partitions ${unread.join(', ')} could not be read to their end after healing`);
+    await workload.kafkajs.readTransactions().catch((error: Error) => failures.push(error.message));
     if (transactional !== undefined) failures.push(...(await transactional.finish()));
     for (const id of cluster.diedUnasked) failures.push(`Broker ${id} ended by itself at the end`);
     phases.ended('read everything');

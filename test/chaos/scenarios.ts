@@ -12,6 +12,7 @@ import {
   slowDisk,
 } from './nemesis/disk-faults.ts';
 import { fillDisk, fullDisk } from './nemesis/full-disk.ts';
+import { loseResponses, moveLeaders, restartGateway } from './nemesis/gateway-faults.ts';
 import { growAndShrink } from './nemesis/grow-and-shrink.ts';
 import { harmExporter, harmServerAndBrokers, harmServerAndExporter } from './nemesis/lake-faults.ts';
 import { sendLargeRequests } from './nemesis/large-requests.ts';
@@ -73,6 +74,10 @@ export interface Scenario {
   /** Records of up to 8 kB instead of 256 bytes. */
   readonly hasLargeRecords?: true;
   readonly properties?: Readonly<Record<string, string>>;
+  /** The kafkajs producers send ten times as often, so that faults meet sends in flight. */
+  readonly isKafkajsBusy?: true;
+  /** A send of kafkajs that rejects is a violation. */
+  readonly failsNoSend?: true;
   /** A healthy run has no fault to take effect. */
   readonly isHealthy?: true;
 }
@@ -95,12 +100,51 @@ const transactional = {
   properties: { ...smallFiles.properties, 'log.cleaner.backoff.ms': '300', 'log.cleaner.dedupe.buffer.size': '1024' },
 } as const;
 
+const GATEWAY_SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'gateway-kill',
+    proves: 'kill -9 of the gateway of kafkajs producers: every send that resolved is stored',
+    act: (context) => killByRole(context, ['gateway']),
+  },
+  {
+    name: 'gateway-freeze',
+    proves: 'A frozen gateway loses nothing, and writes no old batch after newer ones when it thaws',
+    act: (context) => pauseByRole(context, ['gateway']),
+  },
+  {
+    name: 'gateway-isolate',
+    proves: 'A gateway that reaches its clients but no other broker loses and reorders nothing',
+    act: (context) => isolateByRole(context, ['gateway']),
+    ...links,
+  },
+  {
+    name: 'gateway-restart',
+    proves: 'A graceful restart of the gateway fails no send',
+    act: restartGateway,
+    failsNoSend: true,
+  },
+  {
+    name: 'gateway-leader-moves',
+    proves: 'Leaders and replicas that move behind a gateway fail no send',
+    act: moveLeaders,
+    failsNoSend: true,
+  },
+  {
+    name: 'gateway-lost-responses',
+    proves: 'Responses lost after the commit: no retry of kafkajs is taken for a duplicate of other records',
+    act: loseResponses,
+    ...links,
+    clientLinks: true,
+  },
+];
+
 export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'healthy',
     proves: 'Without faults nothing is lost, doubled or reordered, and nothing is refused',
     act: (context) => context.sleep(context.remainingMs),
     isHealthy: true,
+    failsNoSend: true,
   },
   {
     name: 'kill-leader',
@@ -140,7 +184,12 @@ export const SCENARIOS: readonly Scenario[] = [
     proves: 'Event loops that stand still for 0.2 to 2 s, again and again: nobody trusts a clock too long',
     act: stallOften,
   },
-  { name: 'rolling-restart', proves: 'An upgrade by restarting one broker after the other', act: rollingRestart },
+  {
+    name: 'rolling-restart',
+    proves: 'An upgrade by restarting one broker after the other',
+    act: rollingRestart,
+    failsNoSend: true,
+  },
   { name: 'crash-loop', proves: 'kill -9 during recovery: recovering twice is recovering once', act: crashLoop },
   {
     name: 'started-twice',
@@ -407,12 +456,22 @@ export const SCENARIOS: readonly Scenario[] = [
     act: squeezeMemory,
     memoryLimits: true,
   },
+  ...GATEWAY_SCENARIOS.flatMap((scenario): Scenario[] => [
+    { ...scenario, isKafkajsBusy: true },
+    {
+      ...scenario,
+      name: `${scenario.name}-5`,
+      proves: `The same as ${scenario.name} on five brokers, where a gateway has no replica of some partitions`,
+      nodes: 5,
+      isKafkajsBusy: true,
+    },
+  ]),
   {
     name: 'mixed',
     proves: 'Everything above in random turns',
     act: async (context) => {
       const nemeses = [
-        (turn: NemesisContext) => killByRole(turn, ['leader', 'any', 'metadata-leader', 'coordinator']),
+        (turn: NemesisContext) => killByRole(turn, ['leader', 'any', 'metadata-leader', 'coordinator', 'gateway']),
         killAll,
         (turn: NemesisContext) => pauseByRole(turn, ['leader', 'any']),
         (turn: NemesisContext) => isolateByRole(turn, ['leader', 'any']),

@@ -28,7 +28,12 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
     chaosDirectory: join(folder, 'controls'),
     port: Number(process.env.FLOTILLA_PORT ?? 28_600),
     nodes,
-    properties: { 'group.initial.rebalance.delay.ms': '100', 'offsets.topic.num.partitions': '3', ...properties },
+    properties: {
+      'group.initial.rebalance.delay.ms': '100',
+      'offsets.topic.num.partitions': '3',
+      'transaction.state.log.num.partitions': '3',
+      ...properties,
+    },
     seed: 1,
     shim: shim.path,
     journal: false,
@@ -45,6 +50,7 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
     replicationFactor: 3,
     partitions: 4,
     stepsPerSecond: 4,
+    kafkajsSendsPerSecond: 1.5,
     requestTimeoutMs: 2_000,
     hasLargeRecords: false,
     readsAgain: false,
@@ -56,6 +62,7 @@ export async function startLoadedCluster(nodes: number, properties: Record<strin
     async expectPromiseKept() {
       await workload.stop();
       expect(await workload.readEverything(60_000)).toEqual([]);
+      await workload.kafkajs.readTransactions();
       const { counts, statistics } = checkHistory(recorder.events);
       expect(counts).toEqual({});
       expect(statistics.acknowledgedRecords).toBeGreaterThan(100);

@@ -1,5 +1,6 @@
 /** What must hold for the contents of partitions, whoever read them: nothing acknowledged is missing, nothing is doubled or foreign, one value an offset, offsets dense. */
 import type { ClientEvent } from '../history/history.ts';
+import { mayDuplicate } from '../history/operation.ts';
 import type { KeyObservations, Observations, SentValue } from './observations.ts';
 import type { Findings } from './violation.ts';
 
@@ -32,7 +33,7 @@ function checkValue(known: KeyObservations, sent: SentValue, complete: boolean, 
   const { key } = known;
   const { value, operation, offsets, acknowledgedOffset } = sent;
   const at: ClientEvent = operation.completion ?? operation.invoke;
-  if (offsets.size > 1 && operation.invoke.mayDuplicate !== true) {
+  if (offsets.size > 1 && !mayDuplicate(operation)) {
     findings.add('duplicate', at, `Value ${value} of key ${key} is at offsets ${[...offsets].join(', ')}`);
   }
   if (operation.type === 'fail' && sent.read) {
@@ -44,7 +45,8 @@ function checkValue(known: KeyObservations, sent: SentValue, complete: boolean, 
   }
   if (operation.type !== 'ok' || sent.read || !complete) return;
   if ((acknowledgedOffset ?? 0) < known.mayBeDeletedBelow) return;
-  const where = acknowledgedOffset === undefined ? 'at an unknown offset' : `at offset ${acknowledgedOffset}`;
+  const to = operation.invoke.kafkajs === undefined ? '' : `to the kafkajs producer ${operation.invoke.kafkajs} `;
+  const where = `${to}at ${acknowledgedOffset === undefined ? 'an unknown offset' : `offset ${acknowledgedOffset}`}`;
   if (acknowledgedOffset !== undefined && acknowledgedOffset <= known.highestRead) {
     findings.add(
       'lost-write',

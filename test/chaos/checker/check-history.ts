@@ -4,14 +4,16 @@
  * Unknown outcomes are never guessed: a send without an answer may be there, once. Without the reading of everything at the end, missing records are not judged and `complete` is false.
  */
 import { type HistoryEvent, isClientEvent, Mark, pairOperations } from '../history/history.ts';
-import { type Operation, placed } from '../history/operation.ts';
+import { mayDuplicate, type Operation, placed } from '../history/operation.ts';
 import { checkAnswers } from './check-answers.ts';
 import { checkContents } from './check-contents.ts';
 import { checkGroups } from './check-groups.ts';
+import { checkKafkajsTransactions } from './check-kafkajs-transactions.ts';
 import { checkOrder } from './check-order.ts';
 import { checkSequences } from './check-sequences.ts';
 import { checkTables } from './check-tables.ts';
 import { checkTransactions, type TransactionStatistics } from './check-transactions.ts';
+import { locateKeyless } from './locate-keyless.ts';
 import { type Observations, observe, topicLives } from './observations.ts';
 import { Findings, type Violation, type ViolationKind } from './violation.ts';
 
@@ -43,7 +45,8 @@ export interface Statistics {
   readonly lateAnswers: number;
 }
 
-export function checkHistory(events: readonly HistoryEvent[]): Verdict {
+export function checkHistory(recorded: readonly HistoryEvent[]): Verdict {
+  const events = locateKeyless(recorded);
   const operations = pairOperations(events);
   const lives = topicLives(events);
   const observations = observe(operations, lives.before);
@@ -59,6 +62,7 @@ export function checkHistory(events: readonly HistoryEvent[]): Verdict {
   checkAnswers(events, operations, observations, findings, lives);
   checkGroups(operations, observations, findings, lives);
   checkTables(events, operations, readToEnd, findings);
+  checkKafkajsTransactions(events, operations, findings);
   const transactions = checkTransactions(events, operations, findings);
   return {
     counts: Object.fromEntries(findings.counts),
@@ -74,12 +78,20 @@ function countRecords(operations: readonly Operation[], observations: Observatio
   let acknowledgedRead = 0;
   let unknownPresent = 0;
   let allowedDuplicates = 0;
+  const keylessSeen = new Set<number>();
   for (const { sent } of observations.values()) {
-    for (const { operation, read, offsets } of sent.values()) {
+    for (const { value, operation, read, offsets } of sent.values()) {
+      if (operation.invoke.keyless !== undefined) {
+        if (keylessSeen.has(value)) {
+          allowedDuplicates += 1;
+          continue;
+        }
+        keylessSeen.add(value);
+      }
       records[operation.type] += 1;
       if (operation.type === 'ok' && read) acknowledgedRead += 1;
       if (operation.type === 'info' && read) unknownPresent += 1;
-      if (offsets.size > 1 && operation.invoke.mayDuplicate === true) allowedDuplicates += 1;
+      if (offsets.size > 1 && mayDuplicate(operation)) allowedDuplicates += 1;
     }
   }
   const completed = (f: Operation['f']): number =>

@@ -1,22 +1,18 @@
-/** kafkajs as applications use it, writing down what it was told: producers with and without sequence numbers, and members of a consumer group that commit what they have read. */
-
-import { connect as connectTcp } from 'node:net';
-import { type Batch, type ISocketFactory, Kafka, type logCreator, logLevel, Partitioners } from 'kafkajs';
+/** kafkajs clients with default retry and socket settings, and a group member that records what it reads and commits. */
+import { connect } from 'node:net';
+import { type Batch, type ISocketFactory, Kafka, type KafkaConfig, type logCreator, logLevel } from 'kafkajs';
+import { rootCause } from '../../../scripts/demo/application-producer.ts';
 import { assert } from '../../../src/std/assert.ts';
-import type { SendMop } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
-import { decodeValue, encodeValue, type Keys } from './keys.ts';
+import { decodeValue, type Keys } from './keys.ts';
 import { type ClientNetwork, pause } from './network.ts';
-import { sends } from './sequenced-producer.ts';
 
 export interface KafkajsOptions {
   readonly network: ClientNetwork;
   readonly recorder: Recorder;
   readonly keys: Keys;
-  readonly requestTimeoutMs: number;
 }
 
-const RETRY = { initialRetryTime: 50, maxRetryTime: 300, factor: 0.2, multiplier: 2 };
 const SESSION_TIMEOUT_MS = 6_000;
 const REBALANCE_TIMEOUT_MS = 10_000;
 const REJOIN_PAUSE_MS = 200;
@@ -31,101 +27,18 @@ const endIdleFetchers: logCreator = () => {
   };
 };
 
-function kafka({ network, requestTimeoutMs }: KafkajsOptions, clientId: string): Kafka {
-  const socketFactory: ISocketFactory = ({ host, port, onConnect }) => {
-    const socket = connectTcp(network.route({ host, port }), onConnect);
-    socket.setNoDelay(true);
-    return socket;
-  };
+const plainSockets: ISocketFactory = ({ host, port, onConnect }) => connect({ host, port }, onConnect);
+
+/** Only where proxies stand before the brokers does it need a socket factory, to reach them. */
+export function createKafka(network: ClientNetwork, config: Omit<KafkaConfig, 'brokers'>): Kafka {
+  const hasProxies = network.bootstrap.some((endpoint) => network.route(endpoint).port !== endpoint.port);
+  const { socketFactory = plainSockets } = config;
   return new Kafka({
-    clientId,
     brokers: network.bootstrap.map(({ host, port }) => `${host}:${port}`),
-    logLevel: logLevel.DEBUG,
-    logCreator: endIdleFetchers,
-    connectionTimeout: 1_000,
-    requestTimeout: requestTimeoutMs,
-    retry: { ...RETRY, retries: 20 },
-    socketFactory,
+    logLevel: logLevel.NOTHING,
+    ...config,
+    ...(hasProxies ? { socketFactory: (target) => socketFactory({ ...target, ...network.route(target) }) } : {}),
   });
-}
-
-/** What went wrong. The outcome is always unknown: kafkajs may have sent several times, and tells the last error only. */
-export function reasonOf(error: unknown): string {
-  let cause = error as Error & { cause?: unknown; originalError?: unknown };
-  for (let depth = 0; depth < 5; depth++) {
-    const next = cause.cause ?? cause.originalError;
-    if (!(next instanceof Error)) break;
-    cause = next;
-  }
-  return `${cause.name}: ${cause.message}`;
-}
-
-/** One record batch at a time, as `maxInFlightRequests: 1` has it. */
-export class KafkajsProducer {
-  readonly #options: KafkajsOptions;
-  readonly #isIdempotent: boolean;
-  #producer: ReturnType<Kafka['producer']> | undefined;
-  #process: number;
-
-  constructor(options: KafkajsOptions, isIdempotent: boolean) {
-    this.#options = options;
-    this.#isIdempotent = isIdempotent;
-    this.#process = options.recorder.newProcess();
-  }
-
-  /** Sends one batch and records what came of it; never rejects. */
-  async send(key: number, values: readonly number[], recordBytes: number): Promise<void> {
-    const { recorder, keys, requestTimeoutMs } = this.#options;
-    const { topic, partition } = keys.partitionOf(key);
-    const producer = await this.#connected();
-    if (producer === undefined) return;
-    recorder.client(this.#process, 'invoke', 'send', sends(key, values), {
-      acks: -1,
-      ...(this.#isIdempotent ? {} : { mayDuplicate: true as const }),
-    });
-    try {
-      const [answer] = await producer.send({
-        topic,
-        acks: -1,
-        timeout: requestTimeoutMs,
-        messages: values.map((value) => ({ partition, value: encodeValue(value, recordBytes) })),
-      });
-      const base = Number(answer?.baseOffset ?? -1);
-      const placed = values.map((value, i): SendMop => ['send', key, [base < 0 ? null : base + i, value]]);
-      recorder.client(this.#process, 'ok', 'send', placed);
-    } catch (error) {
-      recorder.client(this.#process, 'info', 'send', sends(key, values), { error: ['kafkajs', reasonOf(error)] });
-      this.#process = recorder.newProcess();
-      // kafkajs gives the sequence of a batch that it gave up on to the next one; an application closes such a producer.
-      await this.close();
-    }
-  }
-
-  async close(): Promise<void> {
-    const producer = this.#producer;
-    this.#producer = undefined;
-    await producer?.disconnect().catch(() => undefined);
-  }
-
-  async #connected(): Promise<ReturnType<Kafka['producer']> | undefined> {
-    if (this.#producer !== undefined) return this.#producer;
-    const producer = kafka(this.#options, 'chaos-producer').producer({
-      idempotent: this.#isIdempotent,
-      maxInFlightRequests: 1,
-      allowAutoTopicCreation: false,
-      createPartitioner: Partitioners.DefaultPartitioner,
-      retry: { ...RETRY, retries: 30 },
-    });
-    try {
-      await producer.connect();
-    } catch {
-      await producer.disconnect().catch(() => undefined);
-      await pause(REJOIN_PAUSE_MS);
-      return undefined;
-    }
-    this.#producer = producer;
-    return producer;
-  }
 }
 
 /** From where on kafkajs asked for a batch; it drops what a broker gave from before that. Not among its types. */
@@ -170,14 +83,15 @@ export class GroupMember {
   }
 
   async #consume(): Promise<void> {
-    const { keys, recorder } = this.#options;
-    const consumer = kafka(this.#options, 'chaos-member').consumer({
+    const { network, keys, recorder } = this.#options;
+    const config = { clientId: `member-${this.#process}`, logLevel: logLevel.DEBUG, logCreator: endIdleFetchers };
+    // Short sessions and waits, so that a run of seconds sees rebalances.
+    const consumer = createKafka(network, config).consumer({
       groupId: this.#group,
       sessionTimeout: SESSION_TIMEOUT_MS,
       rebalanceTimeout: REBALANCE_TIMEOUT_MS,
       heartbeatInterval: 500,
       maxWaitTimeInMs: 200,
-      retry: { ...RETRY, retries: 20 },
     });
     this.#consumer = consumer;
     const ended = new Promise<void>((resolve) => {
@@ -243,7 +157,7 @@ export class GroupMember {
       if (isAnswered) recorder.client(process, 'ok', 'commit', value);
       else recorder.client(process, 'info', 'commit', value, { error: ['kafkajs', 'stopped before it committed'] });
     } catch (error) {
-      recorder.client(process, 'info', 'commit', value, { error: ['kafkajs', reasonOf(error)] });
+      recorder.client(process, 'info', 'commit', value, { error: ['kafkajs', rootCause(error)] });
       throw error;
     } finally {
       forget();

@@ -38,7 +38,7 @@ export interface CommittedRead {
 
 /** What an operation does; the shape of `value` follows from `f`. */
 export interface OperationValues {
-  /** Appends records; unique values per key. All sends of one operation are one produce request. */
+  /** Appends records; unique values per key. All sends of one operation are one produce request, or one call of kafkajs. */
   send: readonly SendMop[];
   /** Reads what follows the process' position. */
   poll: readonly PollMop[];
@@ -54,6 +54,8 @@ export interface OperationValues {
   'delete-records': OffsetsByKey;
   /** A transaction that never gets this far is not in the history: nothing of it may be read. */
   'commit-transaction': Transaction;
+  /** The values of a transaction of kafkajs. It fails if it is never asked to commit. */
+  'kafkajs-transaction': readonly number[];
   /** Reads up to the last stable offset; a compacted partition from its start. */
   'read-committed': CommittedRead;
 }
@@ -64,8 +66,12 @@ export type EventType = 'invoke' | 'ok' | 'fail' | 'info';
 export interface Attributes {
   /** [name, details …] of what went wrong. */
   readonly error?: readonly (string | number)[];
-  /** The client sends again by itself and without sequence numbers, so the record may be there twice. */
+  /** The record may be stored twice. On a completion: only because of how the send ended. */
   readonly mayDuplicate?: true;
+  /** The style of the kafkajs producer that sent it. */
+  readonly kafkajs?: string;
+  /** The partitions are not known: each record has the first key of its topic, and this maps it to the topic's number of keys. */
+  readonly keyless?: Readonly<Record<number, number>>;
   readonly acks?: number;
   /** Producer identity and number of the batch in it: a later number is appended only if all before it were, and behind them. */
   readonly sequence?: readonly [producer: string, number: number];
@@ -115,6 +121,8 @@ export const Mark = {
   finalReads: 'final-reads',
   /** Value: by group, the position that transactions had committed after everything was healed. */
   finalPositions: 'final-positions',
+  /** Value: by partition, the values of kafkajs's transactions that a read_committed consumer got in the end. */
+  committedValues: 'committed-values',
   /** What the table of an exported topic has after everything was healed; value: its rows by key, as those of a poll. */
   tableRead: 'table-read',
   /** From here on a topic may be gone; value: its keys. */

@@ -14,6 +14,10 @@ export type Operation = { [F in OperationName]: OperationOf<F> }[OperationName];
 export type SendOperation = Extract<Operation, { f: 'send' }>;
 export type PollOperation = Extract<Operation, { f: 'poll' }>;
 
+export function mayDuplicate({ invoke, completion }: SendOperation): boolean {
+  return invoke.mayDuplicate === true || completion?.mayDuplicate === true;
+}
+
 /** Key and value of each record that a send asked for. */
 export function* attempted(operation: SendOperation): Generator<{ key: number; value: number }, void, undefined> {
   for (const [, key, value] of operation.invoke.value) {

@@ -8,6 +8,7 @@ import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
 import { Mark } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
 import type { LakeServer } from '../lake/lake-server.ts';
+import type { KafkajsLoad } from '../workload/kafkajs-load.ts';
 import type { ShrinkingTopic } from '../workload/shrinking-topic.ts';
 import type { TopicChurn } from '../workload/topic-churn.ts';
 import { TRANSACTIONAL_IDS, type TransactionalTopics } from '../workload/transactional-topics.ts';
@@ -23,6 +24,7 @@ export type Role =
   | 'coordinator'
   | 'transaction-coordinator'
   | 'exporter'
+  | 'gateway'
   | 'any';
 
 export interface FaultRecord {
@@ -46,6 +48,7 @@ export interface NemesisOptions {
   readonly recorder: Recorder;
   readonly random: SeededRandom;
   readonly durationMs: number;
+  readonly kafkajs?: KafkajsLoad;
   /** What makes and deletes a topic, if the scenario has it. */
   readonly churn?: TopicChurn;
   /** What deletes records, if the scenario has it. */
@@ -84,6 +87,11 @@ export class NemesisContext {
     this.#network = network;
     this.#recorder = recorder;
     this.#deadlineMs = performance.now() + durationMs;
+  }
+
+  get kafkajs(): KafkajsLoad {
+    if (this.#options.kafkajs === undefined) throw new Error('This run has no kafkajs producers');
+    return this.#options.kafkajs;
   }
 
   get churn(): TopicChurn {
@@ -185,6 +193,12 @@ export class NemesisContext {
         return (await this.#network.coordinatorOf(GROUP))?.id;
       case 'transaction-coordinator':
         return (await this.#network.coordinatorOf(this.random.pick(TRANSACTIONAL_IDS), 1))?.id;
+      case 'gateway': {
+        const used = this.kafkajs.gatewayPorts.flatMap((port) =>
+          running.filter((id) => this.cluster.kafkaPort(id) === port),
+        );
+        return used.length === 0 ? undefined : this.random.pick(used);
+      }
       case 'exporter':
         return (await this.#network.leaderIds(TOPIC))?.get(0);
       case 'leader':

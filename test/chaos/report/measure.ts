@@ -74,7 +74,8 @@ export function measure(
     const records = [...attempted(operation)];
     if (operation.type === 'ok') {
       const { key } = records[0]!;
-      if (passing.has(key)) continue;
+      // The pauses of kafkajs are mostly its own backoff.
+      if (passing.has(key) || operation.invoke.kafkajs !== undefined) continue;
       const spans = byKey.get(key);
       const span: [number, number] = [operation.invoke.time, operation.completion.time];
       if (spans === undefined) byKey.set(key, [span]);

@@ -45,8 +45,4 @@ export class SendGenerator {
     const pauseMs = random.chance(BURST_CHANCE) ? 0 : (random.next() * 2 * meanMs) / (1 - BURST_CHANCE);
     return { values: this.#values.take(count), recordBytes, pauseMs };
   }
-
-  pick<T>(items: readonly T[]): T {
-    return this.#random.pick(items);
-  }
 }

@@ -2,7 +2,7 @@
  * The load of a run: every kind of client at once, on topics of its own, until it is told to stop. Producers of different kinds share partitions, so that each kind can disturb the others.
  */
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
-import { GroupMember, KafkajsProducer } from '../clients/kafkajs-clients.ts';
+import { GroupMember } from '../clients/kafkajs-clients.ts';
 import { Keys } from '../clients/keys.ts';
 import { type ClientNetwork, pause } from '../clients/network.ts';
 import { OffsetRegister } from '../clients/offset-register.ts';
@@ -11,6 +11,7 @@ import { EndReader, PartitionReader, readEverything } from '../clients/reader.ts
 import { SequencedProducer } from '../clients/sequenced-producer.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { SendGenerator, Values } from './generator.ts';
+import { KafkajsLoad } from './kafkajs-load.ts';
 import { ShrinkingTopic } from './shrinking-topic.ts';
 import { TopicChurn, type TopicChurnOptions } from './topic-churn.ts';
 
@@ -22,6 +23,8 @@ export interface WorkloadOptions {
   readonly partitions: number;
   /** Produce requests a second of each producer. */
   readonly stepsPerSecond: number;
+  /** Calls a second of each kafkajs producer. They have about 30 records each. */
+  readonly kafkajsSendsPerSecond: number;
   readonly requestTimeoutMs: number;
   readonly hasLargeRecords: boolean;
   /** Topic configs, e.g. min.insync.replicas. */
@@ -45,6 +48,7 @@ const STOP_TIMEOUT_MS = 12_000;
 export class Workload {
   readonly #options: WorkloadOptions;
   readonly keys = new Keys();
+  readonly kafkajs: KafkajsLoad;
   /** Of the topic that stays. */
   readonly #standing: readonly number[];
   readonly #values = new Values();
@@ -57,6 +61,14 @@ export class Workload {
   constructor(options: WorkloadOptions) {
     this.#options = options;
     this.#standing = this.keys.addTopic(TOPIC, options.partitions);
+    this.kafkajs = new KafkajsLoad({
+      ...options,
+      keys: this.keys,
+      values: this.#values,
+      random: new SeededRandom(options.seed + 1),
+      topic: { name: TOPIC, partitions: options.partitions },
+      sendsPerSecond: options.kafkajsSendsPerSecond,
+    });
   }
 
   /** Creates the topic and starts all clients. */
@@ -101,19 +113,7 @@ export class Workload {
         await pause(step.pauseMs);
       });
     });
-    for (const isIdempotent of [true, false]) {
-      const producer = new KafkajsProducer(common, isIdempotent);
-      const steps = generator();
-      this.#thread(
-        `kafkajs producer${isIdempotent ? ', idempotent' : ''}`,
-        async () => {
-          const step = steps.next();
-          await producer.send(steps.pick(this.#standing), step.values, step.recordBytes);
-          await pause(step.pauseMs);
-        },
-        () => producer.close(),
-      );
-    }
+    await this.kafkajs.start();
     this.#useRegister(common, random.fork());
     const ends = new EndReader(common);
     const endRandom = random.fork();
@@ -151,9 +151,12 @@ export class Workload {
     this.#members.forEach((member, i) => {
       this.#track(`group member ${i}`, member.stop());
     });
-    await Promise.race([Promise.all(this.#threads), pause(STOP_TIMEOUT_MS)]);
+    const [late] = await Promise.all([
+      this.kafkajs.stop(),
+      Promise.race([Promise.all(this.#threads), pause(STOP_TIMEOUT_MS)]),
+    ]);
     for (const close of this.#closers) close();
-    return [...this.#running.values()];
+    return [...this.#running.values(), ...late];
   }
 
   /** Reads everything with fresh clients; gives the keys that could not be read to their end. */
@@ -162,10 +165,9 @@ export class Workload {
     return readEverything({ network, recorder, keys: this.keys, requestTimeoutMs }, timeoutMs);
   }
 
-  #thread(name: string, step: () => Promise<void>, close?: () => Promise<void>): void {
+  #thread(name: string, step: () => Promise<void>): void {
     const run = async (): Promise<void> => {
       while (!this.#isStopped) await step();
-      await close?.();
     };
     this.#track(name, run());
   }

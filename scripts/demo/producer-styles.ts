@@ -1,0 +1,43 @@
+/** The ways in which applications use a kafkajs producer. The demo and the chaos tests run all of them side by side. */
+
+export interface ProducerStyle {
+  readonly name: string;
+  readonly isKeyed?: true;
+  readonly isIdempotent?: true;
+  readonly isCompressed?: true;
+  /** Uses sendBatch() over two topics. */
+  readonly isBatch?: true;
+  readonly isTransactional?: true;
+  /** Sends in flight at a time. 1: each is awaited. */
+  readonly lanes: number;
+}
+
+export const PRODUCER_STYLES: readonly ProducerStyle[] = [
+  { name: 'keyed-idempotent', isKeyed: true, isIdempotent: true, lanes: 1 },
+  {
+    name: 'keyed-idempotent-gzip-batch',
+    isKeyed: true,
+    isIdempotent: true,
+    isCompressed: true,
+    isBatch: true,
+    lanes: 1,
+  },
+  { name: 'keyless-idempotent', isIdempotent: true, lanes: 1 },
+  { name: 'concurrent-idempotent', isKeyed: true, isIdempotent: true, lanes: 4 },
+  { name: 'keyed-default', isKeyed: true, lanes: 1 },
+  { name: 'keyless-default-batch', isBatch: true, lanes: 1 },
+  { name: 'transactional', isKeyed: true, isIdempotent: true, isTransactional: true, lanes: 1 },
+];
+
+/** Whether its acknowledged records are stored exactly once and in order. Those of other styles may be duplicated. */
+export function isExactlyOnce({ isKeyed, isIdempotent, lanes }: ProducerStyle): boolean {
+  return isKeyed === true && isIdempotent === true && lanes === 1;
+}
+
+/**
+ * 1, 61 and a random count in turn. A count that the number of partitions divides would give a retry of keyless records
+ * the same partitions again, and hide what happens when it gets others. `random` lies in [0, 1).
+ */
+export function recordsInSend(turn: number, random: number): number {
+  return [1, 61, 2 + Math.floor(random * 70)][turn % 3]!;
+}
