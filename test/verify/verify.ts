@@ -78,6 +78,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
       pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
     },
   },
+  /** A minute. */
+  nestjs: {
+    tests: ['nestjs.verify.ts'],
+    programs: { 'nestjs-modules': 'test/verify/nestjs/install.sh' },
+  },
   /** Two minutes. Wants micromamba, openssl and systemd's tools. */
   deployment: {
     tests: ['deployment.verify.ts'],
