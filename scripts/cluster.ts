@@ -108,14 +108,11 @@ program
 
 /** The demo is a program of its own: it drives cluster.sh like a user. */
 function demo(args: readonly string[]): Promise<void> {
-  // kafkajs sets a negative timeout, about which Node 23 and later warn.
-  const child = spawn(
-    process.execPath,
-    ['--disable-warning=TimeoutNegativeWarning', join(REPOSITORY, 'dist', 'scripts', 'demo', 'demo.js'), ...args],
-    {
-      stdio: 'inherit',
-    },
-  );
+  // kafkajs sets a negative timeout, and adds a listener to a dead socket at each retry. Node warns about both.
+  const quiet = ['TimeoutNegativeWarning', 'MaxListenersExceededWarning'].map((name) => `--disable-warning=${name}`);
+  const child = spawn(process.execPath, [...quiet, join(REPOSITORY, 'dist', 'scripts', 'demo', 'demo.js'), ...args], {
+    stdio: 'inherit',
+  });
   // Ctrl-C reaches the child too; it cleans up and decides the exit code.
   process.on('SIGINT', () => {});
   return new Promise((resolve, reject) => {
