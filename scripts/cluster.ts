@@ -108,7 +108,9 @@ program
 
 /** The demo is a program of its own: it drives cluster.sh like a user. */
 function demo(args: readonly string[]): Promise<void> {
-  const child = spawn(process.execPath, [join(REPOSITORY, 'dist', 'scripts', 'demo', 'demo.js'), ...args], {
+  // kafkajs sets a negative timeout, and adds a listener to a dead socket at each retry. Node warns about both.
+  const quiet = ['TimeoutNegativeWarning', 'MaxListenersExceededWarning'].map((name) => `--disable-warning=${name}`);
+  const child = spawn(process.execPath, [...quiet, join(REPOSITORY, 'dist', 'scripts', 'demo', 'demo.js'), ...args], {
     stdio: 'inherit',
   });
   // Ctrl-C reaches the child too; it cleans up and decides the exit code.
