@@ -43,6 +43,15 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     replace: 'const hasDigests = false;',
   },
   {
+    name: 'delayed-copy-stored',
+    bug: 'A late copy of a batch that is no longer among the last five is stored again, after newer ones',
+    harness: 'story',
+    story: 'rememberedDigests',
+    file: PRODUCER_STATES,
+    find: 'return mayBeDelayed && !mayRewind ? OUT_OF_ORDER : APPEND;',
+    replace: 'return APPEND;',
+  },
+  {
     name: 'one-true-leader',
     bug: 'Metadata names the true leader of one partition, so a send is two requests and its retry skips one',
     harness: 'kafkajs',
@@ -87,7 +96,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
   {
     name: 'everybody-is-kafkajs',
     bug: 'The fingerprint ignores ApiVersions, so librdkafka gets a gateway and no error 45',
-    harness: 'kafkajs',
+    harness: 'story',
+    story: 'otherClients',
     file: FINGERPRINT,
     find: 'apiVersionsVersion === VERSIONS[ApiKey.ApiVersions] && ',
     replace: '',
@@ -132,10 +142,23 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     name: 'gateways-never-greet',
     bug: 'Gateways whose links were up before they started never exchange a status, and forward nothing',
     harness: 'story',
-    story: 'otherClients',
+    story: 'guardedGateway',
     file: 'src/broker/gateway/peer-calls.ts',
     find: 'of channel.linkedPeers())',
     replace: 'of [])',
+  },
+  {
+    name: 'unacknowledged-flood',
+    bug: 'A gateway frees the budget of a Produce with acks 0 before it has forwarded the records',
+    harness: 'story',
+    story: 'frozenLeader',
+    file: 'src/broker/gateway/forwarded-produce.ts',
+    find: '    const lane = this.#around.laneOf(groupId);',
+    replace: `    if (this.#options.acks === 0) {
+      done(failedProduce(ErrorCode.NONE));
+      done = () => undefined;
+    }
+    const lane = this.#around.laneOf(groupId);`,
   },
   {
     name: 'forwarded-bytes-kept',

@@ -265,6 +265,17 @@ export class StoryCluster {
     return some.find((node) => this.replicaOf(node, topic)?.isReady === true);
   }
 
+  /** Resolves when `node` leads the first partition. */
+  async moveLeader(topic: string, node: SimulatedNode): Promise<void> {
+    const handOver = async (): Promise<true | undefined> => {
+      const leader = this.leaderOf(topic);
+      if (leader === node) return true;
+      if (leader !== undefined) await this.replicaOf(leader, topic)!.transferLeadership(brokerId(node.brokerId));
+      return undefined;
+    };
+    await this.retry(handOver, FORM_MS, `Broker ${node.brokerId} does not become the leader of ${topic}`);
+  }
+
   /** Both ways. Clients reach it still. */
   isolate(node: SimulatedNode): void {
     for (const other of this.nodes) if (other !== node) this.cut(node, other);

@@ -1,36 +1,39 @@
-/** A default producer has many sends in flight on one connection while their leader changes. They keep their order. */
+/** A default producer has many sends in flight on one connection while forwarding fails. They keep their order. */
+import { brokerId } from '../../../../src/std/brands.ts';
+import type { SimulatedNode } from '../../cluster/simulated-node.ts';
 import { StoryCluster } from '../story-cluster.ts';
-import { EXACTLY_ONCE, judgeKafkajs, STEP_MS, sendsResolve, startKafkajs } from './kafkajs-stage.ts';
+import { EXACTLY_ONCE, judgeKafkajs, sendsResolve, startKafkajs } from './kafkajs-stage.ts';
 
-const CHANGES = 4;
+const FAULTS = ['holdLink', 'breakLink', 'breakLink', 'freeze'] as const;
 const CONCURRENCY = 32;
+/** Shorter than it takes brokers to miss each other. */
+const HOLD_MS = 150;
 
 export async function pipelinedSends(seed: number): Promise<void> {
-  const cluster = new StoryCluster(seed);
+  const cluster = new StoryCluster(seed, undefined, { 'auto.leader.rebalance.enable': 'false' });
   const { random, nodes, network, time } = cluster;
   const sender = { ...EXACTLY_ONCE, kind: 'default', count: 1, concurrency: CONCURRENCY } as const;
   const workload = await startKafkajs(cluster, 3, { senders: [sender], partitions: 1, paceMs: 10 });
   const topic = workload.topics[0]!;
-  for (let change = 0; change < CHANGES; change++) {
-    await sendsResolve(cluster, workload, CONCURRENCY / 2);
-    await cluster.until(() => cluster.leaderOf(topic) !== undefined, STEP_MS, 'There is no leader');
-    const leader = cluster.leaderOf(topic)!;
+  for (const fault of random.shuffle(FAULTS)) {
     const gateway = nodes[workload.applications[0]!.gatewayId! - 1]!;
-    // The gateway hears of the new leader while the old one still owes it responses, or the link to it breaks.
-    const fault = leader === gateway ? 'handOver' : random.pick(['handOver', 'freeze', 'breakLink']);
-    if (fault === 'handOver') {
-      leader.slowDiskMs = random.pick([0, 30]);
-      await cluster.settle(cluster.replicaOf(leader, topic)!.transferLeadership(), STEP_MS, 'A transfer does not end');
-    } else if (fault === 'freeze') {
-      leader.pause();
-    } else {
-      leader.slowDiskMs = 30;
-      network.breakLink(leader.driver!.brokerId, gateway.driver!.brokerId);
+    const [leader, heir] = random.shuffle(nodes.filter((node) => node !== gateway)) as [SimulatedNode, SimulatedNode];
+    await cluster.moveLeader(topic, leader);
+    await sendsResolve(cluster, workload, CONCURRENCY / 2);
+    if (fault === 'freeze') leader.pause();
+    else network.block(brokerId(gateway.brokerId), brokerId(leader.brokerId));
+    await time.runFor(HOLD_MS / 3);
+    if (fault === 'holdLink') {
+      // New sends could go to the heir while older ones are still on their way to the old leader.
+      await cluster.moveLeader(topic, heir);
+      await time.runFor(HOLD_MS);
+    } else if (fault === 'breakLink') {
+      // New sends could go on the new link while older ones wait for their retry.
+      network.breakLink(brokerId(gateway.brokerId), brokerId(leader.brokerId));
     }
+    network.heal();
     await sendsResolve(cluster, workload, CONCURRENCY);
-    leader.slowDiskMs = 0;
     leader.resume();
-    await time.runFor(random.below(200));
   }
   await judgeKafkajs(cluster, workload);
 }

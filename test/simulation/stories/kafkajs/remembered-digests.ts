@@ -4,7 +4,6 @@
  */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import type { BatchOptions } from '../../../../src/kafka-protocol/records.ts';
-import { brokerId } from '../../../../src/std/brands.ts';
 import { MapObjectStore } from '../../../fakes/map-object-store.ts';
 import { writeBackup } from '../../../support/write-backup.ts';
 import { imageOf } from '../../cluster/node-image.ts';
@@ -18,6 +17,7 @@ const TOPIC = 'digests';
 /** Together more than a WAL holds. */
 const FILLERS = 40;
 const FILLER_BYTES = 50_000;
+const REMEMBERED_BATCHES = 5;
 const SETTLED_MS = 1_500;
 const PROPERTIES = { 'auto.leader.rebalance.enable': 'false', 'replica.lag.time.max.ms': '1000' };
 
@@ -31,6 +31,7 @@ export async function rememberedDigests(seed: number): Promise<void> {
   await cluster.form();
   await cluster.createTopic(TOPIC);
   await sameBytesLater(cluster);
+  await delayedCopy(cluster);
   await afterCheckpoint(cluster);
   await afterSnapshotTransfer(cluster);
   await afterRestore(cluster, new StoryCluster(seed + 1, undefined, PROPERTIES));
@@ -44,6 +45,18 @@ async function sameBytesLater(cluster: StoryCluster): Promise<void> {
     const { baseOffset } = await client.produce(TOPIC, value, { ...producer, baseSequence });
     if (baseOffset !== baseSequence) throw new Violation(`Record ${baseSequence} of on, off, on is at ${baseOffset}`);
   }
+}
+
+/** An old request arrives when its digest is forgotten. */
+async function delayedCopy(cluster: StoryCluster): Promise<void> {
+  const { batch } = await writeOriginal(cluster);
+  const client = await clientOf(cluster);
+  for (let baseSequence = 1; baseSequence <= REMEMBERED_BATCHES; baseSequence++) {
+    expectCode('A later batch', await client.produce(TOPIC, 'later', { ...batch, baseSequence }), ErrorCode.NONE);
+  }
+  const before = await client.listEnd(TOPIC);
+  await client.produce(TOPIC, 'original', batch);
+  if ((await client.listEnd(TOPIC)).offset !== before.offset) throw new Violation('A delayed copy is stored again');
 }
 
 async function afterCheckpoint(cluster: StoryCluster): Promise<void> {
@@ -61,13 +74,7 @@ async function afterSnapshotTransfer(cluster: StoryCluster): Promise<void> {
   await fill(cluster);
   away.start();
   await cluster.until(() => (away.driver?.metrics.catchUpsInstalled ?? 0) > 0, STEP_MS, 'No snapshot is transferred');
-  const handOver = async (): Promise<true | undefined> => {
-    const leader = cluster.leaderOf(TOPIC);
-    if (leader === away) return true;
-    if (leader !== undefined) await cluster.replicaOf(leader, TOPIC)!.transferLeadership(brokerId(away.brokerId));
-    return undefined;
-  };
-  await cluster.retry(handOver, STEP_MS, 'The replica that got the snapshot does not lead');
+  await cluster.moveLeader(TOPIC, away);
   await expectRemembered(cluster, original, 'a snapshot transfer');
 }
 

@@ -34,7 +34,7 @@ export async function returningGateway(seed: number): Promise<void> {
   gateway.resume();
   network.heal();
   // The client's bytes come before or after the gateway has found its peers.
-  await time.runFor(random.pick([0, 2_000, 2_000]));
+  await time.runFor(seed % 4 === 2 ? 0 : 2_000);
   clients.heal();
   await time.runFor(AFTERWARDS_MS);
   await judgeKafkajs(cluster, workload);
