@@ -10,6 +10,8 @@ import type { Promises, SendLedger, Transaction } from './send-ledger.ts';
 
 const KEYS = 24;
 const ABORTS = 0.25;
+/** A sender slows down after so many, or a run that waits long for something else would cost minutes. */
+const BRISK_SENDS = 100;
 const NAP_MS = 2_000;
 
 export interface ApplicationOptions {
@@ -135,9 +137,10 @@ export class Application {
 
   /** In steps, so that a sender wakes up when a calm stretch ends. */
   async #pace(factor = 1): Promise<void> {
-    const { paceMs, tempo } = this.options;
+    const { paceMs, tempo, plan } = this.options;
     const { time, random } = this.view.process.options;
-    const [beganMs, pauseMs] = [time.now, 2 * random.next() * paceMs * factor];
+    const slowdown = 1 + ((this.resolvedSends + this.failedSends) / (BRISK_SENDS * plan.concurrency)) ** 2;
+    const [beganMs, pauseMs] = [time.now, 2 * random.next() * paceMs * factor * slowdown];
     for (let leftMs = Number.POSITIVE_INFINITY; leftMs > NAP_MS && this.#isActive; ) {
       leftMs = Math.max(0, beganMs + pauseMs * tempo.scale - time.now);
       await new Promise<void>((resolve) => time.after(Math.min(leftMs, NAP_MS), () => resolve()));

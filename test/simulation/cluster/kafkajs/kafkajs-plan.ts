@@ -30,7 +30,7 @@ export interface KafkajsPlan {
   readonly turnsSwitch: boolean;
 }
 
-const SHARE = 0.45;
+const SHARE = 0.37;
 /** Dense runs last seconds, in which the default settings reach few retries and no timeout. */
 const SETTINGS: readonly ClientSettings[] = [
   DEFAULT_SETTINGS,

@@ -40,8 +40,6 @@ export class KafkajsWorkload {
   readonly ledger = new SendLedger();
   readonly topics: readonly string[];
   readonly applications: Application[] = [];
-  /** Turned off for what must not be disturbed. */
-  losesResponses = true;
   readonly #options: KafkajsWorkloadOptions;
   readonly #random: SeededRandom;
   readonly #admin: VirtualClient;
@@ -83,7 +81,6 @@ export class KafkajsWorkload {
   /** Once the faults are healed. Resolves when all clients have ended and no transaction is open. */
   async stop(): Promise<void> {
     this.#isActive = false;
-    this.losesResponses = false;
     for (const application of this.applications) application.stop();
     const exit = (): void => {
       for (const process of this.#processes.splice(0)) process.exit();
@@ -106,7 +103,7 @@ export class KafkajsWorkload {
     for (const readsCommitted of [true, false]) {
       await this.#insist('last-consumer', async (view) => {
         const consumer = this.#newConsumer(view, readsCommitted);
-        while (!consumer.isAtEnd) await consumer.poll(RETRY_MS, 200_000).catch(asFailure).then(this.#rest(view));
+        while (!consumer.isAtEnd) await consumer.poll(RETRY_MS, 200_000);
       });
     }
     this.ledger.judge();
@@ -119,8 +116,7 @@ export class KafkajsWorkload {
     }
   }
 
-  /** A client in a process of its own. */
-  newView(clientId: string, own: Partial<ClientOptions> = {}, isProducer = true): ClusterView {
+  #newView(clientId: string, own: Partial<ClientOptions>): ClusterView {
     const { client, plan, nodes, mayLackGateway } = this.#options;
     const random = this.#random.fork();
     const process = new ClientProcess({
@@ -133,7 +129,7 @@ export class KafkajsWorkload {
       address: `host-${plan.seed}`,
       settings: DEFAULT_SETTINGS,
       losesResponse: () => {
-        const isLost = this.losesResponses && random.chance(plan.lostResponses);
+        const isLost = this.#isActive && random.chance(plan.lostResponses);
         if (isLost) this.#counts.lostResponses++;
         return isLost;
       },
@@ -145,7 +141,7 @@ export class KafkajsWorkload {
       const wasOn = mayLackGateway || plan.turnsSwitch ? watchPromise(node, clientId) : () => true;
       return (leaders) => {
         const isPromised = wasOn();
-        if (isPromised && isProducer) expectOneLeader(node, leaders);
+        if (isPromised) expectOneLeader(node, leaders);
         return isPromised;
       };
     });
@@ -183,7 +179,7 @@ export class KafkajsWorkload {
       paceMs: this.#options.plan.paceMs,
       tempo: client.tempo,
       newView: () =>
-        this.newView(name, { settings: plan.settings, ...(!plan.hasOneAddress && { address: undefined }) }),
+        this.#newView(name, { settings: plan.settings, ...(!plan.hasOneAddress && { address: undefined }) }),
       log,
     });
     this.applications.push(application);
@@ -200,7 +196,7 @@ export class KafkajsWorkload {
 
   async #consume(name: string, readsCommitted: boolean): Promise<void> {
     const { tempo } = this.#options.client;
-    const view = this.newView(name, { settings: this.#random.pick([DEFAULT_SETTINGS, BRISK]) }, false);
+    const view = this.#newView(name, { settings: this.#random.pick([DEFAULT_SETTINGS, BRISK]) });
     const { random } = view.process.options;
     let consumer = this.#newConsumer(view, readsCommitted);
     while (this.#isActive) {
@@ -225,16 +221,12 @@ export class KafkajsWorkload {
   /** Each attempt comes from other addresses, as a broker that stays unreachable may be the gateway of some. */
   async #insist(clientId: string, attempt: (view: ClusterView) => Promise<unknown>): Promise<void> {
     for (let isDone = false; !isDone; ) {
-      const view = this.newView(clientId, { settings: BRISK, address: undefined }, clientId !== 'last-consumer');
+      const view = this.#newView(clientId, { settings: BRISK, address: undefined });
       const outcome = await attempt(view).then(() => undefined, asFailure);
       view.process.exit();
       isDone = outcome === undefined;
       if (!isDone) await this.#admin.sleep(RETRY_MS);
     }
-  }
-
-  #rest(view: ClusterView): (failure: unknown) => Promise<void> {
-    return (failure) => view.process.sleep(failure === undefined ? 0 : RETRY_MS);
   }
 
   async #sendEverywhere(view: ClusterView): Promise<void> {

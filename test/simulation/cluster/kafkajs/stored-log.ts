@@ -3,6 +3,9 @@ import { isAbortMarker } from '../../../../src/broker/partition/transactions/con
 import { RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../../../src/kafka-protocol/records.ts';
 
+const SPACE = 0x20;
+const ZERO = 0x30;
+
 export interface ReadRecord {
   readonly offset: number;
   readonly id: number;
@@ -56,10 +59,16 @@ export class StoredLog {
 }
 
 export function recordsOf(batch: RecordBatch): ReadRecord[] {
-  const numberOf = (bytes: Uint8Array): number => Number.parseInt(String.fromCharCode(...bytes.subarray(0, 12)), 10);
   return readRecords(batch).map(({ offset, key, value }) => ({
     offset,
     id: numberOf(value!),
     key: key === null ? undefined : numberOf(key),
   }));
+}
+
+/** The decimal number that the bytes begin with. */
+function numberOf(bytes: Uint8Array): number {
+  let number = 0;
+  for (let at = 0; at < bytes.length && bytes[at] !== SPACE; at++) number = 10 * number + bytes[at]! - ZERO;
+  return number;
 }
