@@ -1,0 +1,22 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { EXEMPT_CLIENT_IDS, isExemptClient } from './gateway-properties.ts';
+
+const inFile = (...patterns: string[]) => ({ [EXEMPT_CLIENT_IDS]: patterns });
+
+test('a star stands for any characters, and nothing else is special', () => {
+  const text = (unit: string) => fc.string({ unit: fc.constantFrom(...unit), maxLength: 6 });
+  fc.assert(
+    fc.property(text('ab.*'), text('ab.'), (pattern, clientId) => {
+      const expected = new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '.*')}$`).test(clientId);
+      expect(isExemptClient(clientId, undefined, inFile(pattern))).toBe(expected);
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
+test('a value set at run time replaces that of the file, even if it is empty', () => {
+  const atRunTime = (value: string) => new Map([[EXEMPT_CLIENT_IDS, value]]);
+  expect(isExemptClient('ui', atRunTime('tools-*, ui'), inFile())).toBe(true);
+  expect(isExemptClient('', atRunTime(''), inFile('*'))).toBe(false);
+});
