@@ -42,14 +42,14 @@ export class GatewayChoice {
   review(): void {
     const { cluster, peers, clock } = this.#options;
     const { reach } = peers;
-    const isWorse = this.#isCutOff || cluster.liveBrokers().some((broker) => peers.reachOf(broker) > reach);
+    const isWorse = this.isCutOff || cluster.liveBrokers().some((broker) => peers.reachOf(broker) > reach);
     this.#worseSinceMs = isWorse ? (this.#worseSinceMs ?? clock.monotonicMs()) : undefined;
   }
 
   /** The response with one broker as the leader of every partition; undefined if no broker can be named. */
   nameGateway(response: MetadataResponse, asker: Asker): MetadataResponse | undefined {
     const lacksLeader = response.topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId === -1));
-    if (lacksLeader && this.#isCutOff) return this.#nameUnreachable(response, asker);
+    if (lacksLeader && this.isCutOff) return this.#nameUnreachable(response, asker);
     const listed = response.brokers.map(({ nodeId }) => brokerId(nodeId));
     const reachMax = Math.max(...listed.map((broker) => this.#reachOf(broker)));
     const gateway = rendezvous(
@@ -59,7 +59,8 @@ export class GatewayChoice {
     return gateway === undefined ? undefined : withLeader(response, gateway);
   }
 
-  get #isCutOff(): boolean {
+  /** Whether this broker has lost the majority of its cluster. */
+  get isCutOff(): boolean {
     const { cluster } = this.#options;
     return cluster.controllerId === undefined && cluster.liveBrokers().length * 2 <= cluster.image.brokers.size;
   }

@@ -63,7 +63,11 @@ export class Gateway {
     const peers = new PeerCalls({ channel, groups, services: served });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     this.#parts = { ...services, random, channel, peers, choice, metrics };
-    this.#pauses = new PauseWatch(clock, Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS));
+    this.#pauses = new PauseWatch(
+      clock,
+      Math.max(config['raft.liveness.timeout.ms'], 2 * TICK_MS),
+      () => choice.isCutOff,
+    );
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
     this.#rejoins = new RejoinPrompt(clock);
     this.handlers = [
@@ -95,7 +99,7 @@ export class Gateway {
   }
 
   #tick(): void {
-    this.#pauses.check();
+    this.#pauses.review();
     this.#parts.choice.review();
     this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
   }

@@ -6,30 +6,44 @@ const ACCEPT_MS = 500;
 const READ_MS = 5_000;
 
 /**
- * Notices that this process stood still. Its clients may have sent their requests through another gateway meanwhile,
- * followed by newer ones, so the copies that are still here must not be written.
+ * Notices that this process stood still or was cut off. Its clients may have sent their requests through another
+ * gateway meanwhile, followed by newer ones, so the copies that are still here or on their way must not be written.
  */
 export class PauseWatch {
   readonly #clock: Clock;
   readonly #pauseMs: number;
+  readonly #isCutOff: () => boolean;
+  #wasCutOff = false;
+  #rejoinedMs = Number.NEGATIVE_INFINITY;
   #checkedMs = Number.POSITIVE_INFINITY;
   #resumedMs = Number.NEGATIVE_INFINITY;
 
-  /** {@link check} must be called more often than every `pauseMs`. */
-  constructor(clock: Clock, pauseMs: number) {
+  /** {@link review} must be called more often than every `pauseMs`. */
+  constructor(clock: Clock, pauseMs: number, isCutOff: () => boolean) {
     this.#clock = clock;
     this.#pauseMs = pauseMs;
+    this.#isCutOff = isCutOff;
   }
 
-  check(): void {
+  review(): void {
+    this.#check();
+    this.#wasCutOff = this.#isCutOff();
+  }
+
+  #check(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#checkedMs > this.#pauseMs) this.#resumedMs = nowMs;
     this.#checkedMs = nowMs;
+    if (!this.#wasCutOff || this.#isCutOff()) return;
+    this.#wasCutOff = false;
+    this.#rejoinedMs = nowMs;
   }
 
   /** Whether a request may have been sent before the end of a pause. */
   mayPredatePause(connectionOpenedMs: number, requestArrivedMs: number): boolean {
-    this.check();
+    this.#check();
+    // TCP may retransmit minutes after a network has healed, so no time of arrival clears such a connection.
+    if (connectionOpenedMs < this.#rejoinedMs) return true;
     return connectionOpenedMs < this.#resumedMs + ACCEPT_MS && requestArrivedMs < this.#resumedMs + READ_MS;
   }
 }
