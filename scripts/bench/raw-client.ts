@@ -4,6 +4,7 @@
  */
 import { createSecureContext } from 'node:tls';
 import { Connection } from '../../src/client/connection.ts';
+import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
 import { createTopicsApi } from '../../src/kafka-protocol/messages/create-topics.ts';
 import { deleteTopicsApi } from '../../src/kafka-protocol/messages/delete-topics.ts';
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
@@ -32,7 +33,15 @@ export function speakTls(ca: string): void {
   tls = { secureContext: createSecureContext({ ca, ecdhCurve: 'X25519:P-256:P-384' }) };
 }
 
+/** Sends ApiVersions v0 ahead of the first request. Without it a broker takes the client for kafkajs. */
 export async function openConnection(endpoint: Endpoint, timeoutMs = CONNECT_TIMEOUT_MS): Promise<Connection> {
+  const connection = await openBareConnection(endpoint, timeoutMs);
+  // If the connection fails, the next request reports it.
+  connection.request(apiVersionsApi, 0, {}).catch(() => undefined);
+  return connection;
+}
+
+export async function openBareConnection(endpoint: Endpoint, timeoutMs = CONNECT_TIMEOUT_MS): Promise<Connection> {
   const socket = await connectSocket(endpoint, timeoutMs, tls);
   return new Connection(socket, { timers: nodeTimers, clientId: CLIENT_ID });
 }

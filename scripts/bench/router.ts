@@ -6,7 +6,6 @@ import { expectNone, RequestError } from '../../src/client/request-error.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../src/kafka-protocol/api.ts';
 import { ErrorCode, isRetriable } from '../../src/kafka-protocol/error-codes.ts';
 import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
-import { greeted } from './greeted.ts';
 import { type Endpoint, openConnection, RETRY_BACKOFF_MS, requestLeaders } from './raw-client.ts';
 
 /** The leader of a partition, or the coordinator of a group (key type 0) or of a transactional id (1). */
@@ -51,7 +50,7 @@ export class Router {
       try {
         if (!this.#routes.has(name)) {
           const broker = await this.#find(addressee);
-          this.#routes.set(name, { broker, connection: greeted(await openConnection(broker, requestTimeoutMs)) });
+          this.#routes.set(name, { broker, connection: await openConnection(broker, requestTimeoutMs) });
         }
         const { broker, connection } = this.#routes.get(name)!;
         onRequest?.(api, broker);

@@ -1,7 +1,7 @@
 /** kafkajs through its gateway on five brokers, where a gateway has no replica of some partitions. */
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openConnection } from '../../scripts/bench/raw-client.ts';
+import { openBareConnection } from '../../scripts/bench/raw-client.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
@@ -47,7 +47,7 @@ async function createTopic(numPartitions = PARTITIONS, configs: Record<string, s
 
 /** A connection that begins as that of the named client does. */
 async function connectionOf(client: 'kafkajs' | 'java' | 'kafka-go', broker: number) {
-  const connection = await openConnection({ host: '127.0.0.1', port: cluster.kafkaPort(broker) });
+  const connection = await openBareConnection({ host: '127.0.0.1', port: cluster.kafkaPort(broker) });
   onTestFinished(() => connection.close());
   const software = client === 'java' ? { clientSoftwareName: 'java', clientSoftwareVersion: '4.0' } : {};
   await connection.request(apiVersionsApi, { kafkajs: 2, java: 3, 'kafka-go': 0 }[client], software);

@@ -1,6 +1,6 @@
 /** What is written into the data that later versions must open, and how a broker's whole content is read back. */
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
-import { openConnection } from '../../scripts/bench/raw-client.ts';
+import { openBareConnection } from '../../scripts/bench/raw-client.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../src/kafka-protocol/api.ts';
 import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { initProducerIdApi } from '../../src/kafka-protocol/messages/init-producer-id.ts';
@@ -120,12 +120,13 @@ async function send(kafka: Kafka, topic: string, from: number, to: number): Prom
   await producer.disconnect();
 }
 
-async function sendIdempotent(port: number, topic: string): Promise<SentBatch> {
+/** A batch with leader epoch 0 counts as one of kafkajs. */
+export async function sendIdempotent(port: number, topic: string, leaderEpoch = -1): Promise<SentBatch> {
   const request = { transactionalId: null, transactionTimeoutMs: 60_000 };
   const { producerId, producerEpoch } = await ask(port, initProducerIdApi, 1, request);
   const value = Buffer.from('once');
   const records = [{ timestamp: 1_765_000_100_000, key: null, value, headers: [] }];
-  const bytes = encodeRecordBatch(records, { producerId, producerEpoch, baseSequence: 0 });
+  const bytes = encodeRecordBatch(records, { producerId, producerEpoch, baseSequence: 0, leaderEpoch });
   const batch = Buffer.from(bytes).toString('base64');
   return { topic, batch, offset: await sendBatch(port, { topic, batch }) };
 }
@@ -150,7 +151,7 @@ export async function ask<A extends AnyApi>(
   version: number,
   body: EncodableRequestOf<A>,
 ): Promise<DecodedResponseOf<A>> {
-  const connection = await openConnection({ host: '127.0.0.1', port });
+  const connection = await openBareConnection({ host: '127.0.0.1', port });
   try {
     return await connection.request(api, version, body);
   } finally {

@@ -9,7 +9,7 @@ import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messag
 import { ask } from './known-data.ts';
 
 /** Feature levels from which on there are these. */
-export const SINCE = { bucket: 5, security: 6, compaction: 6, transactions: 8 };
+export const SINCE = { bucket: 5, security: 6, compaction: 6, transactions: 8, digests: 9 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -12,7 +12,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { packDirectory } from './data-archive.ts';
-import { readData, writeFirst, writeLast } from './known-data.ts';
+import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
 import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
@@ -82,14 +82,22 @@ async function end(broker: ChildProcess, signal: NodeJS.Signals): Promise<void> 
   await ended;
 }
 
+/** Once for the checkpoint and once for the WAL. */
+const digested: SentBatch[] = [];
+async function sendDigested(): Promise<void> {
+  if (level >= SINCE.digests) digested.push(await sendIdempotent(PORT, 'zstd', 0));
+}
+
 const first = await start();
 const sent = await writeFirst(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'first' });
+await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
 await end(first, 'SIGTERM');
 const second = await start();
 await writeLast(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'last' });
+await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
 const backUp = [join(build, 'dist', 'src', 'flotilla.cjs'), 'backup', 'now', '--bootstrap-server', `127.0.0.1:${PORT}`];
 if (level >= SINCE.bucket) execFileSync(process.execPath, backUp);
@@ -105,5 +113,5 @@ const data = await readData(kafka);
 const security = level >= SINCE.security ? await readSecurity(PORT) : undefined;
 await end(third, 'SIGKILL');
 // A record a line.
-writeFileSync(`${name}.json`, `${JSON.stringify({ sent, data, security }).replaceAll('],["', '],\n["')}\n`);
+writeFileSync(`${name}.json`, `${JSON.stringify({ sent, digested, data, security }).replaceAll('],["', '],\n["')}\n`);
 rmSync(directory, { recursive: true });

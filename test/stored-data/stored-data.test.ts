@@ -33,8 +33,14 @@ function comparable({ topics: { transactions, ...topics }, ...rest }: KnownData)
 
 describe.each(levels)('version %i', (level) => {
   const stored = (ending: string): Buffer => readFileSync(`${HERE}version-${level}.${ending}`);
-  const { sent, data, security } = JSON.parse(`${stored('json')}`) as {
+  const {
+    sent,
+    digested = [],
+    data,
+    security,
+  } = JSON.parse(`${stored('json')}`) as {
     sent: SentBatch;
+    digested?: SentBatch[];
     data: KnownData;
     security?: string[];
   };
@@ -59,6 +65,8 @@ describe.each(levels)('version %i', (level) => {
   async function expectEverything(cluster: TestCluster): Promise<void> {
     expect(comparable(await readData(clientOf(cluster)))).toEqual(comparable(data));
     expect(cluster.failures).toEqual([]);
+    // Without its digest, the retry of a kafkajs batch would be stored again.
+    for (const batch of digested) expect(await sendBatch(cluster.kafkaPort(1), batch)).toBe(batch.offset);
     if (security === undefined) return;
     expect(await readSecurity(cluster.kafkaPort(1))).toEqual(security);
     const user = new kafkajs.Kafka({ brokers: cluster.externalBootstrap, sasl: USER, logLevel }).admin();

@@ -3,7 +3,7 @@ import type { Connection } from '../../../src/client/connection.ts';
 import { apiVersionsApi } from '../../../src/kafka-protocol/messages/api-versions.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { usageBetween } from '../machine.ts';
-import { openConnection, RETRY_BACKOFF_MS } from '../raw-client.ts';
+import { openBareConnection, RETRY_BACKOFF_MS } from '../raw-client.ts';
 import { type Context, type Outcome, sleep, type Workload } from '../workload.ts';
 import { milliseconds, residentMemory } from './figures.ts';
 
@@ -18,7 +18,7 @@ async function run(context: Context, count: number): Promise<Outcome> {
   const connect = async (client: number): Promise<Connection> => {
     for (;;) {
       try {
-        const connection = await openConnection(endpoints[client % endpoints.length]!, SETUP_TIMEOUT_MS);
+        const connection = await openBareConnection(endpoints[client % endpoints.length]!, SETUP_TIMEOUT_MS);
         await connection.request(apiVersionsApi, 0, {});
         return connection;
       } catch {
@@ -48,7 +48,7 @@ async function run(context: Context, count: number): Promise<Outcome> {
 
 /** By partition. */
 async function epochsOf(context: Context, topic: string): Promise<number[]> {
-  const connection = await openConnection(context.system.endpoints[0]!);
+  const connection = await openBareConnection(context.system.endpoints[0]!);
   const { topics } = await connection.request(metadataApi, 8, { topics: [{ name: topic }] });
   connection.close();
   const partitions = [...topics[0]!.partitions].sort((a, b) => a.partitionIndex - b.partitionIndex);

@@ -10,10 +10,11 @@ import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.t
 import { failedProduce, type ProduceRoute } from '../handlers/produce.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { BatchContent } from '../partition/batch-content.ts';
+import { BATCH_HEADER_BYTES, storedProducerId } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
 import { appendForwarded, readResults, writeBatches } from './forwarded-batches.ts';
 import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS, reachableLeader } from './gateway-parts.ts';
-import { isIdempotentKafkajsBatch } from './kafkajs-fingerprint.ts';
+import { isKafkajsBatch } from './kafkajs-fingerprint.ts';
 import type { PartitionLane } from './partition-lane.ts';
 import type { CallControl, CallOutcome } from './peer-calls.ts';
 
@@ -41,6 +42,8 @@ interface Batch {
   readonly groupId: GroupId;
   readonly records: Uint8Array;
   readonly content: BatchContent | undefined;
+  /** A retry may store it twice. Clients other than kafkajs decide that for themselves, as they do without a gateway. */
+  readonly mayRetry: boolean;
   readonly lane: PartitionLane;
   readonly done: (result: ProduceResult) => void;
   state: 'waiting' | 'sent' | 'answered';
@@ -91,14 +94,16 @@ export class ForwardedProduce implements ProduceRoute {
   add(topic: TopicImage, { groupId }: PartitionPlacement, records: Uint8Array, done: Batch['done']): void {
     if (records.length > BATCH_BYTES_MAX) return done(failedProduce(ErrorCode.MESSAGE_TOO_LARGE));
     const lane = this.#around.laneOf(groupId);
-    const content = isIdempotentKafkajsBatch(records, this.#context)
-      ? lane.witness.contentOf(records, this.arrivedMs, this.#parts.random)
-      : undefined;
+    const isIdempotent = records.length >= BATCH_HEADER_BYTES && storedProducerId(records, 0) >= 0;
+    const isFromKafkajs = isKafkajsBatch(records, this.#context);
+    const content =
+      isFromKafkajs && isIdempotent ? lane.witness.contentOf(records, this.arrivedMs, this.#parts.random) : undefined;
     this.#batches.push({
       topicId: topic.topicId,
       groupId,
       records,
       content,
+      mayRetry: isFromKafkajs || isIdempotent,
       lane,
       done,
       state: 'waiting',
@@ -210,7 +215,8 @@ export class ForwardedProduce implements ProduceRoute {
       batch.lane.witness.challenged(nowMs);
       return this.#answer(batch, NOT_LEADER);
     }
-    if (!isWorthRetrying(result.errorCode, batch.lane, nowMs - this.arrivedMs)) return this.#answer(batch, result);
+    const isRetried = batch.mayRetry && isWorthRetrying(result.errorCode, batch.lane, nowMs - this.arrivedMs);
+    if (!isRetried) return this.#answer(batch, result);
     batch.state = 'waiting';
     batch.retryAtMs = nowMs + RETRY_MS;
     if (result.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) batch.lastFailure = result;

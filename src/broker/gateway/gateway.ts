@@ -28,10 +28,10 @@ import type { GatewayMetrics } from './gateway-metrics.ts';
 import { closeClient, type GatewayParts } from './gateway-parts.ts';
 import { isKafkajs, mayHaveGateway } from './kafkajs-fingerprint.ts';
 import { leaderService } from './leader-requests.ts';
+import { LossPrompts } from './loss-prompts.ts';
 import { PauseWatch } from './pause-watch.ts';
 import { type CallService, PeerCalls } from './peer-calls.ts';
 import { ProduceForwarder } from './produce-forwarder.ts';
-import { RejoinPrompt } from './rejoin-prompt.ts';
 
 const TICK_MS = 250;
 
@@ -50,7 +50,7 @@ export class Gateway {
   readonly #parts: GatewayParts;
   readonly #pauses: PauseWatch;
   readonly #produces: ProduceForwarder;
-  readonly #rejoins: RejoinPrompt;
+  readonly #prompts: LossPrompts;
   #timer: TimerHandle | undefined;
 
   constructor(services: HandlerServices, { channel, random, metrics, forwardedMemory, onFailure }: GatewayOptions) {
@@ -69,7 +69,7 @@ export class Gateway {
       () => choice.isCutOff,
     );
     this.#produces = new ProduceForwarder(this.#parts, this.#pauses);
-    this.#rejoins = new RejoinPrompt(clock);
+    this.#prompts = new LossPrompts(clock);
     this.handlers = [
       this.#metadata(),
       this.#produce(),
@@ -83,7 +83,7 @@ export class Gateway {
     const { peers, groups } = this.#parts;
     peers.start();
     groups.onLeadersChanged(() => this.#produces.wake());
-    groups.onBrokerLivenessChanged((_, isLive) => isLive || this.#rejoins.brokerLost());
+    groups.onBrokerLivenessChanged((_, isLive) => isLive || this.#prompts.brokerLost());
     this.#tick();
   }
 
@@ -139,13 +139,14 @@ export class Gateway {
   #produce(): AnyHandler {
     const ordinary = produceHandler(this.#parts);
     const forwarding = produceHandler(this.#parts, (context, options) => this.#produces.route(context, options));
-    const handle = (request: unknown, context: RequestContext): unknown => {
+    const handle = (body: unknown, context: RequestContext): unknown => {
+      const request = body as ProduceRequest;
       const isFromKafkajs = isKafkajs(ApiKey.Produce, context);
       if (isFromKafkajs && !this.#isProtected(context)) this.#parts.metrics.unprotectedRequests++;
       if (!this.#forwards(ApiKey.Produce, context)) return ordinary.handle(request, context);
-      if (!isFromKafkajs || (request as ProduceRequest).topicData.length > 0)
-        return forwarding.handle(request, context);
-      return closeClient(this.#parts, context, 'empty_request');
+      if (!isFromKafkajs) return forwarding.handle(request, context);
+      if (request.topicData.length === 0) return closeClient(this.#parts, context, 'empty_request');
+      return this.#prompts.forProduce(request, context.connection) ?? forwarding.handle(request, context);
     };
     return { ...ordinary, handle };
   }
@@ -155,10 +156,10 @@ export class Gateway {
       const request = body as FetchRequest;
       if (!this.#forwards(ApiKey.Fetch, context) || request.sessionEpoch > 0) return ordinary.handle(request, context);
       const { connection } = context;
-      const prompt = isKafkajs(ApiKey.Fetch, context) ? this.#rejoins.promptFor(request, connection) : undefined;
+      const prompt = isKafkajs(ApiKey.Fetch, context) ? this.#prompts.forFetch(request, connection) : undefined;
       if (prompt !== undefined) return prompt;
       const fetch = new ForwardedFetch(this.#parts, ordinary, request, context);
-      return fetch.run().finally(() => this.#rejoins.responded(connection));
+      return fetch.run().finally(() => this.#prompts.fetched(connection));
     };
     return { ...ordinary, handle };
   }

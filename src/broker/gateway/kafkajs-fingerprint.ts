@@ -4,7 +4,7 @@
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { RequestContext } from '../network/dispatch.ts';
-import { BATCH_HEADER_BYTES, storedLeaderEpoch, storedProducerId } from '../partition/log/stored-batch.ts';
+import { BATCH_HEADER_BYTES, storedLeaderEpoch } from '../partition/log/stored-batch.ts';
 
 /** The newest versions that kafkajs 2.2.4 speaks, and so the ones that it uses. */
 const VERSIONS: Readonly<Record<number, number>> = {
@@ -30,7 +30,7 @@ export function mayHaveGateway(apiKey: number, { apiVersion, connection }: Sende
 }
 
 /** Java's client writes -1 as a batch's leader epoch, kafkajs 0. The bytes are not validated yet. */
-export function isIdempotentKafkajsBatch(records: Uint8Array, sender: Sender): boolean {
+export function isKafkajsBatch(records: Uint8Array, sender: Sender): boolean {
   if (records.length < BATCH_HEADER_BYTES || !isKafkajs(ApiKey.Produce, sender)) return false;
-  return storedLeaderEpoch(records, 0) === 0 && storedProducerId(records, 0) >= 0;
+  return storedLeaderEpoch(records, 0) === 0;
 }

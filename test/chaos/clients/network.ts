@@ -3,7 +3,6 @@
  * brokers. All waiting is limited.
  */
 
-import { greeted } from '../../../scripts/bench/greeted.ts';
 import { type Endpoint, openConnection } from '../../../scripts/bench/raw-client.ts';
 import type { Connection } from '../../../src/client/connection.ts';
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src/kafka-protocol/api.ts';
@@ -53,7 +52,7 @@ export class ClientNetwork {
   }
 
   connect(endpoint: Endpoint): Promise<Connection> {
-    return openConnection(this.#route(endpoint), CONNECT_TIMEOUT_MS).then(greeted);
+    return openConnection(this.#route(endpoint), CONNECT_TIMEOUT_MS);
   }
 
   /** Asks brokers until one answers: the next one when the one before failed or has not answered for a moment, because one that starts or is paused would hold up its clients, not the cluster. Undefined if none answers. */
