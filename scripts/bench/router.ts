@@ -1,4 +1,5 @@
 /** Takes one client's requests to leaders and coordinators, and remembers where these are until a request fails. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../src/client/connection.ts';
 import { expectNone, RequestError } from '../../src/client/request-error.ts';
