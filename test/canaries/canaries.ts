@@ -278,8 +278,8 @@ export const CANARIES: readonly Canary[] = [
     bug: 'A repeated batch of an idempotent producer is appended again',
     harness: 'cluster',
     file: 'src/broker/partition/producer-states.ts',
-    find: "        return { kind: 'duplicate', original };",
-    replace: '        return APPEND;',
+    find: "return { kind: 'duplicate', original };",
+    replace: 'return APPEND;',
   },
   {
     name: 'remembers-one-batch',

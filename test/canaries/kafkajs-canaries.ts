@@ -1,7 +1,6 @@
 import type { Canary } from './canaries.ts';
 
 const PRODUCER_STATES = 'src/broker/partition/producer-states.ts';
-const FINGERPRINT = 'src/broker/gateway/kafkajs-fingerprint.ts';
 const PAUSE_WATCH = 'src/broker/gateway/pause-watch.ts';
 
 export const KAFKAJS_CANARIES: readonly Canary[] = [
@@ -89,16 +88,16 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     bug: 'Every idempotent batch is judged by content, so a gap of a pipelining client is accepted',
     harness: 'story',
     story: 'otherClients',
-    file: FINGERPRINT,
-    find: 'return storedLeaderEpoch(records, 0) === 0 && storedProducerId',
-    replace: 'return storedProducerId',
+    file: 'src/broker/gateway/forwarded-produce.ts',
+    find: 'isFromKafkajs && isIdempotent ?',
+    replace: 'isIdempotent ?',
   },
   {
     name: 'everybody-is-kafkajs',
     bug: 'The fingerprint ignores ApiVersions, so librdkafka gets a gateway and no error 45',
     harness: 'story',
     story: 'otherClients',
-    file: FINGERPRINT,
+    file: 'src/broker/gateway/kafkajs-fingerprint.ts',
     find: 'apiVersionsVersion === VERSIONS[ApiKey.ApiVersions] && ',
     replace: '',
   },
@@ -126,8 +125,8 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'otherClients',
     file: 'src/broker/gateway/gateway.ts',
-    find: '(request as ProduceRequest).topicData.length > 0',
-    replace: 'true',
+    find: 'request.topicData.length === 0',
+    replace: 'false',
   },
   {
     name: 'forwarded-without-permission',

@@ -1,6 +1,12 @@
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { EXACTLY_ONCE, judgeKafkajs, STEP_MS, startKafkajs } from '../../stories/kafkajs/kafkajs-stage.ts';
+import {
+  EXACTLY_ONCE,
+  judgeKafkajs,
+  STEP_MS,
+  sendsResolve,
+  startKafkajs,
+} from '../../stories/kafkajs/kafkajs-stage.ts';
 import { StoryCluster } from '../../stories/story-cluster.ts';
 import { RETRIABLE_CODES } from './client-failure.ts';
 import { DEFAULT_SETTINGS } from './client-process.ts';
@@ -20,15 +26,17 @@ describe('The model of kafkajs', () => {
     expect(DEFAULT_SETTINGS).toMatchObject({ initialRetryMs: initialRetryTime, retries });
   });
 
-  it('loses records of a resolved send when it gets true leaders and one of them is killed', async () => {
+  it('loses records of a resolved send when it gets true leaders and one of them dies during the send', async () => {
     const cluster = new StoryCluster(1);
-    const sender = { ...EXACTLY_ONCE, count: 61, settings: { ...DEFAULT_SETTINGS, metadataMaxAgeMs: 500 } } as const;
+    const sender = { ...EXACTLY_ONCE, count: 61, settings: { ...DEFAULT_SETTINGS, metadataMaxAgeMs: 1_500 } } as const;
     const workload = await startKafkajs(cluster, 3, { senders: [sender] }, true);
     await cluster.retry(async () => (await exemptClients(cluster.client, '*')) || undefined, STEP_MS, 'No exemption');
     await cluster.time.runFor(2_000);
     const leader = cluster.leaderOf(workload.topics[0])!;
+    leader.pause();
+    await cluster.time.runFor(300);
     leader.crash(cluster.random, false);
-    await cluster.time.runFor(5_000);
+    await sendsResolve(cluster, workload, 1);
     await judgeKafkajs(cluster, workload);
     expect(countSends(workload.ledger).lostWithoutGateway).toBeGreaterThan(0);
   });
