@@ -129,6 +129,7 @@ describe('metadata', () => {
     const producer = kafkaOf('tool-ui').producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
     await (await connected(producer)).send({ topic, messages: [{ partition: 0, value: 'one' }] });
     await until(async () => (await problems()).includes('kafkajs-unprotected'));
+    expect(await cluster.total('gateway_unprotected_requests_total')).toBe(1);
   });
 });
 
@@ -187,6 +188,7 @@ describe('a gateway without a replica', () => {
     await expect(connection.request(produceApi, 7, { acks: -1, timeoutMs: 1, topicData: [] })).rejects.toThrow(
       /closed/,
     );
+    expect((await cluster.metric(1, 'gateway_closed_connections_total')).get('reason="empty_request"')).toBe(1);
   });
 
   test("passes on the leader's verdict on a bad batch and a bad offset", async () => {
@@ -233,6 +235,35 @@ test('the admin lists offsets and deletes records in all partitions', async () =
   await admin.deleteTopicRecords({ topic, partitions });
   const offsets = await admin.fetchTopicOffsets(topic);
   expect(offsets.map(({ low, high }) => `${low}-${high}`)).toEqual(partitions.map(() => '2-3'));
+});
+
+// From here on brokers are stopped, after which a new connection's first Fetch is a prompt to rejoin.
+test('a gateway retries a batch that the leader rejects for now, and then passes the error on', async () => {
+  const topic = await createTopic(1, { 'min.insync.replicas': '3' });
+  const { leader, stranger } = await rolesIn(topic);
+  const { replicaNodes } = (await partitionsOf(await connectionOf('java', stranger), topic))[0]!;
+  const follower = replicaNodes.find((id) => id !== leader)!;
+  const connection = await connectionOf('kafkajs', stranger);
+  await cluster.stopBroker(follower);
+  await until(async () => (await partitionsOf(connection, topic))[0]!.isrNodes.length === 2);
+  const count = async (name: string) => (await cluster.metric(stranger, `gateway_${name}_total`)).get('')!;
+  const outcomeOf = async (leaderEpoch: number) => {
+    const [forwarded, retried] = [await count('forwarded_requests'), await count('retried_batches')];
+    const result = await produce(
+      connection,
+      topic,
+      encodeRecordBatch([{ timestamp: 1, value: null }], { leaderEpoch }),
+    );
+    const retries = (await count('retried_batches')) - retried;
+    expect((await count('forwarded_requests')) - forwarded).toBe(retries + 1);
+    return { result, isRetried: retries > 0 };
+  };
+  expect(await outcomeOf(0)).toEqual({ result: 'error 19', isRetried: true });
+  // Not a batch of kafkajs: its client may want at-most-once delivery.
+  expect(await outcomeOf(-1)).toEqual({ result: 'error 19', isRetried: false });
+  await cluster.startBroker(follower);
+  await cluster.untilReady(follower);
+  await until(async () => (await cluster.total('partitions_under_replicated')) === 0);
 });
 
 test('a graceful restart of each broker fails no send, and keyed idempotent sends are stored once', async () => {

@@ -1,6 +1,8 @@
 /** kafkajs 2.2.4, unmodified, against three brokers. */
+
 import kafkajs, { type Admin, type Consumer, type IHeaders, type KafkaMessage, type Producer } from 'kafkajs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { truePartitions } from '../support/true-partitions.ts';
 import '../support/kafkajs-codecs.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
@@ -91,7 +93,8 @@ describe('topics', () => {
       expect([...replicas].sort()).toEqual([1, 2, 3]);
       expect(replicas).toContain(leader);
     }
-    expect(new Set(topics[0]!.partitions.map(({ leader }) => leader)).size).toBe(3);
+    expect(new Set(topics[0]!.partitions.map(({ leader }) => leader)).size).toBe(1);
+    expect(new Set((await truePartitions(cluster.bootstrap, topic)).map(({ leader }) => leader)).size).toBe(3);
     await admin.deleteTopics({ topics: [topic] });
     expect(await admin.listTopics()).not.toContain(topic);
     await expect(admin.deleteTopics({ topics: [topic] })).rejects.toThrow(/does not host this topic-partition/);
@@ -324,8 +327,7 @@ describe('idempotent producer', () => {
     for (let round = 0; round < 2; round++) {
       const before = sent;
       await until(() => sent > before + 20);
-      const { topics } = await admin.fetchTopicMetadata({ topics: [topic] });
-      const leader = topics[0]!.partitions[0]!.leader;
+      const { leader } = (await truePartitions(cluster.bootstrap, topic))[0]!;
       await cluster.stopBroker(leader);
       const without = sent;
       await until(() => sent > without + 20);

@@ -1,4 +1,5 @@
 /** Topics become tables in a folder, while brokers come and go. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock } from '../../src/node/node-time.ts';
 import { ownFiles } from '../support/own-files.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
+import { truePartitions } from '../support/true-partitions.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const { ConfigResourceTypes, Kafka, logLevel, Partitioners } = kafkajs;
@@ -67,10 +69,7 @@ test('each record is in the table once, wherever its partition is and whoever ex
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: PARTITIONS, configEntries }] });
   await send('orders', 0, 500);
   await until(async () => (await table('orders')).size === 500);
-  const { partitionErrorCode, leader } = (
-    await admin.fetchTopicMetadata({ topics: ['orders'] })
-  ).topics[0]!.partitions.find(({ partitionId }) => partitionId === 0)!;
-  expect(partitionErrorCode).toBe(0);
+  const { leader } = (await truePartitions(cluster.bootstrap, 'orders'))[0]!;
   await cluster.stopBroker(leader);
   await cluster.startBroker(leader);
   await cluster.untilReady(leader);
@@ -107,9 +106,7 @@ test('a table keeps the mode that it was created with', async () => {
   ];
   const resource = { type: ConfigResourceTypes.TOPIC, name: 'orders', configEntries };
   await admin.alterConfigs({ validateOnly: false, resources: [resource] });
-  const { leader } = (await admin.fetchTopicMetadata({ topics: ['orders'] })).topics[0]!.partitions.find(
-    ({ partitionId }) => partitionId === 0,
-  )!;
+  const { leader } = (await truePartitions(cluster.bootstrap, 'orders'))[0]!;
   await cluster.stopBroker(leader);
   await cluster.startBroker(leader);
   await cluster.untilReady(leader);

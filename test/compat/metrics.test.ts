@@ -355,6 +355,11 @@ const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   'log_cleaner_read_bytes_total',
   'log_cleaner_removed_bytes_total',
   'problems',
+  // test/compat/gateway.test.ts
+  'gateway_forwarded_requests_total',
+  'gateway_retried_batches_total',
+  'gateway_unprotected_requests_total',
+  'gateway_closed_connections_total',
   // test/compat/raft-tls.test.ts
   'raft_plaintext_links',
   // test/compat/transactions.test.ts

@@ -1,7 +1,9 @@
 /** Partitions on their way to other brokers, as an operator asks for it with a Kafka client, while others write. */
+
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
 import { runFlotilla } from '../support/run-flotilla.ts';
+import { truePartitions } from '../support/true-partitions.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const TOPIC = 'orders';
@@ -41,12 +43,7 @@ test('partitions move to other brokers while clients write, with more replicas a
       ],
     });
   const moving = async () => (await admin.listPartitionReassignments({})).topics;
-  const placed = async () => {
-    const { topics } = await admin.fetchTopicMetadata({ topics: [TOPIC] });
-    return topics[0]!.partitions
-      .toSorted((one, other) => one.partitionId - other.partitionId)
-      .map(({ replicas, leader }) => ({ replicas, leader }));
-  };
+  const placed = () => truePartitions(cluster.bootstrap, TOPIC);
 
   await until(() => acknowledged.length > 50);
   await move([4, 2, 3], [4, 1]);

@@ -1,10 +1,12 @@
 /** Records whose only place is the bucket, read by a client who notices nothing, while brokers are restarted and killed. */
+
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
+import { truePartitions } from '../support/true-partitions.ts';
 import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
 import { until } from './test-cluster.ts';
 
@@ -136,8 +138,7 @@ test('every record is read once and in order, wherever it is and whoever leads',
   for (const id of IDS) await restart(id, 'SIGTERM');
   expect(await consume('after-restart', 500)).toEqual(everything(500));
 
-  const [topic] = (await withAdmin((admin) => admin.fetchTopicMetadata({ topics: [TOPIC] }))).topics;
-  const { leader } = topic!.partitions[0]!;
+  const { leader } = (await truePartitions([`127.0.0.1:${port(1, 0)}`], TOPIC))[0]!;
   brokers.get(leader)!.signal('SIGKILL');
   await brokers.get(leader)!.ended();
   await produce(500, 200);

@@ -1,10 +1,12 @@
 /** A real cluster that exports one topic in each mode, for engines of others that count what is in the tables. */
+
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
+import { truePartitions } from '../support/true-partitions.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const COUNT_ROWS = join(ROOT, 'test/verify/iceberg/count_rows.py');
@@ -97,8 +99,7 @@ export class ExportingCluster {
   /** SIGKILL for the broker that writes the table with columns, as soon as there is something in both and `moment` has come. */
   async killExporter(moment = async () => {}): Promise<void> {
     await this.untilTables(({ completeUntilMs }) => completeUntilMs !== undefined);
-    const { topics } = await this.#admin!.fetchTopicMetadata({ topics: ['fields'] });
-    const exporter = topics[0]!.partitions.find(({ partitionId }) => partitionId === 0)!.leader;
+    const exporter = (await truePartitions(bootstrap, 'fields'))[0]!.leader;
     const pid = Number.parseInt(readFileSync(join(this.#folder, `cluster/broker-${exporter}/broker.pid`), 'utf8'), 10);
     await moment();
     process.kill(pid, 'SIGKILL');
