@@ -4,6 +4,8 @@
  *
  * That entries are committed travels with the next ones: under load a message and a pass of the follower less for each entry. If none come, it leaves after a moment, for all groups at once.
  *
+ * Entries of partitions take the append channel. The metadata log takes the control channel (control-sender.ts).
+ *
  * Limits: bytes under way per (group, follower); the transport's budget per (peer, channel). What has no room waits here as a range, not as bytes.
  */
 import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
@@ -11,11 +13,12 @@ import type { Entry } from '../../wal/replica-storage.ts';
 import type { AppendRange } from '../core/types.ts';
 import { CHANNEL } from '../transport.ts';
 import type { AppendStream } from './append-stream.ts';
+import type { ControlSender } from './control-sender.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { isEntryIntact } from './entry-checksum.ts';
-import { cutMessage } from './message-parts.ts';
-import type { Peer } from './peer.ts';
+import { cutMessage, sizeOf } from './message-parts.ts';
+import type { AppendQueue, Peer } from './peer.ts';
 import { startPeerMessage, writeRaftMessage } from './peer-codec.ts';
 import type { WireWriter } from './wire.ts';
 
@@ -26,12 +29,14 @@ const READS_MAX = 16;
 
 export class AppendSender {
   readonly #context: DriverContext;
+  readonly #control: ControlSender;
   /** Streams that had only news when they were offered something last. */
   readonly #news = new Set<AppendStream>();
   readonly #newsTimer = new DeadlineTimer(() => this.#tellNews());
 
-  constructor(context: DriverContext) {
+  constructor(context: DriverContext, control: ControlSender) {
     this.#context = context;
+    this.#control = control;
   }
 
   /** The core wants a range sent. */
@@ -40,7 +45,7 @@ export class AppendSender {
     if (range.probe) stream.forgetInFlight();
     stream.offer(range);
     if (stream.hasOnlyNews && mayWait(stream)) this.#keepNews(stream);
-    else stream.peer.appendStreams.add(stream);
+    else stream.wake();
   }
 
   #keepNews(stream: AppendStream): void {
@@ -50,32 +55,52 @@ export class AppendSender {
   }
 
   #tellNews(): void {
-    for (const stream of this.#news) if (stream.range !== undefined) stream.peer.appendStreams.add(stream);
+    for (const stream of this.#news) if (stream.range !== undefined) stream.wake();
     this.#news.clear();
   }
 
   /** Sends what can be sent to a peer. */
   flush(peer: Peer): void {
-    while (peer.link !== undefined) {
-      const whole = peer.appendBacklog.shift() ?? this.#build(peer);
-      if (whole === undefined) return;
-      const [message, ...parts] = cutMessage(whole, peer.sizes.partBytes) as [readonly Uint8Array[]];
-      if (parts.length > 0) peer.appendBacklog.unshift(...parts);
-      if (!this.#context.transport.send(peer.brokerId, CHANNEL.append, message)) {
-        peer.appendBacklog.unshift(message);
-        return;
-      }
-      this.#context.metrics.appendMessagesSent++;
-      for (const piece of message) this.#context.metrics.appendBytesSent += piece.length;
+    this.#flushMetadata(peer);
+    this.#flushPartitions(peer);
+  }
+
+  #flushMetadata(peer: Peer): void {
+    const queue = peer.metadataQueue;
+    while (queue.streams.size + queue.backlog.length > 0 && this.#control.hasRoomForMetadata(peer)) {
+      const message = queue.backlog.shift() ?? this.#build(queue);
+      if (message === undefined) return;
+      this.#control.sendMetadata(peer, message);
+      this.#count(message);
     }
   }
 
-  #build(peer: Peer): readonly Uint8Array[] | undefined {
+  #flushPartitions(peer: Peer): void {
+    const queue = peer.partitionQueue;
+    while (peer.link !== undefined) {
+      const whole = queue.backlog.shift() ?? this.#build(queue);
+      if (whole === undefined) return;
+      const [message, ...parts] = cutMessage(whole, peer.sizes.partBytes) as [readonly Uint8Array[]];
+      if (parts.length > 0) queue.backlog.unshift(...parts);
+      if (!this.#context.transport.send(peer.brokerId, CHANNEL.append, message)) {
+        queue.backlog.unshift(message);
+        return;
+      }
+      this.#count(message);
+    }
+  }
+
+  #count(message: readonly Uint8Array[]): void {
+    this.#context.metrics.appendMessagesSent++;
+    this.#context.metrics.appendBytesSent += sizeOf(message);
+  }
+
+  #build({ streams }: AppendQueue): readonly Uint8Array[] | undefined {
     let writer: WireWriter | undefined;
     const { appendMessageBytes } = this.#context.config;
     // A stream with more to send goes behind the others; one that waits (for an acknowledgement, for the disk) is left out until it is offered or woken again.
-    for (const stream of peer.appendStreams) {
-      peer.appendStreams.delete(stream);
+    for (const stream of streams) {
+      streams.delete(stream);
       const before = writer?.sizeBytes ?? 0;
       writer = this.#write(stream, writer, Math.min(TURN_BYTES, appendMessageBytes - before));
       if (writer !== undefined && writer.sizeBytes >= appendMessageBytes) break;
@@ -117,7 +142,7 @@ export class AppendSender {
     this.#context.metrics.appendEntriesSent += entries.length;
     const target = writer ?? startPeerMessage();
     writeRaftMessage(target, message);
-    if (stream.range !== undefined) stream.peer.appendStreams.add(stream);
+    if (stream.range !== undefined) stream.wake();
     return target;
   }
 
@@ -131,7 +156,7 @@ export class AppendSender {
         this.#context.enqueue(() => {
           stream.reading = false;
           peer.appendReads--;
-          for (const waiting of peer.appendWaiting) peer.appendStreams.add(waiting);
+          for (const waiting of peer.appendWaiting) waiting.wake();
           peer.appendWaiting.clear();
           if (peer.link === undefined || stream.replica.removed) return;
           const current = stream.generation === generation && stream.isCurrent(term);
@@ -141,9 +166,9 @@ export class AppendSender {
                 throw new Error(`Entry ${entry.index} of group ${stream.replica.groupId} was read back damaged`);
               }
             }
-            peer.appendBacklog.push(this.#writeEntries(stream, undefined, entries).seal());
+            stream.queue.backlog.push(this.#writeEntries(stream, undefined, entries).seal());
           }
-          if (stream.range !== undefined) peer.appendStreams.add(stream);
+          if (stream.range !== undefined) stream.wake();
         }),
       (error: unknown) => {
         if (!stream.replica.removed) this.#context.fail(error);

@@ -5,18 +5,19 @@
  * replaces it: the core went back (rejection, reset) and believes nothing of what was before.
  */
 import { assert } from '../../std/assert.ts';
-import type { LogIndex, ReplicaId, Term } from '../../std/brands.ts';
+import { type LogIndex, METADATA_GROUP_ID, type ReplicaId, type Term } from '../../std/brands.ts';
 import type { Entry } from '../../wal/replica-storage.ts';
 import type { AppendEntries, AppendRange } from '../core/types.ts';
 import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
-import type { Peer } from './peer.ts';
+import type { AppendQueue, Peer } from './peer.ts';
 
 export class AppendStream {
   readonly replica: GroupReplica;
   readonly follower: ReplicaId;
   readonly peer: Peer;
+  readonly queue: AppendQueue;
   #range: AppendRange | undefined;
   /** Grows when the range is replaced or dropped: what was read for an older one is not sent. */
   generation = 0;
@@ -29,6 +30,12 @@ export class AppendStream {
     this.replica = replica;
     this.follower = follower;
     this.peer = peer;
+    this.queue = replica.groupId === METADATA_GROUP_ID ? peer.metadataQueue : peer.partitionQueue;
+  }
+
+  /** Asks for a turn at the end of the pass. */
+  wake(): void {
+    this.queue.streams.add(this);
   }
 
   /** What is left to send. */

@@ -1,16 +1,22 @@
 /**
  * Sends control messages: in each pass everything for one peer (votes, acknowledgements, heartbeats, requests) goes into one message. Nothing of it may be lost within a life of a link, because
  * announcements and exceptions travel as changes: what the transport has no room for waits here, in order, and a link that takes nothing for too long is ended.
+ *
+ * The metadata log shares the channel at a lower priority: it is sent only while little is queued, so a heartbeat waits
+ * for at most one of its messages or parts. What is left goes out in later passes, which acknowledgements and
+ * heartbeats cause.
  */
 
 import { CHANNEL } from '../transport.ts';
 import type { DriverContext } from './driver-context.ts';
-import { cutMessage, sizeOf } from './message-parts.ts';
+import { cutMessage, isPart, sizeOf } from './message-parts.ts';
 import type { Peer } from './peer.ts';
 import { type PeerItem, writePeerItem } from './peer-codec.ts';
 
 /** Size at which a message is sent before the end of the pass. */
 const CONTROL_MESSAGE_BYTES = 256 * 1024;
+/** With this much queued on the channel, the metadata log waits. */
+const METADATA_QUEUED_BYTES_MAX = 256 * 1024;
 
 export class ControlSender {
   readonly #context: DriverContext;
@@ -26,29 +32,58 @@ export class ControlSender {
     if (peer.control.sizeBytes >= CONTROL_MESSAGE_BYTES) this.flush(peer);
   }
 
-  /** Sends what was added. */
+  /** Sends what was added, and what still waits. */
   flush(peer: Peer): void {
     const message = peer.takeControl();
-    if (message === undefined || peer.link === undefined) return;
-    this.#context.metrics.controlMessagesSent++;
-    for (const part of cutMessage(message, peer.sizes.partBytes)) {
-      if (peer.controlBacklog.length === 0 && this.#context.transport.send(peer.brokerId, CHANNEL.control, part))
-        continue;
-      peer.controlBacklog.push(part);
-      peer.controlBacklogBytes += sizeOf(part);
+    if (peer.link === undefined) return;
+    if (message !== undefined) {
+      this.#context.metrics.controlMessagesSent++;
+      for (const part of cutMessage(message, peer.sizes.partBytes)) {
+        peer.controlBacklog.push(part);
+        peer.controlBacklogBytes += sizeOf(part);
+      }
     }
-    if (peer.controlBacklogBytes > this.#context.config.controlBacklogBytesMax) {
+    this.writable(peer);
+    if (message !== undefined && peer.controlBacklogBytes > this.#context.config.controlBacklogBytesMax) {
       this.#context.resetLink(peer, 'It takes no control messages');
     }
   }
 
-  /** The channel has room again. */
+  hasRoomForMetadata(peer: Peer): boolean {
+    return peer.link !== undefined && peer.metadataParts.length === 0 && this.#isQuiet(peer);
+  }
+
+  /** Takes a message of the metadata log; only if {@link hasRoomForMetadata}. */
+  sendMetadata(peer: Peer, message: readonly Uint8Array[]): void {
+    peer.metadataParts.push(...cutMessage(message, peer.sizes.partBytes));
+    this.writable(peer);
+  }
+
+  /** The channel may have room. */
   writable(peer: Peer): void {
-    while (peer.controlBacklog.length > 0) {
-      const message = peer.controlBacklog[0]!;
-      if (!this.#context.transport.send(peer.brokerId, CHANNEL.control, message)) return;
-      peer.controlBacklog.shift();
-      peer.controlBacklogBytes -= sizeOf(message);
+    const { controlBacklog, metadataParts } = peer;
+    for (let message = controlBacklog[0]; message !== undefined; message = controlBacklog[0]) {
+      // A receiver assembles one message per channel at a time, so the parts of two must not mix.
+      if (metadataParts.length > 0 && isPart(message[0]!)) {
+        if (!this.#sendFirst(peer, metadataParts)) return;
+      } else if (this.#sendFirst(peer, controlBacklog)) peer.controlBacklogBytes -= sizeOf(message);
+      else return;
     }
+    while (metadataParts.length > 0 && this.#isQuiet(peer)) {
+      if (!this.#sendFirst(peer, metadataParts)) return;
+    }
+  }
+
+  #isQuiet({ brokerId, controlBacklog }: Peer): boolean {
+    return (
+      controlBacklog.length === 0 &&
+      this.#context.transport.queuedBytes(brokerId, CHANNEL.control) < METADATA_QUEUED_BYTES_MAX
+    );
+  }
+
+  #sendFirst(peer: Peer, queue: (readonly Uint8Array[])[]): boolean {
+    if (!this.#context.transport.send(peer.brokerId, CHANNEL.control, queue[0]!)) return false;
+    queue.shift();
+    return true;
   }
 }

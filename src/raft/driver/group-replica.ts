@@ -349,7 +349,7 @@ export class GroupReplica implements RaftGroup, Deadline {
       if (accepted) stream.acknowledged(matchIndex);
       else stream.forgetInFlight();
       const isWaiting = stream.range !== undefined && !stream.hasOnlyNews;
-      if (isWaiting && stream.peer.link !== undefined) stream.peer.appendStreams.add(stream);
+      if (isWaiting && stream.peer.link !== undefined) stream.wake();
     }
     this.flushesAdvanced();
   }

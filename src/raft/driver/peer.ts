@@ -14,6 +14,14 @@ import { startPeerMessage } from './peer-codec.ts';
 import { StartHistory } from './start-history.ts';
 import type { WireWriter } from './wire.ts';
 
+/** Entries that wait for one channel of a link. */
+export interface AppendQueue {
+  /** Streams of groups led here that have something to send, the longest waiting first. */
+  readonly streams: Set<AppendStream>;
+  /** Messages that are built and not sent yet. */
+  readonly backlog: (readonly Uint8Array[])[];
+}
+
 export class Peer {
   readonly brokerId: BrokerId;
   /** Undefined while the link is down. */
@@ -60,8 +68,10 @@ export class Peer {
   /** Control messages that the transport had no room for. */
   readonly controlBacklog: (readonly Uint8Array[])[] = [];
   controlBacklogBytes = 0;
-  /** Streams of groups led here with something to send, in the order in which they came to have it. */
-  readonly appendStreams = new Set<AppendStream>();
+  /** The rest of one message of the metadata log, which shares the control channel. */
+  readonly metadataParts: (readonly Uint8Array[])[] = [];
+  readonly partitionQueue: AppendQueue = { streams: new Set(), backlog: [] };
+  readonly metadataQueue: AppendQueue = { streams: new Set(), backlog: [] };
   /** Streams that wait until fewer reads of the disk are under way. */
   readonly appendWaiting = new Set<AppendStream>();
   appendReads = 0;
@@ -75,8 +85,6 @@ export class Peer {
     new PartialMessage(),
     new PartialMessage(),
   ] as const;
-  /** Messages of entries that the transport had no room for. */
-  readonly appendBacklog: (readonly Uint8Array[])[] = [];
 
   constructor(brokerId: BrokerId) {
     this.brokerId = brokerId;
@@ -116,11 +124,14 @@ export class Peer {
     this.#control = undefined;
     this.controlBacklog.length = 0;
     this.controlBacklogBytes = 0;
-    for (const stream of this.appendStreams) stream.reset();
-    this.appendStreams.clear();
+    this.metadataParts.length = 0;
+    for (const { streams, backlog } of [this.partitionQueue, this.metadataQueue]) {
+      for (const stream of streams) stream.reset();
+      streams.clear();
+      backlog.length = 0;
+    }
     for (const stream of this.appendWaiting) stream.reset();
     this.appendWaiting.clear();
-    this.appendBacklog.length = 0;
     this.bulkBacklog.clear();
     this.bulkBacklogBytes = 0;
     for (const partial of this.partialMessages) partial.clear();

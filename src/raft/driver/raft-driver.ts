@@ -186,7 +186,7 @@ export class RaftDriver implements RaftGroups, DriverContext {
     this.#following = new Following(this, this.#table);
     this.#liveness = new Liveness(this, this.#list, this.#leading, this.#following, this.#table);
     this.#controlSender = new ControlSender(this);
-    this.#appendSender = new AppendSender(this);
+    this.#appendSender = new AppendSender(this, this.#controlSender);
     this.#bulkSender = new BulkSender(this);
     this.#applyLoop = new ApplyLoop(this, (replica) => this.#applied(replica));
     this.#checkpointer = new Checkpointer(this);
