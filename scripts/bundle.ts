@@ -28,7 +28,8 @@ const options: BuildOptions = {
   minifyWhitespace: true,
   legalComments: 'inline',
   logLevel: 'warning',
-  external: ['@node-rs/crc32', '@cloudpss/zstd'],
+  // grpc-js loads proto-loader only for channelz and load reports, which are off. It would add 0.3 MB to every start.
+  external: ['@node-rs/crc32', '@cloudpss/zstd', '@grpc/proto-loader'],
   // What an ES module calls its own place.
   define: { 'import.meta.url': 'importMetaUrl', FLOTILLA_VERSION: JSON.stringify(version) },
   banner: { js: banner },

@@ -284,6 +284,7 @@ export class BrokerInstance {
     });
     this.#formation = formation;
     peerNetwork.answer(id, formation, (presence) => this.#peerDirectory?.introduce(presence));
+    peerNetwork.reportReadiness?.(() => this.#admin !== undefined && this.#admin.reasonNotReady() === undefined);
     await peerNetwork.listen(config['raft.listener']);
     // Before the store is bound to a cluster: a bound store without a WAL has lost it.
     this.#wal = await Wal.open({

@@ -8,13 +8,15 @@
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 
 /**
- * The socket to use in the place of `accepted`, which comes from a server with `pauseOnConnect` and was not resumed. On
+ * The socket to use in the place of `accepted`, which is not flowing and has no unread bytes in its buffer. On
  * a runtime without such handles that is `accepted` itself, whose bytes then come as `data` events.
  */
 export function readInto(accepted: Socket, onread: OnReadOpts): Socket {
-  const holder = accepted as { _handle?: { useUserBuffer?: unknown } | null };
+  const holder = accepted as { _handle?: { useUserBuffer?: unknown; reading?: boolean; readStop(): void } | null };
   const handle = holder._handle;
   if (typeof handle?.useUserBuffer !== 'function') return accepted.resume();
+  if (handle.reading) handle.readStop();
+  handle.reading = false;
   holder._handle = null;
   accepted.destroy();
   return new Socket({ handle, onread } as SocketConstructorOpts);

@@ -33,6 +33,8 @@ export interface PeerNetwork {
   readonly certificate?: ListenerCertificate | undefined;
   /** Lets this broker's port answer for `formation`, for as long as the broker lives. `onHello` hears of everybody that asks and may be who it says. */
   answer(own: BrokerId, formation: ClusterFormation, onHello: (presence: Presence) => void): void;
+  /** Tells the port's health service, if it has one, how to know what /readyz says. */
+  reportReadiness?(isReady: () => boolean): void;
   /** Rejects when the address must not or can not be listened on. */
   listen(address: { readonly host: string; readonly port: number }): Promise<unknown>;
   /** Called once, after {@link listen}. */

@@ -8,7 +8,8 @@
 import type { BrokerId } from '../std/brands.ts';
 
 /**
- * control: liveness, votes, acknowledgements, small requests. append: entries. bulk: catch-up.
+ * control: liveness, votes, acknowledgements, small requests, the metadata log. append: entries of partitions.
+ * bulk: catch-up.
  * forward: client requests that a gateway passes to partition leaders (see {@link LinkInfo.canForward}).
  */
 export const CHANNEL = { control: 0, append: 1, bulk: 2, forward: 3 } as const;
@@ -59,7 +60,7 @@ export interface LinkInfo {
   readonly canForward?: boolean;
 }
 
-/** refused: nobody listens at any of the peer's addresses (its process is dead). broken: the connection ended. rejected: identity does not fit (reason in the log). */
+/** refused: nobody listens at any of the peer's addresses (its process is dead), or a proxy there says so. broken: the connection ended. rejected: identity does not fit (reason in the log). */
 export type LinkDownReason = 'refused' | 'broken' | 'rejected';
 
 export interface TransportHandlers {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Timers } from '../../std/environment.ts';
 import type { ChannelStream } from './channel-stream.ts';
 import { PREFACE } from './http2/frame.ts';
-import { GrpcCall } from './http2/grpc-call.ts';
+import { GrpcCall, LEAN_OPENING } from './http2/grpc-call.ts';
 import { PeerEndpoint } from './peer-endpoint.ts';
 import { LINK_PATH } from './peer-service.ts';
 
@@ -58,15 +58,17 @@ describe('CallConnection', () => {
 
   it('drops who makes no call in ten seconds, whatever else was said', async () => {
     const silent = await stranger(new Uint8Array(0));
-    const greeting = await stranger(PREFACE);
+    const undecided = await stranger(PREFACE);
+    const greeting = await stranger(LEAN_OPENING);
     await new Promise((resolve) => greeting.once('data', resolve));
     silent.resume();
+    undecided.resume();
     const closed = Promise.all(
-      [silent, greeting].map((socket) => new Promise((resolve) => socket.once('close', resolve))),
+      [silent, undecided, greeting].map((socket) => new Promise((resolve) => socket.once('close', resolve))),
     );
     timers.pass(9_999);
     await new Promise((resolve) => setImmediate(resolve));
-    expect([silent.destroyed, greeting.destroyed]).toEqual([false, false]);
+    expect([silent.destroyed, undecided.destroyed, greeting.destroyed]).toEqual([false, false, false]);
     timers.pass(1);
     await closed;
   });
@@ -102,7 +104,7 @@ describe('CallConnection', () => {
     served.onLink = (stream) => {
       stream.onEnd = (reason) => reasons.push(reason);
     };
-    const stream = served.openStream({ host: '127.0.0.1', port });
+    const stream = served.openStream({ host: '127.0.0.1', port }, 1);
     stream.write([new Uint8Array(70_000)]);
     await until(() => stream.ended);
     expect(reasons).toEqual(['The peer sent a message of 70009 bytes, more than the 65536 that it may']);

@@ -1,6 +1,6 @@
 /**
- * Runs a gRPC call over a TCP or TLS connection of its own, which can be dropped at once, whatever a stalled peer still has queued. Without TLS, large messages are read straight into
- * their own memory.
+ * The lean path: one gRPC call on a TCP or TLS connection of its own, which can be dropped at once, whatever a stalled
+ * peer still has queued. Without TLS, large messages are read straight into their own memory.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -8,19 +8,14 @@ import type { OnReadOpts, Socket } from 'node:net';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { type CallTarget, GrpcCall } from './http2/grpc-call.ts';
 import { type CallStatus, STATUS } from './http2/grpc-status.ts';
+import { KEEPALIVE_MS, PARTING_MS, type PeerCall, STRANGER_MESSAGE_BYTES_MAX } from './peer-call.ts';
 import { certificateOf, problemOf } from './peer-security.ts';
 
-/** The longest message of a peer that has not proved yet who it is. */
-const STRANGER_MESSAGE_BYTES_MAX = 64 * 1024;
-/** Finds connections whose other end is gone without a word. Whether a peer is alive is decided by heartbeats, sooner. */
-const KEEPALIVE_MS = 10_000;
-/** How long a side that says why it leaves waits for the words to arrive. */
-const PARTING_MS = 500;
 const READ_BYTES = 64 * 1024;
 /** Smaller pieces are written as one: each costs more than its copy. */
 const PIECE_BYTES_MIN = 2048;
 
-export class CallConnection {
+export class CallConnection implements PeerCall {
   readonly #call: GrpcCall;
   readonly #socket: Socket;
   readonly #timers: Timers;
@@ -69,10 +64,7 @@ export class CallConnection {
       },
     });
     this.#socket = socket;
-    socket.on('data', (bytes: Buffer) => {
-      this.#heard = true;
-      call.read(bytes);
-    });
+    socket.on('data', (bytes: Buffer) => this.read(bytes));
     socket.on('error', (error) => {
       this.#problem = problemOf(error);
     });
@@ -83,6 +75,12 @@ export class CallConnection {
       this.#end({ code: STATUS.unavailable, details: this.#problem });
     });
     this.#timer = timers.after(KEEPALIVE_MS, () => this.#keepalive());
+  }
+
+  /** Takes bytes of the peer, such as those that were read to route the connection. */
+  read(bytes: Buffer): void {
+    this.#heard = true;
+    this.#call.read(bytes);
   }
 
   /** Makes the call, on a connection that was made from here. */
@@ -104,11 +102,6 @@ export class CallConnection {
   /** `written` is called when the bytes were handed to the network; until then the pieces must not change. */
   send(message: readonly Uint8Array[], written?: () => void): void {
     this.#call.send(message, written);
-  }
-
-  /** Sends nothing more. */
-  end(): void {
-    this.#call.end();
   }
 
   /** Sends nothing more, a server says why, and ends the connection when the peer has heard it or had time enough. */

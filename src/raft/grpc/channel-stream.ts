@@ -1,12 +1,10 @@
 /**
  * Owns one gRPC stream of a link, seen alike from the side that dialed and the side that accepted: frames in, frames out,
- * one end. Each stream has a TCP connection of its own, so ending the stream ends the connection, whatever
- * a stalled peer still has queued.
+ * one end.
  */
 import type { X509Certificate } from 'node:crypto';
 import { assert } from '../../std/assert.ts';
 import { MESSAGE_BYTES_MAX } from '../transport.ts';
-import type { CallConnection } from './call-connection.ts';
 import {
   decodeFrame,
   encodeFrame,
@@ -17,9 +15,10 @@ import {
   type OutgoingFrame,
   openPayload,
 } from './frame-codec.ts';
+import type { PeerCall } from './peer-call.ts';
 
 export class ChannelStream {
-  readonly #connection: CallConnection;
+  readonly #call: PeerCall;
   #ended = false;
   /** Called for each frame until the end. Set by whoever owns the stream at the moment. */
   onFrame: (frame: IncomingFrame) => void = () => {};
@@ -28,10 +27,10 @@ export class ChannelStream {
   /** Called once, unless {@link destroy} came first. */
   onEnd: (reason: string) => void = () => {};
 
-  constructor(connection: CallConnection) {
-    this.#connection = connection;
-    connection.onMessage = (message) => this.#received(message);
-    connection.onEnd = ({ details }) => this.#end(details === '' ? 'The peer ended the stream' : details);
+  constructor(call: PeerCall) {
+    this.#call = call;
+    call.onMessage = (message) => this.#received(message);
+    call.onEnd = ({ details }) => this.#end(details === '' ? 'The peer ended the stream' : details);
   }
 
   get ended(): boolean {
@@ -40,36 +39,36 @@ export class ChannelStream {
 
   /** What TLS knows of the peer; undefined without. */
   get certificate(): X509Certificate | undefined {
-    return this.#connection.certificate;
+    return this.#call.certificate;
   }
 
   /** The peer proved who it is. Before that it can send nothing longer than a handshake. */
   trust(): void {
-    this.#connection.messageBytesMax = MESSAGE_BYTES_MAX + FRAME_OVERHEAD_BYTES_MAX;
+    this.#call.messageBytesMax = MESSAGE_BYTES_MAX + FRAME_OVERHEAD_BYTES_MAX;
   }
 
   /** `written` is called when the bytes were handed to the network; never after the end of the stream. */
   write(frame: OutgoingFrame, written?: () => void): void {
     assert(!this.#ended, 'Nothing is written to a stream that ended');
-    this.#connection.send(isPieces(frame) ? encodePayload(frame) : [encodeFrame(frame)], () => {
+    this.#call.send(isPieces(frame) ? encodePayload(frame) : [encodeFrame(frame)], () => {
       if (!this.#ended) written?.();
     });
   }
 
   /** Stops reading; frames stay in order for {@link resume}. */
   pause(): void {
-    this.#connection.pause();
+    this.#call.pause();
   }
 
   resume(): void {
-    this.#connection.resume();
+    this.#call.resume();
   }
 
   /** Ends it now; queued frames may be lost. */
   destroy(): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#connection.destroy();
+    this.#call.destroy();
   }
 
   /** Says `frame` and ends; for the frame that tells why. */
@@ -77,7 +76,7 @@ export class ChannelStream {
     if (this.#ended) return;
     this.write(frame);
     this.#ended = true;
-    this.#connection.part();
+    this.#call.part();
   }
 
   #received(message: Buffer): void {

@@ -113,8 +113,11 @@ describe.each([
       return { host: '127.0.0.1', port };
     };
 
-    it('echoes messages of all sizes', async () => {
-      const stream = endpoint().openStream(await serve());
+    it.each([
+      ['grpc-js', 0],
+      ['the lean path', 1],
+    ])('echoes messages of all sizes from %s', async (_path, number) => {
+      const stream = endpoint().openStream(await serve(), number);
       stream.trust();
       const received = echoes((take) => {
         stream.onFrame = take;
@@ -180,7 +183,7 @@ describe.each([
       expect(await ask()).toEqual([status.FAILED_PRECONDITION, 'The broker is starting']);
       served.onHello = () => create(HelloResponseSchema, { presence: { brokerId: 7 } });
       for (let round = 0; round < 3; round++) expect(await ask()).toBe(7);
-      expect(await ask('/other/Method')).toEqual([status.UNIMPLEMENTED, 'There is no method /other/Method']);
+      expect(await ask('/other/Method')).toEqual([status.UNIMPLEMENTED, expect.stringContaining('/other/Method')]);
     });
   });
 });

@@ -25,6 +25,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
     answerHello(this.#endpoint, own, formation, onHello);
   }
 
+  reportReadiness(isReady: () => boolean): void {
+    this.#endpoint.isReady = isReady;
+  }
+
   listen(address: { readonly host: string; readonly port: number }): Promise<number> {
     return this.#endpoint.listen(address);
   }

@@ -1,6 +1,6 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import { create } from '@bufbuild/protobuf';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { issueCertificate } from '../../../scripts/cluster/issue-certificate.ts';
 import {
   type ContractBroker,
@@ -11,6 +11,8 @@ import {
   type TransportWorld,
 } from '../../../test/contracts/transport-contract.ts';
 import { BROKER_TLS, STRANGER_TLS } from '../../../test/fixtures/peer-certificates.ts';
+import { LeanOnlyEndpoint } from '../../../test/support/lean-only-endpoint.ts';
+import { SharingProxy } from '../../../test/support/sharing-proxy.ts';
 import { brokerId } from '../../std/brands.ts';
 import type { Random, Timers } from '../../std/environment.ts';
 import { type Log, SILENT_LOG } from '../../std/log.ts';
@@ -75,7 +77,13 @@ class GrpcWorld implements TransportWorld {
   readonly #sessions = new Map<number, number>();
   readonly #memories = new Map<number, MemorySessions>();
   readonly #random = new SeededRandom(1);
+  readonly #leanOnly: number | undefined;
   readonly until = until;
+
+  /** The broker `leanOnly` has no grpc-js, like those of earlier releases. */
+  constructor(leanOnly?: number) {
+    this.#leanOnly = leanOnly;
+  }
 
   addressOf(id: number): PeerAddress {
     return { brokerId: brokerId(id), host: '127.0.0.1', port: this.portOf(id) };
@@ -105,7 +113,8 @@ class GrpcWorld implements TransportWorld {
     const fatal: unknown[] = [];
     const line = (_: object, message: string): void => void lines.push(message);
     const log: Log = { debug: () => {}, info: () => {}, warn: line, error: line };
-    const endpoint = new PeerEndpoint(changes.security ?? {}, timers);
+    const endpoint =
+      id === this.#leanOnly ? new LeanOnlyEndpoint(timers) : new PeerEndpoint(changes.security ?? {}, timers);
     await endpoint.listen({ host: '127.0.0.1', port: this.portOf(id) });
     const transport = new GrpcTransport({
       endpoint,
@@ -152,6 +161,8 @@ class GrpcWorld implements TransportWorld {
 }
 
 describeTransport('gRPC on loopback', () => Promise.resolve(new GrpcWorld()));
+describeTransport('a lean-only broker dials', () => Promise.resolve(new GrpcWorld(1)));
+describeTransport('a lean-only broker accepts', () => Promise.resolve(new GrpcWorld(2)));
 
 describe('GrpcTransport', () => {
   let world: GrpcWorld;
@@ -389,6 +400,70 @@ describe('GrpcTransport', () => {
     proxy.close();
   });
 
+  describe('behind proxies that share connections', () => {
+    const start = async () => {
+      const proxies = [await SharingProxy.listen(world.portOf(1)), await SharingProxy.listen(world.portOf(2))] as const;
+      onTestFinished(() => proxies.forEach((proxy) => void proxy.close()));
+      const startOne = async (id: 1 | 2): Promise<TestBroker> => {
+        const broker = await world.start(id);
+        broker.transport.setPeers([{ brokerId: brokerId(3 - id), ...proxies[2 - id]!.address }]);
+        return broker;
+      };
+      const [a, b] = [await startOne(1), await startOne(2)];
+      await until(() => bothUp(a, b));
+      return { a, b, proxies, startOne };
+    };
+
+    it('carries all channels both ways on one connection', async () => {
+      const { a, b, proxies } = await start();
+      const channels = Object.values(CHANNEL);
+      for (const channel of channels) {
+        a.transport.send(b.id, channel, [Buffer.alloc(300_000, channel)]);
+        b.transport.send(a.id, channel, [Buffer.alloc(300_000, 10 + channel)]);
+      }
+      await until(() => channels.every((each) => messagesOf(a, 2, each).length + messagesOf(b, 1, each).length === 2));
+      for (const channel of channels) {
+        expect(Buffer.alloc(300_000, channel).equals(messagesOf(b, 1, channel)[0]!)).toBe(true);
+        expect(Buffer.alloc(300_000, 10 + channel).equals(messagesOf(a, 2, channel)[0]!)).toBe(true);
+      }
+      expect(proxies[1].upstreamConnections).toBe(1);
+    });
+
+    it.each([1, 2] as const)('reports broker %i as refused when it dies, although its proxy listens', async (id) => {
+      const { a, b, startOne } = await start();
+      const survivor = id === 1 ? b : a;
+      const before = linkHistory(survivor, id).length;
+      await world.kill(id);
+      await until(() => linkHistory(survivor, id).length === before + 2);
+      expect(linkHistory(survivor, id).slice(before)).toEqual(['broken', 'refused']);
+      const restarted = await startOne(id);
+      await until(() => bothUp(restarted, survivor));
+    });
+
+    it('does not report a live broker as refused when its link breaks and one health check fails', async () => {
+      const { a, b, proxies } = await start();
+      const before = linkHistory(a, 2).length;
+      proxies[1].failingChecks = 1;
+      b.transport.reset(a.id, 'A checksum does not match');
+      await until(() => linkHistory(a, 2).length >= before + 2);
+      expect(linkHistory(a, 2).slice(before)).toEqual(['broken', 'up']);
+      expect(proxies[1].failingChecks).toBe(0);
+      expect(proxies[1].upstreamConnections).toBe(1);
+    });
+  });
+
+  it('reports a dead broker as refused behind a TCP proxy, which accepts and then closes', async () => {
+    const proxy = await LossyProxy.listen(world.portOf(3), world.portOf(2));
+    onTestFinished(() => proxy.close());
+    const a = await world.start(1);
+    a.transport.setPeers([{ brokerId: brokerId(2), host: '127.0.0.1', port: world.portOf(3) }]);
+    const b = await world.start(2);
+    await until(() => bothUp(a, b));
+    await world.kill(2);
+    await until(() => linkHistory(a, 2).at(-1) === 'refused');
+    expect(linkHistory(a, 2).slice(-3)).toEqual(['up', 'broken', 'refused']);
+  });
+
   describe('with mutual TLS', () => {
     const secure: Changes = { security: { tls: BROKER_TLS } };
 
@@ -465,7 +540,10 @@ describe('GrpcTransport', () => {
     }
   });
 
-  it('dials three streams where the peer speaks version 1', async () => {
+  it.each([
+    [1, [2, 2, 3]],
+    [2, [2, 2, 2, 2, 2, 3]],
+  ])('dials only the streams of version %i, which has no forward channel', async (version, frameCounts) => {
     const endpoint = new PeerEndpoint({}, timers);
     await endpoint.listen({ host: '127.0.0.1', port: world.portOf(2) });
     const local = { brokerId: brokerId(2), storeId: storeIdOf(2), clusterId: 'cluster-a', session: 1, featureLevel: 1 };
@@ -478,15 +556,16 @@ describe('GrpcTransport', () => {
         if (isPayload(frame) || frame.content.case !== 'handshake') return;
         const { linkNonce, stream: number } = frame.content.value;
         const answer = encodeHandshake({ ...local, incarnation: '0102030405060708' }, brokerId(1), linkNonce, number);
-        if (answer.content.case === 'handshake') answer.content.value.versionMax = 1;
+        if (answer.content.case === 'handshake') answer.content.value.versionMax = version;
         stream.write(answer);
       };
     };
     const a = await world.start(1);
     await until(() => a.transport.isUp(local.brokerId));
     a.transport.send(local.brokerId, CHANNEL.control, [new Uint8Array([5])]);
-    await until(() => frames.some((received) => received.length === 3));
-    expect(frames.map((received) => received.length).sort()).toEqual([2, 2, 3]);
+    await until(() => frames.some(({ length }) => length === 3) && frames.every(({ length }) => length >= 2));
+    expect(lastLink(a)?.canForward).toBe(false);
+    expect(frames.map((received) => received.length).sort()).toEqual(frameCounts);
     endpoint.close();
   });
 
@@ -523,7 +602,7 @@ describe('GrpcTransport', () => {
       };
 
       open(port: number): { stream: ChannelStream; frames: IncomingFrame[]; ended: () => boolean } {
-        const stream = this.endpoint.openStream({ host: '127.0.0.1', port });
+        const stream = this.endpoint.openStream({ host: '127.0.0.1', port }, 1);
         const frames: IncomingFrame[] = [];
         stream.onFrame = (frame) => frames.push(frame);
         return { stream, frames, ended: () => stream.ended };

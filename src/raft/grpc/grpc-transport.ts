@@ -3,6 +3,7 @@
  *
  * Of each pair the broker with the lower id dials; the other accepts. While a link is down both ask the peer's port whether
  * anybody listens, so that both know at once when its process is dead, and the dialer dials when somebody does.
+ * A proxy listens for a dead peer too, so after a link broke the first attempts also make a health check.
  * A peer may have several places, of which one is tried after the other: who is there is decided by the handshake.
  */
 import type { X509Certificate } from 'node:crypto';
@@ -48,6 +49,8 @@ const RETRY_MS_MAX = 100;
 const REJECTED_RETRY_MS = 2_000;
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 const PROBE_TIMEOUT_MS = 1_000;
+/** They span about a second of retries, for a peer that closes its links before it exits. */
+const CHECKS_AFTER_BREAK = 12;
 
 /** What the handlers were told last about a peer. */
 type Reported = 'nothing' | 'up' | LinkDownReason;
@@ -60,6 +63,8 @@ interface Peer {
   place: number;
   /** Places in a row, up to this moment, at which nobody listened. */
   refusals: number;
+  /** Health checks that may still be made for the last broken link. */
+  checksLeft: number;
   link: Link | undefined;
   reported: Reported;
   /** Delay before the next attempt but one; grows until a link comes up. */
@@ -182,6 +187,7 @@ export class GrpcTransport implements Transport {
       places: placesOf(address),
       place: 0,
       refusals: 0,
+      checksLeft: 0,
       link: undefined,
       reported: 'nothing',
       retryMs: 0,
@@ -248,7 +254,22 @@ export class GrpcTransport implements Transport {
     const { timers } = this.#options;
     this.#setActivity(
       peer,
-      probePort(placeOf(peer), timers, PROBE_TIMEOUT_MS, (result) => this.#probed(peer, result)),
+      probePort(placeOf(peer), timers, PROBE_TIMEOUT_MS, (result) => {
+        if (result === 'listening' && peer.reported === 'broken' && peer.checksLeft > 0) this.#check(peer);
+        else this.#probed(peer, result);
+      }),
+    );
+  }
+
+  #check(peer: Peer): void {
+    peer.checksLeft--;
+    this.#setActivity(
+      peer,
+      this.#options.endpoint.check(placeOf(peer), PROBE_TIMEOUT_MS, (result) => {
+        // The handshake has a longer timeout, which a slow peer may need.
+        if (result === 'unreachable') peer.checksLeft = 0;
+        this.#probed(peer, result);
+      }),
     );
   }
 
@@ -265,7 +286,7 @@ export class GrpcTransport implements Transport {
       policy: this.#policy,
       timers,
       handshakeTimeoutMs: handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS,
-      openStream: (address: PeerAddress) => endpoint.openStream(address),
+      openStream: (address: HostPort, number: number) => endpoint.openStream(address, number),
     };
     const target = { brokerId: peer.brokerId, ...placeOf(peer) };
     const dialer = new LinkDialer(context, target, random.bytes(NONCE_BYTES), (outcome) => this.#dialed(peer, outcome));
@@ -373,6 +394,7 @@ export class GrpcTransport implements Transport {
     link.close();
     if (peer.link !== link) return false;
     peer.link = undefined;
+    peer.checksLeft = CHECKS_AFTER_BREAK;
     this.#options.log.info({ peer: peer.brokerId, reason }, 'Link to the peer is down');
     this.#report(peer, 'broken');
     return !this.#closed && peer.link === undefined && this.#peers.get(peer.brokerId) === peer;

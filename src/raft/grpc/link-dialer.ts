@@ -37,7 +37,7 @@ export interface DialContext {
   readonly policy: HandshakePolicy;
   readonly timers: Timers;
   readonly handshakeTimeoutMs: number;
-  openStream(address: HostPort): ChannelStream;
+  openStream(address: HostPort, number: number): ChannelStream;
 }
 
 export class LinkDialer {
@@ -74,7 +74,7 @@ export class LinkDialer {
   #open(count: number): void {
     const { policy, openStream } = this.#context;
     for (let number = this.#streams.length; number < count; number++) {
-      const stream = openStream(this.#target);
+      const stream = openStream(this.#target, number);
       this.#streams.push(stream);
       stream.onEnd = (reason) => this.#finish({ kind: 'failed', reason });
       stream.onFrame = (frame) => this.#answered(number, stream, frame);

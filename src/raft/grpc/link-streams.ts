@@ -31,6 +31,12 @@ export function streamsOf(version: number): number {
   return version === 2 ? 6 : FIRST_STREAMS;
 }
 
+/** The control channel runs on grpc-js. The others carry records and take the lean path. */
+export function isControlStream(number: number): boolean {
+  const { dialer, acceptor } = STREAM_NUMBERS[CHANNEL.control];
+  return number === dialer || number === acceptor;
+}
+
 /** `streams` is indexed by stream number, the result by channel. */
 export function pairStreams(streams: readonly ChannelStream[], side: 'dialer' | 'acceptor'): readonly StreamPair[] {
   return STREAM_NUMBERS.filter(({ dialer }) => dialer < streams.length).map(({ channel, dialer, acceptor }) => {

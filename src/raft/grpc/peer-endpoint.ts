@@ -1,16 +1,22 @@
 /**
- * Owns the broker's Raft port and the connections to those of others: one for each call, so that it can be dropped at once. It knows no identities; {@link PeerEndpoint.onHello} and
+ * The broker's Raft port and its connections to the ports of others. grpc-js carries Hello, the control channel, health
+ * and reflection; the lean path carries records. It knows no identities: {@link PeerEndpoint.onHello} and
  * {@link PeerEndpoint.onLink} do.
  */
 import type { AddressInfo, Server, Socket } from 'node:net';
-import type { Timers } from '../../std/environment.ts';
+import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { HostPort } from '../transport.ts';
 import { CallConnection } from './call-connection.ts';
-import { authorityOf, callHello } from './call-hello.ts';
 import { ChannelStream } from './channel-stream.ts';
+import { checkPeer } from './check-peer.ts';
+import { type ClientContext, callUnary, openGrpcJsStream, type UnaryResult } from './grpc-js-client.ts';
+import { GrpcJsServer } from './grpc-js-server.ts';
+import { HealthService } from './health.ts';
 import { HelloRefusedError } from './hello-refused-error.ts';
 import { STATUS } from './http2/grpc-status.ts';
+import { isControlStream } from './link-streams.ts';
 import type { HelloRequest, HelloResponse } from './peer_pb.ts';
+import type { PeerCall } from './peer-call.ts';
 import {
   connectToPeer,
   createPeerServer,
@@ -20,14 +26,27 @@ import {
   refuseListenHost,
   type TakeSocket,
 } from './peer-security.ts';
-import { decodeHelloRequest, encodeHelloResponse, HELLO_PATH, LINK_PATH } from './peer-service.ts';
+import {
+  authorityOf,
+  decodeHelloRequest,
+  decodeHelloResponse,
+  encodeHelloRequest,
+  encodeHelloResponse,
+  HELLO_PATH,
+  LINK_PATH,
+} from './peer-service.ts';
 import { PeerSockets } from './peer-sockets.ts';
+import type { ProbeResult } from './probe.ts';
+import { addReflection } from './reflection.ts';
+import { routeConnection } from './route-connection.ts';
 
 export class PeerEndpoint {
   readonly security: PeerSecurity;
   readonly #timers: Timers;
   readonly #server: Server;
   readonly #sockets = new PeerSockets();
+  readonly #grpcJs = new GrpcJsServer((path, call) => this.#serve(path, call));
+  readonly #clients: ClientContext;
   /** Answers formation's question; a {@link HelloRefusedError} reaches the caller with its text. */
   onHello: (request: HelloRequest) => HelloResponse = () => {
     throw new HelloRefusedError('The broker is starting');
@@ -36,11 +55,16 @@ export class PeerEndpoint {
   peerHosts: () => Iterable<string> = () => [];
   /** Takes a stream that a peer opened. */
   onLink: (stream: ChannelStream) => void = (stream) => stream.destroy();
+  /** What the health service reports. */
+  isReady: () => boolean = () => false;
 
   constructor(security: PeerSecurity, timers: Timers) {
     this.security = security;
     this.#timers = timers;
-    this.#server = createPeerServer(security, timers, (take) => this.#accept(take));
+    this.#clients = { security, timers, sockets: this.#sockets };
+    new HealthService(timers, () => this.isReady()).addTo(this.#grpcJs);
+    addReflection(this.#grpcJs);
+    this.#server = createPeerServer(security, timers, (socket, take) => this.#accept(socket, take));
     this.#server.on('connection', (socket: Socket) => this.#sockets.add(socket));
     security.watchTrust?.((trusts) => this.#sockets.closeDistrusted(trusts));
   }
@@ -59,8 +83,9 @@ export class PeerEndpoint {
     });
   }
 
-  /** Opens a stream on a connection of its own. Failures arrive as its end. */
-  openStream(address: HostPort): ChannelStream {
+  /** Opens the stream of a link with this number, on a connection of its own. Failures arrive as its end. */
+  openStream(address: HostPort, number: number): ChannelStream {
+    if (isControlStream(number)) return new ChannelStream(openGrpcJsStream(this.#clients, address, LINK_PATH));
     const connect: TakeSocket = (onread) => this.#sockets.add(connectToPeer(address, this.security, onread));
     const connection = new CallConnection(connect, this.#timers);
     const scheme = dialsTls(this.security) ? 'https' : 'http';
@@ -69,46 +94,66 @@ export class PeerEndpoint {
   }
 
   /** Asks a peer who it is. Rejects when it cannot be reached within `timeoutMs`, or with a {@link HelloRefusedError}. */
-  hello(address: HostPort, request: HelloRequest, timeoutMs: number): Promise<HelloResponse> {
-    return callHello(request, { address, security: this.security, timers: this.#timers, timeoutMs });
+  async hello(address: HostPort, request: HelloRequest, timeoutMs: number): Promise<HelloResponse> {
+    const call = { path: HELLO_PATH, message: encodeHelloRequest(request), timeoutMs };
+    const { code, details, response } = await new Promise<UnaryResult>((resolve) =>
+      callUnary(this.#clients, address, call, resolve),
+    );
+    if (response !== undefined) return decodeHelloResponse(response);
+    throw code === STATUS.failedPrecondition ? new HelloRefusedError(details) : new Error(details);
+  }
+
+  /** See {@link checkPeer}. */
+  check(address: HostPort, timeoutMs: number, done: (result: ProbeResult) => void): TimerHandle {
+    return checkPeer(this.#clients, address, timeoutMs, done);
   }
 
   /** Stops listening and drops all connections. */
   close(): void {
     this.#server.close();
     this.#sockets.closeAll();
+    this.#grpcJs.close();
   }
 
-  #accept(take: TakeSocket): void {
-    const connection = new CallConnection((onread) => this.#sockets.add(take(onread)), this.#timers);
-    connection.onOpened = (path) => {
-      if (path === LINK_PATH) this.onLink(new ChannelStream(connection));
-      else if (path === HELLO_PATH) connection.onMessage = (message) => this.#answerHello(connection, message);
-      else connection.part({ code: STATUS.unimplemented, details: `There is no method ${path}` });
-    };
+  #accept(socket: Socket, take: TakeSocket): void {
+    routeConnection(this.#sockets.add(socket), this.#timers, {
+      lean: (first) => {
+        const connection = new CallConnection((onread) => this.#sockets.add(take(onread)), this.#timers);
+        connection.onOpened = (path) => this.#serve(path, connection);
+        connection.read(first);
+      },
+      grpcJs: () => this.#grpcJs.take(socket),
+    });
   }
 
-  #answerHello(connection: CallConnection, message: Buffer): void {
-    const { certificate } = connection;
+  /** Older brokers make all their calls on the lean path, Hello included. */
+  #serve(path: string, call: PeerCall): void {
+    if (path === LINK_PATH) this.onLink(new ChannelStream(call));
+    else if (path === HELLO_PATH) call.onMessage = (message) => this.#answerHello(call, message);
+    else call.part({ code: STATUS.unimplemented, details: `There is no method ${path}` });
+  }
+
+  #answerHello(call: PeerCall, message: Buffer): void {
+    const { certificate } = call;
     const hosts = [...(this.security.brokerHosts ?? []), ...this.peerHosts()];
     if (certificate !== undefined && !isForBroker(certificate, hosts, this.security)) {
       const details = `The certificate is for no broker that is known here (${hosts.join(', ')}; raft.tls.allowed.names)`;
-      connection.part({ code: STATUS.failedPrecondition, details });
+      call.part({ code: STATUS.failedPrecondition, details });
       return;
     }
     let request: HelloRequest;
     try {
       request = decodeHelloRequest(message);
     } catch (error) {
-      connection.part({ code: STATUS.internal, details: (error as Error).message });
+      call.part({ code: STATUS.internal, details: (error as Error).message });
       return;
     }
     try {
-      connection.send([encodeHelloResponse(this.onHello(request))]);
-      connection.part();
+      call.send([encodeHelloResponse(this.onHello(request))]);
+      call.part();
     } catch (error) {
       if (!(error instanceof HelloRefusedError)) throw error;
-      connection.part({ code: STATUS.failedPrecondition, details: error.message });
+      call.part({ code: STATUS.failedPrecondition, details: error.message });
     }
   }
 }

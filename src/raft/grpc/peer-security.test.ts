@@ -9,7 +9,7 @@ import { createPeerServer, type PeerSecurity } from './peer-security.ts';
 /** A Raft port that echoes what brokers say. */
 async function listen(security: PeerSecurity = {}) {
   const time = new SimulatedTime();
-  const server = createPeerServer({ tls: BROKER_TLS, ...security }, time, (take) => {
+  const server = createPeerServer({ tls: BROKER_TLS, ...security }, time, (_, take) => {
     const socket = take({ buffer: Buffer.alloc(0), callback: () => expect.unreachable() });
     socket.pipe(socket);
   });

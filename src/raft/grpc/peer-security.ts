@@ -6,6 +6,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { connect, createServer, isIP, isIPv4, type OnReadOpts, type Server, type Socket } from 'node:net';
 import {
+  type ConnectionOptions,
   checkServerIdentity,
   createServer as createTlsServer,
   type PeerCertificate,
@@ -83,18 +84,21 @@ export function isForBroker(certificate: X509Certificate, hosts: Iterable<string
 /** Gives the socket of a connection, once. Only where no TLS is configured does it use `onread`. */
 export type TakeSocket = (onread: OnReadOpts) => Socket;
 
+/** `socket` is for a look at the first bytes. After `take`, only the socket that it returns may be used. */
+export type AcceptSocket = (socket: Socket, take: TakeSocket) => void;
+
 /** Calls `accept` for each connection; with TLS, once the peer showed a certificate that the CA vouches for. */
-export function createPeerServer(security: PeerSecurity, timers: Timers, accept: (take: TakeSocket) => void): Server {
+export function createPeerServer(security: PeerSecurity, timers: Timers, accept: AcceptSocket): Server {
   const { tls, tlsMode = 'required', tlsOptions, onStranger = () => {} } = security;
   if (tls === undefined) {
     const options = { noDelay: true, pauseOnConnect: true };
-    return createServer(options, (socket) => accept((onread) => readInto(socket, onread)));
+    return createServer(options, (socket) => accept(socket, (onread) => readInto(socket, onread)));
   }
   const strangers = new Strangers(timers);
   const options = { requestCert: true, ALPNProtocols: ALPN_PROTOCOLS, ...tlsOptions };
   const letIn = (socket: Socket): void => {
     strangers.forget(socket);
-    accept(() => socket);
+    accept(socket, () => socket);
   };
   // It never listens. Node verifies certificates only for sockets that a server of its own has taken.
   const secured = createTlsServer({ noDelay: true, ...options, ...keysOf(tls) }, letIn);
@@ -129,13 +133,19 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
 
 /** A socket that connects, and takes what is written to it already. With TLS it does not use `onread`. */
 export function connectToPeer({ host, port }: HostPort, security: PeerSecurity, onread: OnReadOpts): Socket {
-  const { tls } = security;
-  if (tls === undefined || !dialsTls(security)) return connect({ host, port, noDelay: true, onread });
+  if (!dialsTls(security)) return connect({ host, port, noDelay: true, onread });
+  return tlsConnect({ port, ...clientOptions(host, security) }).setNoDelay(true);
+}
+
+/** Starts TLS on a socket that is connected to `host`. Only where {@link dialsTls}. */
+export function startTls(socket: Socket, { host }: HostPort, security: PeerSecurity): Socket {
+  return tlsConnect({ socket, ...clientOptions(host, security) });
+}
+
+function clientOptions(host: string, security: PeerSecurity): ConnectionOptions {
   const servername = isIP(host) === 0 ? { servername: host } : {};
   const identity = { checkServerIdentity: serverCheck(security), ALPNProtocols: ALPN_PROTOCOLS };
-  return tlsConnect({ host, port, ...security.tlsOptions, ...keysOf(tls), ...servername, ...identity }).setNoDelay(
-    true,
-  );
+  return { host, ...security.tlsOptions, ...keysOf(security.tls!), ...servername, ...identity };
 }
 
 /** Takes a certificate for the host that was dialed, or for one of the allowed names. */

@@ -1,5 +1,7 @@
 /** Owns the glue between the generated description of the peer service and its calls: paths and codecs. */
+import { isIPv6 } from 'node:net';
 import { type DescMethod, fromBinary, toBinary } from '@bufbuild/protobuf';
+import type { HostPort } from '../transport.ts';
 import { seal, unseal } from './message-checksum.ts';
 import { type HelloRequest, HelloRequestSchema, type HelloResponse, HelloResponseSchema, Peer } from './peer_pb.ts';
 
@@ -7,7 +9,12 @@ export const HELLO_PATH = pathOf(Peer.method.hello);
 /** Its messages are those of frame-codec.ts. */
 export const LINK_PATH = pathOf(Peer.method.link);
 
-function pathOf(method: DescMethod): string {
+/** An address as gRPC writes it. */
+export function authorityOf({ host, port }: HostPort): string {
+  return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+export function pathOf(method: DescMethod): string {
   return `/${method.parent.typeName}/${method.name}`;
 }
 

@@ -2,8 +2,14 @@
 import { decodeFrameHeader, FLAG, FRAME, FRAME_HEADER_BYTES, type FrameHeader } from './frame.ts';
 import { ERROR_CODE, Http2Error } from './http2-error.ts';
 
-/** Payload of a frame that is put together. */
-const WHOLE_BYTES_MAX = 16 * 1024;
+/** The largest payload of a frame other than DATA: a whole header block fits. */
+const WHOLE_BYTES_MAX = 128 * 1024;
+/** Frames whose payload has a fixed length. */
+const FIXED_BYTES: ReadonlyMap<number, number> = new Map([
+  [FRAME.reset, 4],
+  [FRAME.ping, 8],
+  [FRAME.windowUpdate, 4],
+]);
 const EMPTY = new Uint8Array(0);
 
 export interface FrameEvents {
@@ -65,13 +71,14 @@ export class FrameReader {
   #begin(header: FrameHeader): void {
     const { type, flags, length } = header;
     this.#header = header;
-    if (type === FRAME.data && (flags & FLAG.padded) === 0) {
+    if (type === FRAME.data) {
       this.#events.dataStarts(header);
-      this.#dataBytes = length;
-      if (length === 0) this.#endData();
-      return;
-    }
-    if (length > WHOLE_BYTES_MAX) {
+      if ((flags & FLAG.padded) === 0) {
+        this.#dataBytes = length;
+        if (length === 0) this.#endData();
+        return;
+      }
+    } else if (length > WHOLE_BYTES_MAX || length !== (FIXED_BYTES.get(type) ?? length)) {
       throw new Http2Error(`The peer sent a frame of type ${type} with ${length} bytes`, ERROR_CODE.frameSize);
     }
     if (length === 0) this.#end(header, EMPTY);
@@ -84,7 +91,6 @@ export class FrameReader {
       this.#events.frame(header, payload);
       return;
     }
-    this.#events.dataStarts(header);
     this.#events.data(withoutPadding(header, payload));
     this.#events.dataEnds(header);
   }

@@ -24,6 +24,8 @@ export const FRAME_BYTES_MAX = 2 ** 24 - 1;
 export const DEFAULT_FRAME_BYTES_MAX = 16_384;
 export const DEFAULT_WINDOW_BYTES = 65_535;
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
+/** The receive window of a stream and of a connection. With the default, a sender stalls after every 64 KiB. */
+export const WINDOW_BYTES = 16 * 2 ** 20;
 
 /** What a client says first. */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');

@@ -12,7 +12,8 @@ import {
 } from './frame.ts';
 import { FrameReader } from './frame-reader.ts';
 import { GrpcCall } from './grpc-call.ts';
-import type { CallStatus } from './grpc-status.ts';
+import { type CallStatus, STATUS } from './grpc-status.ts';
+import { encodeHeaderFields } from './hpack.ts';
 
 const TARGET = { path: '/service/method', scheme: 'http', authority: 'peer:1' } as const;
 const MESSAGE_BYTES_MAX = 2 ** 20;
@@ -267,6 +268,87 @@ describe('GrpcCall', () => {
     expect(server.messages).toEqual([Buffer.from([42])]);
   });
 
+  it.each([
+    ['is too large', [0, 0, 0x10, 0, 1], STATUS.resourceExhausted],
+    ['is compressed', [1, 0, 0, 0, 1], STATUS.unimplemented],
+  ])('responds with a status to a message that %s', (_, prefix, code) => {
+    const { client, server } = connected();
+    exchange(client, server);
+    server.call.read(encodeFrame(FRAME.data, Buffer.from(prefix), { streamId: 1 }));
+    exchange(client, server);
+    expect(client.ends.map((status) => status.code)).toEqual([code]);
+  });
+
+  describe('as the client of a proxy', () => {
+    const GRPC = { ':status': '200', 'content-type': 'application/grpc' };
+    const response = (fields: Record<string, string>): Buffer =>
+      encodeFrame(FRAME.headers, encodeHeaderFields(Object.entries(fields)), { flags: FLAG.endHeaders, streamId: 1 });
+    const data = (payload: Buffer, flags = 0): Buffer => encodeFrame(FRAME.data, payload, { flags, streamId: 1 });
+    const receiving = (...frames: Buffer[]): End => {
+      const { client } = connected();
+      client.call.read(Buffer.concat([encodeSettings([]), ...frames]));
+      return client;
+    };
+
+    it.each([
+      ['400', STATUS.internal],
+      ['401', STATUS.unauthenticated],
+      ['403', STATUS.permissionDenied],
+      ['404', STATUS.unimplemented],
+      ['429', STATUS.unavailable],
+      ['500', STATUS.unknown],
+      ['502', STATUS.unavailable],
+      ['503', STATUS.unavailable],
+      ['504', STATUS.unavailable],
+    ])('makes a status of HTTP %s, and does not read the body', (httpStatus, code) => {
+      const client = receiving(response({ ':status': httpStatus }), data(Buffer.alloc(5)));
+      expect(client.ends).toEqual([{ code, details: `The peer answers with HTTP status ${httpStatus}` }]);
+      expect(client.messages).toEqual([]);
+    });
+
+    it('does not read a web page as messages', () => {
+      const client = receiving(response({ ...GRPC, 'content-type': 'text/html' }), data(Buffer.from('<html>')));
+      expect(client.ends).toEqual([{ code: STATUS.unknown, details: 'The peer responds with content type text/html' }]);
+    });
+
+    it.each([
+      [0, STATUS.internal],
+      [2, STATUS.internal],
+      [7, STATUS.unavailable],
+      [8, STATUS.cancelled],
+      [11, STATUS.resourceExhausted],
+      [12, STATUS.permissionDenied],
+    ])('maps a reset with code %i to status %i', (resetCode, code) => {
+      expect(receiving(encodeFrame(FRAME.reset, uint32(resetCode), { streamId: 1 })).ends).toMatchObject([{ code }]);
+    });
+
+    it('accepts an interim response, 20 KB of headers and a padded frame of 200 KB', () => {
+      const padded = Buffer.concat([Buffer.of(2, 0), uint32(200_000), Buffer.alloc(200_000 + 2)]);
+      const large = response({ ...GRPC, cookie: 'c'.repeat(20_000) });
+      const client = receiving(response({ ':status': '100' }), large, data(padded, FLAG.padded));
+      expect(client.ends).toEqual([]);
+      expect(client.messages.map(({ length }) => length)).toEqual([200_000]);
+    });
+
+    it('ignores the reserved bit of a window update', () => {
+      const client = receiving(encodeWindowUpdate(0, 2 ** 31 + 10_000), encodeWindowUpdate(1, 2 ** 31 + 10_000));
+      client.send(message(70_000, 1));
+      expect([client.ends, client.written]).toEqual([[], 1]);
+    });
+
+    it('starts its headers with a table size of 0, which suits every HEADER_TABLE_SIZE', () => {
+      const firstBytes: (number | undefined)[] = [];
+      const frames = new FrameReader({
+        frame: ({ type }, payload) => void (type === FRAME.headers && firstBytes.push(payload[0])),
+        dataStarts: () => {},
+        data: () => {},
+        dataEnds: () => {},
+      });
+      frames.read(connected().client.take().subarray(PREFACE.length));
+      expect(firstBytes).toEqual([0x20]);
+    });
+  });
+
   describe('ends the call of a peer', () => {
     const data = (payload: Buffer, streamId = 1): Buffer => encodeFrame(FRAME.data, payload, { streamId });
     const header = (type: number, length: number): Buffer => encodeFrameHeader({ type, length, flags: 0, streamId: 1 });
@@ -294,6 +376,10 @@ describe('GrpcCall', () => {
         encodeFrame(FRAME.data, Buffer.from([9, 1]), { flags: FLAG.padded, streamId: 1 }),
         /padding/,
       ],
+      ['that sends a ping of 3 bytes', encodeFrame(FRAME.ping, Buffer.alloc(3)), /type 6 with 3 bytes/],
+      ['that sends settings on a stream', encodeFrame(FRAME.settings, Buffer.alloc(0), { streamId: 1 }), /on a stream/],
+      ['that sends a window update of 0', encodeWindowUpdate(1, 0), /update of 0/],
+      ['that sends a header frame above the limit', header(FRAME.headers, 200_000), /frame of type 1/],
       ['that takes tiny frames only', encodeSettings([[5, 1]]), /smaller frames/],
       ['that offers too much room', encodeWindowUpdate(0, 2 ** 31 - 1), /room/],
     ];

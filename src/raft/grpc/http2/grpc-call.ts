@@ -1,6 +1,9 @@
 /**
  * One gRPC call on an HTTP/2 connection that carries no other, seen from either end: bytes of the peer in, messages and bytes for the peer out. It knows neither sockets nor time, and the same input
- * has the same output. The other end may be any gRPC implementation.
+ * has the same output.
+ *
+ * As a client it can call any gRPC server or proxy. As a server it only gets connections that start with
+ * {@link LEAN_OPENING}, so it has no use for a second call, deadlines or other content types.
  *
  * What makes it cheap for large messages: pieces leave as they are ({@link MessageWriter}), and bytes may be received where they belong ({@link space}).
  */
@@ -17,20 +20,19 @@ import {
   PREFACE,
   SETTING,
   uint32,
+  WINDOW_BYTES,
   WINDOW_BYTES_MAX,
 } from './frame.ts';
 import { FrameReader, withoutPadding } from './frame-reader.ts';
-import { type CallStatus, decodeStatus, encodeStatus, STATUS } from './grpc-status.ts';
+import { type CallStatus, decodeStatus, encodeStatus, STATUS, statusOfReset } from './grpc-status.ts';
 import { encodeHeaderFields, type HeaderFields, HpackDecoder } from './hpack.ts';
 import { ERROR_CODE, Http2Error } from './http2-error.ts';
-import { MessageReader } from './message-reader.ts';
+import { MessageError, MessageReader } from './message-reader.ts';
 import { MessageWriter, type Output } from './message-writer.ts';
 
-/** What the peer may send before we took it: with the 64 KiB of the default a sender waits for a turn of the receiver's event loop after every 64 KiB. */
-const WINDOW_BYTES = 16 * 2 ** 20;
 /** The peer is told of room in pieces of this size. */
 const WINDOW_UPDATE_BYTES = WINDOW_BYTES / 4;
-const HEADER_BLOCK_BYTES_MAX = 16 * 1024;
+const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 /** Messages that are held back; small ones cost more than their bytes. */
 const HELD_MAX = 64 * 1024;
 /** Answers to frames that wait to be written: behind large messages, or because the peer does not read. */
@@ -39,6 +41,14 @@ const ANSWERS_MAX = 1000;
 const CLIENT_STREAM = 1;
 /** Reading less than this directly costs more than copying it. */
 const DIRECT_BYTES_MIN = 32 * 1024;
+
+/** Sets our HPACK table, which we never use, to size 0. That satisfies any HEADER_TABLE_SIZE of the peer. */
+const EMPTY_TABLE = Buffer.from([0x20]);
+const WITHOUT_RESERVED_BIT = 0x7fff_ffff;
+const OPEN_CONNECTION_WINDOW = encodeWindowUpdate(0, WINDOW_BYTES - DEFAULT_WINDOW_BYTES);
+
+/** The first bytes of a lean client. Brokers route connections by them, so they must never change. */
+export const LEAN_OPENING = Buffer.concat([PREFACE, firstSettings([SETTING.enablePush, 0])]);
 
 export interface CallEvents {
   /** Bytes for the peer. */
@@ -106,7 +116,7 @@ export class GrpcCall {
     this.#isClient = true;
     this.#prefaceBytes = PREFACE.length;
     this.#setStream(CLIENT_STREAM);
-    this.#events.output([PREFACE, ...this.#greeting([SETTING.enablePush, 0])]);
+    this.#events.output([LEAN_OPENING, OPEN_CONNECTION_WINDOW]);
     const fields = [
       [':method', 'POST'],
       [':scheme', scheme],
@@ -180,15 +190,6 @@ export class GrpcCall {
     this.#heldEnd = undefined;
   }
 
-  #greeting(setting: readonly [id: number, value: number]): Buffer[] {
-    const settings = [
-      setting,
-      [SETTING.initialWindow, WINDOW_BYTES],
-      [SETTING.frameBytesMax, FRAME_BYTES_MAX],
-    ] as const;
-    return [encodeSettings(settings), encodeWindowUpdate(0, WINDOW_BYTES - DEFAULT_WINDOW_BYTES)];
-  }
-
   #setStream(streamId: number): void {
     this.#streamId = streamId;
     this.#writer.streamId = streamId;
@@ -199,8 +200,8 @@ export class GrpcCall {
   }
 
   #sendHeaders(fields: readonly (readonly [string, string])[], flags = 0): void {
+    const block = Buffer.concat([...(this.#sentHeaders ? [] : [EMPTY_TABLE]), encodeHeaderFields(fields)]);
     this.#sentHeaders = true;
-    const block = encodeHeaderFields(fields);
     this.#writer.sendFrame(
       encodeFrame(FRAME.headers, block, { flags: FLAG.endHeaders | flags, streamId: this.#streamId }),
     );
@@ -212,6 +213,10 @@ export class GrpcCall {
     try {
       take();
     } catch (error) {
+      if (error instanceof MessageError) {
+        this.#reject(error.status);
+        return;
+      }
       if (!(error instanceof Http2Error)) throw error;
       if (this.#hasSettings) {
         const reason = Buffer.from(error.message);
@@ -222,13 +227,22 @@ export class GrpcCall {
     }
   }
 
+  #reject(status: CallStatus): void {
+    if (this.#isClient) {
+      this.#events.output([encodeFrame(FRAME.reset, uint32(ERROR_CODE.cancel), { streamId: this.#streamId })]);
+    } else this.end(status);
+    this.#break(status);
+  }
+
   /** Returns what follows it. */
   #readPreface(bytes: Uint8Array): Uint8Array {
     const length = Math.min(bytes.length, PREFACE.length - this.#prefaceBytes);
     const expected = PREFACE.subarray(this.#prefaceBytes, this.#prefaceBytes + length);
     if (!expected.equals(bytes.subarray(0, length))) throw new Http2Error('The peer does not speak HTTP/2');
     this.#prefaceBytes += length;
-    if (this.#prefaceBytes === PREFACE.length) this.#events.output(this.#greeting([SETTING.concurrentStreamsMax, 1]));
+    if (this.#prefaceBytes === PREFACE.length) {
+      this.#events.output([firstSettings([SETTING.concurrentStreamsMax, 1]), OPEN_CONNECTION_WINDOW]);
+    }
     return bytes.subarray(length);
   }
 
@@ -237,6 +251,9 @@ export class GrpcCall {
     if (!this.#hasSettings && type !== FRAME.settings) throw new Http2Error('The peer does not speak HTTP/2');
     if (this.#headerBlock !== undefined && type !== FRAME.continuation) {
       throw new Http2Error('The peer sent something within header fields');
+    }
+    if (streamId !== 0 && (type === FRAME.settings || type === FRAME.ping || type === FRAME.goAway)) {
+      throw new Http2Error(`The peer sent a frame of type ${type} on a stream`);
     }
     const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
     switch (type) {
@@ -247,9 +264,7 @@ export class GrpcCall {
         if ((flags & FLAG.ack) === 0) this.#answer(encodeFrame(FRAME.ping, payload, { flags: FLAG.ack }));
         return;
       case FRAME.windowUpdate:
-        expectLength(view, 4);
-        if (streamId === 0) this.#writer.widen('connection', view.getUint32(0));
-        else if (streamId === this.#streamId) this.#writer.widen('stream', view.getUint32(0));
+        this.#windowUpdate(streamId, view.getUint32(0) & WITHOUT_RESERVED_BIT);
         return;
       case FRAME.headers:
         this.#headerBlock = { header, parts: [], bytes: 0 };
@@ -259,9 +274,8 @@ export class GrpcCall {
         this.#headers(payload, flags);
         return;
       case FRAME.reset:
-        expectLength(view, 4);
-        if (streamId !== this.#streamId) return;
-        this.#break({ code: STATUS.cancelled, details: `The peer reset the stream with code ${view.getUint32(0)}` });
+        // A server may reset the stream after its trailers; messages that are held back still count.
+        if (streamId === this.#streamId && !this.#ended) this.#break(statusOfReset(view.getUint32(0)));
         return;
       case FRAME.goAway:
         this.#goAway(view);
@@ -270,6 +284,12 @@ export class GrpcCall {
         throw new Http2Error('The peer promises what nobody asked for');
       // Others have no meaning here, or none yet.
     }
+  }
+
+  #windowUpdate(streamId: number, bytes: number): void {
+    if (bytes === 0) throw new Http2Error('The peer sent a window update of 0 bytes');
+    if (streamId === 0) this.#writer.widen('connection', bytes);
+    else if (streamId === this.#streamId) this.#writer.widen('stream', bytes);
   }
 
   #settings(view: DataView): void {
@@ -302,7 +322,8 @@ export class GrpcCall {
     if (view.byteLength < 8) throw new Http2Error('The peer sent a frame that is too short', ERROR_CODE.frameSize);
     const code = view.getUint32(4);
     // Often it only takes no further calls. Of a client, the stream that it names is none of its own.
-    if (code === ERROR_CODE.none && (!this.#isClient || view.getUint32(0) >= this.#streamId)) return;
+    if (code === ERROR_CODE.none && (!this.#isClient || (view.getUint32(0) & WITHOUT_RESERVED_BIT) >= this.#streamId))
+      return;
     const reason = Buffer.from(view.buffer, view.byteOffset + 8, view.byteLength - 8).toString('latin1');
     this.#break({ code: STATUS.unavailable, details: `The peer ended the connection with code ${code}: ${reason}` });
   }
@@ -313,7 +334,7 @@ export class GrpcCall {
     block.parts.push(part);
     block.bytes += part.length;
     // An empty part costs something, too.
-    if (block.bytes + 64 * block.parts.length > HEADER_BLOCK_BYTES_MAX) {
+    if (block.bytes + 128 * block.parts.length > HEADER_BLOCK_BYTES_MAX) {
       throw new Http2Error('The peer sent too many header fields', ERROR_CODE.enhanceYourCalm);
     }
     if ((flags & FLAG.endHeaders) === 0) return;
@@ -326,7 +347,18 @@ export class GrpcCall {
       this.#events.opened(fields.get(':path') ?? '');
     } else if (streamId !== this.#streamId) throw new Http2Error('The peer began a second call on a connection');
     if (endsStream) this.#endStream(fields);
-    else if (this.#isClient && fields.get(':status') !== '200') this.#end(decodeStatus(fields));
+    else if (this.#isClient) this.#checkResponse(fields);
+  }
+
+  /** The body of anything but a gRPC response, such as the error page of a proxy, must not be read as messages. */
+  #checkResponse(fields: HeaderFields): void {
+    const httpStatus = fields.get(':status') ?? '';
+    const type = fields.get('content-type') ?? 'none';
+    if (httpStatus.startsWith('1')) return;
+    if (httpStatus !== '200') this.#break(decodeStatus(fields));
+    else if (!type.startsWith('application/grpc')) {
+      this.#break({ code: STATUS.unknown, details: `The peer responds with content type ${type}` });
+    }
   }
 
   #dataStarts({ streamId, length }: FrameHeader): void {
@@ -350,6 +382,7 @@ export class GrpcCall {
   }
 
   #message(message: Buffer): void {
+    if (this.#broken) return;
     if (!this.#paused) this.#events.message(message);
     else if (this.#held.push(message) > HELD_MAX) {
       throw new Http2Error('The peer sent too many messages that nobody takes yet', ERROR_CODE.enhanceYourCalm);
@@ -384,6 +417,6 @@ function withoutPriority({ flags }: FrameHeader, payload: Uint8Array): Uint8Arra
   return (flags & FLAG.priority) === 0 ? payload : payload.subarray(5);
 }
 
-function expectLength(view: DataView, length: number): void {
-  if (view.byteLength !== length) throw new Http2Error('The peer sent a frame of a wrong length', ERROR_CODE.frameSize);
+function firstSettings(own: readonly [id: number, value: number]): Buffer {
+  return encodeSettings([own, [SETTING.initialWindow, WINDOW_BYTES], [SETTING.frameBytesMax, FRAME_BYTES_MAX]]);
 }

@@ -1,7 +1,18 @@
 /** Puts the messages of a gRPC stream together, each in memory of its own: `compressed:u8 length:u32 bytes`. */
-import { ERROR_CODE, Http2Error } from './http2-error.ts';
+import { type CallStatus, STATUS, tooLarge } from './grpc-status.ts';
 
 export const MESSAGE_PREFIX_BYTES = 5;
+
+/** A message that is not accepted. It ends the call with a status; HTTP/2 itself is intact. */
+export class MessageError extends Error {
+  override name = 'MessageError';
+  readonly status: CallStatus;
+
+  constructor(status: CallStatus) {
+    super(status.details);
+    this.status = status;
+  }
+}
 
 export class MessageReader {
   readonly #received: (message: Buffer) => void;
@@ -22,7 +33,7 @@ export class MessageReader {
     return this.#target === this.#prefix ? undefined : this.#target.subarray(this.#filled);
   }
 
-  /** Throws an {@link Http2Error}; then nothing more may be read. */
+  /** Throws a {@link MessageError}; then nothing more may be read. */
   read(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       const next = bytes.subarray(at, at + this.#target.length - this.#filled);
@@ -48,14 +59,11 @@ export class MessageReader {
   }
 
   #allocate(): Buffer {
-    if (this.#prefix[0] !== 0) throw new Http2Error('The peer sent a compressed message');
-    const length = this.#prefix.readUInt32BE(1);
-    if (length > this.bytesMax) {
-      throw new Http2Error(
-        `The peer sent a message of ${length} bytes, more than the ${this.bytesMax} that it may`,
-        ERROR_CODE.enhanceYourCalm,
-      );
+    if (this.#prefix[0] !== 0) {
+      throw new MessageError({ code: STATUS.unimplemented, details: 'The peer sent a compressed message' });
     }
+    const length = this.#prefix.readUInt32BE(1);
+    if (length > this.bytesMax) throw new MessageError(tooLarge(length, this.bytesMax));
     return Buffer.allocUnsafe(length);
   }
 }
