@@ -16,6 +16,8 @@ interface Check {
   readonly tests: readonly string[];
   /** Program → the shell command that installs it; `$TOOLS/bin` is where it has to be then. */
   readonly programs: Readonly<Record<string, string>>;
+  /** Its tests skip what needs a program that could not be installed. */
+  readonly maySkip?: true;
 }
 
 const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
@@ -37,6 +39,14 @@ const KUBERNETES = [
   'micromamba create -y -q -p $TOOLS/kubernetes -c conda-forge kubernetes-server=1.34 kubernetes-client=1.34 etcd=3.4',
   'mkdir -p $TOOLS/bin',
   'for name in etcd kube-apiserver kube-controller-manager kubectl; do ln -sf ../kubernetes/bin/$name $TOOLS/bin/; done',
+].join(' && ');
+
+const fromConda = (name: string): string =>
+  `micromamba create -y -q -p $TOOLS/${name} -c conda-forge ${name} && mkdir -p $TOOLS/bin && ln -sf ../${name}/bin/${name} $TOOLS/bin/`;
+const HAPROXY = [
+  ...['haproxy', 'liblua5.3-0', 'libopentracing-c-wrapper0', 'libopentracing1'].map(unpack),
+  `printf '#!/bin/sh\\nLD_LIBRARY_PATH="%s" exec "%s/usr/sbin/haproxy" "$@"\\n' "$(echo $TOOLS/usr/lib/*-linux-gnu)" "$TOOLS" > bin/haproxy`,
+  'chmod +x bin/haproxy',
 ].join(' && ');
 
 const JAVA_PROGRAM = 'test/verify/install-java-program.sh';
@@ -89,6 +99,17 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'dockerfile-utils': 'npm install --silent --global --prefix $TOOLS dockerfile-utils@0.16.3',
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
+  },
+  /** Three minutes. Wants micromamba and Debian's apt. */
+  proxies: {
+    tests: ['proxies/proxies.verify.ts'],
+    programs: {
+      traefik: fromConda('traefik'),
+      grpcurl: fromConda('grpcurl'),
+      haproxy: HAPROXY,
+      nginx: `${unpack('nginx')} && ln -sf ../usr/sbin/nginx bin/`,
+    },
+    maySkip: true,
   },
   /** Four minutes. Leaves a screenshot of every page in every state in dist/screenshots. */
   console: {
@@ -164,7 +185,9 @@ function verify(name: string): boolean {
   for (const [program, install] of Object.entries(check.programs)) {
     if (run('sh', ['-c', `command -v ${program} >/dev/null`])) continue;
     console.log(`Installing ${program}: ${install}`);
-    if (!run('sh', ['-c', install])) return false;
+    if (run('sh', ['-c', install])) continue;
+    if (!check.maySkip) return false;
+    console.log(`Skipping the tests that need ${program}: it could not be installed`);
   }
   return run('npx', ['vitest', 'run', '--config', 'test/verify/vitest.config.ts', ...check.tests]);
 }
