@@ -1,26 +1,30 @@
 /**
  * `npm run side-by-side -- DIRECTORY`: the version in DIRECTORY (a work tree of an older commit) and this one in one cluster, upgraded, rolled back and upgraded again, broker by broker, while producers
  * write. Every record must be there once and in order, all replicas equal, and the feature level can be raised at the end and not before. Exit code 1 if not. Ports from FLOTILLA_PORT on.
+ * With `--tls` the brokers use mutual TLS between them.
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import kafkajs, { type Kafka } from 'kafkajs';
+import { TestAuthority } from '../../scripts/cluster/test-authority.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
 const BROKERS = [1, 2, 3];
+const ADDRESSES = BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`);
 const TOPIC = 'written-all-the-time';
 const PARTITIONS = 3;
 const RECORDS_PER_SEND = 20;
 
-const [given] = process.argv.slice(2);
-if (given === undefined) throw new Error('Usage: npm run side-by-side -- DIRECTORY (a work tree of an older commit)');
+const { values, positionals } = parseArgs({ options: { tls: { type: 'boolean' } }, allowPositionals: true });
+const [given] = positionals;
+if (given === undefined) throw new Error('Usage: npm run side-by-side -- DIRECTORY [--tls]');
 const older = resolve(given);
 const newer = fileURLToPath(new URL('../..', import.meta.url));
 const environment = {
@@ -29,13 +33,26 @@ const environment = {
   FLOTILLA_PORT: `${PORT}`,
 };
 
+function tlsProperties(): string[] {
+  const authority = new TestAuthority();
+  const keyStore = join(environment.FLOTILLA_DIR, 'broker.pem');
+  const trustStore = join(environment.FLOTILLA_DIR, 'ca.pem');
+  writeFileSync(keyStore, authority.keyStoreOf('broker', ['127.0.0.1']), { mode: 0o600 });
+  writeFileSync(trustStore, authority.certificate);
+  return [
+    'raft.tls.mode=required',
+    `listener.name.raft.ssl.keystore.location=${keyStore}`,
+    `listener.name.raft.ssl.truststore.location=${trustStore}`,
+  ];
+}
+
 async function run(tree: string, ...words: string[]): Promise<void> {
   const { stdout } = await promisify(execFile)(join(tree, 'cluster.sh'), words, { env: environment });
   console.log(`${tree === older ? 'older' : 'newer'} version, ${words.join(' ')}: ${stdout.trim().split('\n')[0]}`);
 }
 
 async function upgrade(...options: string[]): Promise<void> {
-  const words = ['upgrade', ...options, '--bootstrap-server', `127.0.0.1:${PORT}`];
+  const words = ['upgrade', ...options, '--bootstrap-server', ADDRESSES.join()];
   const { stdout } = await promisify(execFile)(join(newer, 'dist/src/flotilla.cjs'), words, { env: environment });
   console.log(`flotilla upgrade ${options.join(' ')}\n${stdout}`);
 }
@@ -100,9 +117,9 @@ async function expectLevel(isRaised: boolean): Promise<void> {
 
 let isWriting = true;
 try {
-  await run(older, 'start');
+  await run(older, 'start', ...(values.tls ? tlsProperties() : []));
   const kafka = new kafkajs.Kafka({
-    brokers: BROKERS.map((id) => `127.0.0.1:${PORT + id - 1}`),
+    brokers: ADDRESSES,
     logLevel: kafkajs.logLevel.NOTHING,
     retry: { retries: 50, maxRetryTime: 1000 },
   });
