@@ -60,7 +60,10 @@ export interface LinkInfo {
   readonly canForward?: boolean;
 }
 
-/** refused: nobody listens at any of the peer's addresses (its process is dead), or a proxy there says so. broken: the connection ended. rejected: identity does not fit (reason in the log). */
+/**
+ * refused: the peer's process is dead: at each of its addresses nothing listens, or a proxy reports it as unavailable.
+ * broken: the connection ended. rejected: its identity does not fit (the log has the reason).
+ */
 export type LinkDownReason = 'refused' | 'broken' | 'rejected';
 
 export interface TransportHandlers {

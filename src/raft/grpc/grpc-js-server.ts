@@ -84,7 +84,7 @@ function acceptCall(stream: ServerStream): PeerCall {
   return call;
 }
 
-/** Resets a stream before grpc-js has buffered a large message of it. A link is exempt once its handshake is answered. */
+/** Resets a stream before grpc-js buffers a large message. A link is exempt once its handshake is answered. */
 function limitStranger(stream: ServerHttp2Stream, isLink: boolean): void {
   let bytes = 0;
   const count = (chunk: Buffer): void => {

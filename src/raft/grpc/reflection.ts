@@ -1,4 +1,4 @@
-/** gRPC server reflection, for tools such as grpcurl. Descriptors come from the generated code, not from .proto files. */
+/** gRPC server reflection, for tools such as grpcurl. Descriptors come from the generated code. */
 import {
   create,
   createFileRegistry,
