@@ -314,9 +314,11 @@ export class ClusterSimulation {
   }
 
   #createKafkajs(fail: (error: unknown) => void): KafkajsWorkload | undefined {
-    const { kafkajs, tier, faults, requestTimeoutMs, replicationFactor } = this.plan;
+    const { kafkajs, tier, compaction, faults, requestTimeoutMs, replicationFactor } = this.plan;
     if (kafkajs === undefined) return undefined;
     const isUpgraded = faults.includes('upgrade');
+    // A slow cleaner would take minutes for what these clients write.
+    const isFast = (compaction?.overrides['log.cleaner.io.max.bytes.per.second'] ?? 0) > 1_000_000;
     return new KafkajsWorkload({
       plan: kafkajs,
       client: {
@@ -330,7 +332,7 @@ export class ClusterSimulation {
       nodes: this.#nodes,
       replicationFactor,
       // A lower feature level rejects these configs, and the clients have to run before it is raised.
-      configs: isUpgraded ? {} : { ...tier?.topicConfigs, ...this.#compactionConfigs() },
+      configs: isUpgraded ? {} : { ...tier?.topicConfigs, ...(isFast && this.#compactionConfigs()) },
       mayLackGateway: isUpgraded,
       log: (line) => this.#log(line),
     });
