@@ -9,7 +9,7 @@ export interface SocketFactoryOptions {
 }
 
 /**
- * A `socketFactory` for kafkajs that closes the connections to a frozen or unreachable broker, so that kafkajs refreshes
+ * A `socketFactory` that closes the connections to a frozen or unreachable broker, so that kafkajs refreshes
  * its metadata and retries at another one. Requests may wait for any time at a broker that responds to probes.
  */
 export declare function createSocketFactory(options?: SocketFactoryOptions): ISocketFactory;

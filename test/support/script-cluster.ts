@@ -1,4 +1,4 @@
-/** A cluster that a test runs through cluster.sh, as a user does. The script builds the project if it is out of date. */
+/** A cluster that a test runs through cluster.sh, as a user does. The script builds what is out of date. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';

@@ -1,4 +1,4 @@
-/** Two NestJS applications with default settings, one emitting events and one handling them, while brokers are killed. */
+/** Two NestJS applications with default settings, one emitting and one handling events, while brokers are killed. */
 import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';

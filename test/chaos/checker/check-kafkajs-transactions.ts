@@ -1,4 +1,4 @@
-/** One kafkajs producer runs transactions in turn, with rising values. Each must be read whole and once, or not at all. */
+/** One kafkajs producer runs transactions with rising values. Each must be read whole and once, or not at all. */
 import { type HistoryEvent, isClientEvent, Mark } from '../history/history.ts';
 import type { Operation } from '../history/operation.ts';
 import type { Findings } from './violation.ts';

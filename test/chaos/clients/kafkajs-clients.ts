@@ -1,4 +1,4 @@
-/** kafkajs clients with default retry and socket settings, and a group member that records what it reads and commits. */
+/** kafkajs clients with default retry and socket settings, and a group member that records its reads and commits. */
 import { connect } from 'node:net';
 import { type Batch, type ISocketFactory, Kafka, type KafkaConfig, type logCreator, logLevel } from 'kafkajs';
 import { rootCause } from '../../../scripts/demo/application-producer.ts';

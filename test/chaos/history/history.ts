@@ -38,7 +38,7 @@ export interface CommittedRead {
 
 /** What an operation does; the shape of `value` follows from `f`. */
 export interface OperationValues {
-  /** Appends records; unique values per key. All sends of one operation are one produce request, or one call of kafkajs. */
+  /** Appends records; unique values per key. One operation is one produce request, or one call of kafkajs. */
   send: readonly SendMop[];
   /** Reads what follows the process' position. */
   poll: readonly PollMop[];
@@ -70,7 +70,7 @@ export interface Attributes {
   readonly mayDuplicate?: true;
   /** The style of the kafkajs producer that sent it. */
   readonly kafkajs?: string;
-  /** The partitions are not known: each record has the first key of its topic, and this maps it to the topic's number of keys. */
+  /** Partitions are unknown, so records have the first key of their topic. This maps it to the partition count. */
   readonly keyless?: Readonly<Record<number, number>>;
   readonly acks?: number;
   /** Producer identity and number of the batch in it: a later number is appended only if all before it were, and behind them. */
