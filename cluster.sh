@@ -49,14 +49,19 @@ with_lock() {
   trap - EXIT
 }
 
+# Tests set FLOTILLA_NO_INSTALL, because npm ci would delete the modules that they are running from.
+needs_install() {
+  [ -z "${FLOTILLA_NO_INSTALL:-}" ] && { [ ! -e "$installed" ] || [ "$lock" -nt "$installed" ]; }
+}
+
 prepare() {
-  if [ ! -e "$installed" ] || [ "$lock" -nt "$installed" ]; then install; fi
+  if needs_install; then install; fi
   up_to_date || build
 }
 
 # A package from the registry has no sources: it comes built, and npm installed what it needs.
 if [ -d "$root/src" ]; then
-  if [ ! -e "$installed" ] || [ "$lock" -nt "$installed" ] || ! up_to_date; then with_lock prepare; fi
+  if needs_install || ! up_to_date; then with_lock prepare; fi
 fi
 
 exec node "$root/dist/scripts/cluster.js" "$@"

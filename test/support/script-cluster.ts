@@ -48,7 +48,12 @@ export class ScriptCluster {
 
   get #environment(): NodeJS.ProcessEnv {
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'));
-    return { ...Object.fromEntries(inherited), FLOTILLA_DIR: this.directory, FLOTILLA_PORT: `${this.port}` };
+    return {
+      ...Object.fromEntries(inherited),
+      FLOTILLA_DIR: this.directory,
+      FLOTILLA_PORT: `${this.port}`,
+      FLOTILLA_NO_INSTALL: '1',
+    };
   }
 
   async command(...args: readonly string[]): Promise<void> {
