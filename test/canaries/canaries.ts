@@ -5,6 +5,7 @@
 
 import type { StoryName } from '../simulation/stories/stories.ts';
 import { COMPACTION_CANARIES } from './compaction-canaries.ts';
+import { KAFKAJS_CANARIES } from './kafkajs-canaries.ts';
 import { TRANSACTION_CANARIES } from './transaction-canaries.ts';
 
 interface Edit {
@@ -17,8 +18,8 @@ export interface Canary extends Edit {
   readonly name: string;
   /** What is wrong then, and where such a bug was seen. */
   readonly bug: string;
-  /** core: pure Raft cores; raft: cores, driver and WAL with lists; partition: the same with production partitions; cluster: whole brokers and clients; lake: the same, of which topics are exported; backup: the same, with a backup; story: one of test/simulation/stories. */
-  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'story';
+  /** core: pure Raft cores; raft: cores, driver and WAL with lists; partition: the same with production partitions; cluster: whole brokers and clients; lake: the same, of which topics are exported; backup: the same, with a backup; kafkajs: the same, with such clients; story: one of test/simulation/stories. */
+  readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'story';
   /** Which story, of that harness. */
   readonly story?: StoryName;
   /** What else keeps the promise today, taken away as well. */
@@ -277,8 +278,8 @@ export const CANARIES: readonly Canary[] = [
     bug: 'A repeated batch of an idempotent producer is appended again',
     harness: 'cluster',
     file: 'src/broker/partition/producer-states.ts',
-    find: "        return { kind: 'duplicate', original };",
-    replace: '        return APPEND;',
+    find: "return { kind: 'duplicate', original };",
+    replace: 'return APPEND;',
   },
   {
     name: 'remembers-one-batch',
@@ -1091,4 +1092,5 @@ export const CANARIES: readonly Canary[] = [
     replace: 'offset >= (known.get(-1) ?? 0)',
   },
   ...TRANSACTION_CANARIES,
+  ...KAFKAJS_CANARIES,
 ];

@@ -1,0 +1,23 @@
+/** Decides whether a broker had to name a gateway, from its metadata and never from its response. */
+import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../../../../src/broker/config/gateway-properties.ts';
+import { imageOf } from '../node-image.ts';
+import type { SimulatedNode } from '../simulated-node.ts';
+
+/** Call it with a request for Metadata, and what it returns with the response. */
+export function watchPromise(node: SimulatedNode, clientId: string): () => boolean {
+  const look = () => {
+    const image = imageOf(node);
+    const configs = image?.brokerConfigs.get('');
+    const isOn = (image?.featureLevel ?? 0) >= GATEWAY_FEATURE_LEVEL;
+    return { configs, starts: node.starts, isOn: isOn && !isExempt(configs?.get(EXEMPT_CLIENT_IDS) ?? '', clientId) };
+  };
+  const before = look();
+  return () => {
+    const after = look();
+    return before.isOn && after.isOn && before.configs === after.configs && before.starts === after.starts;
+  };
+}
+
+function isExempt(patterns: string, clientId: string): boolean {
+  return patterns.split(',').some((pattern) => new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(clientId));
+}
