@@ -3,6 +3,7 @@
  * time between two acknowledgements; at the end everything is read back and compared with what was acknowledged.
  */
 import { Kafka, logLevel } from 'kafkajs';
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
@@ -228,6 +229,12 @@ async function readBack(context: Context, topic: string): Promise<ReadonlyMap<st
       forgottenTopicsData: [],
     });
     const answer = responses[0]!.partitions[0]!;
+    if (answer.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
+      // The broker that came back last takes its leadership again.
+      connection.close();
+      await sleep(CALM_MS);
+      return readBack(context, topic);
+    }
     if (answer.errorCode !== 0) throw new Error(`The records cannot be read back: error ${answer.errorCode}`);
     for (const batch of iterateBatches(answer.records ?? new Uint8Array(0))) {
       for (const { value } of readRecords(batch)) {
