@@ -1,4 +1,4 @@
-/** A cluster that a test runs through cluster.sh, as a user does. The script builds the project if it is out of date. */
+/** A cluster that a test runs through cluster.sh, as a user does. The script builds what is out of date. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
@@ -48,7 +48,12 @@ export class ScriptCluster {
 
   get #environment(): NodeJS.ProcessEnv {
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'));
-    return { ...Object.fromEntries(inherited), FLOTILLA_DIR: this.directory, FLOTILLA_PORT: `${this.port}` };
+    return {
+      ...Object.fromEntries(inherited),
+      FLOTILLA_DIR: this.directory,
+      FLOTILLA_PORT: `${this.port}`,
+      FLOTILLA_NO_INSTALL: '1',
+    };
   }
 
   async command(...args: readonly string[]): Promise<void> {
