@@ -178,6 +178,14 @@ describe('PartitionTier', () => {
     expect(partition.tier.untiered()).toBeUndefined();
   });
 
+  it('needs no agreed time to close the last segment for local.retention.bytes', async () => {
+    configs['local.retention.bytes'] = '0';
+    await upload();
+    maintain(undefined);
+    maintain(undefined);
+    expect(partition.tier.untiered()).toMatchObject({ from: 36, to: 40 });
+  });
+
   it('takes the last segment for closed when nobody writes and local retention wants it gone', async () => {
     configs['local.retention.ms'] = '10000';
     await upload();

@@ -169,8 +169,8 @@ export class PartitionTier implements TierablePartition {
     const isResting = log.endOffset === this.#endOffset;
     this.#endOffset = log.endOffset;
     const createdMs = log.segments.at(-1)?.createdTimeMs ?? -1;
-    if (nowMs === undefined || createdMs < 0) return;
-    const isOld = nowMs - createdMs > log.settings.segmentMs;
+    if (createdMs < 0) return;
+    const isOld = nowMs !== undefined && nowMs - createdMs > log.settings.segmentMs;
     if (isOld || (isResting && this.#wantedStart(nowMs) === log.endOffset)) this.#restingOffset = log.endOffset;
   }
 
