@@ -226,7 +226,7 @@ test('one Fetch waits for all leaders, and a record at any of them ends the wait
   }
 });
 
-test('the admin lists offsets and deletes records in all partitions', async () => {
+test('the admin lists offsets and deletes records in all partitions, audited once each in its name', async () => {
   const topic = await createTopic();
   const [admin, producer] = [await connected(kafkaOf().admin()), await producerOf()];
   await producer.send({ topic, messages: Array.from({ length: 3 * PARTITIONS }, () => ({ value: 'one' })) });
@@ -235,6 +235,8 @@ test('the admin lists offsets and deletes records in all partitions', async () =
   await admin.deleteTopicRecords({ topic, partitions });
   const offsets = await admin.fetchTopicOffsets(topic);
   expect(offsets.map(({ low, high }) => `${low}-${high}`)).toEqual(partitions.map(() => '2-3'));
+  const client = { principal: 'User:ANONYMOUS', host: '127.0.0.1', listener: 'PLAINTEXT' };
+  expect(cluster.audited.filter((line) => 'deletedBefore' in line)).toMatchObject(partitions.map(() => client));
 });
 
 // From here on brokers are stopped, after which a new connection's first Fetch is a prompt to rejoin.

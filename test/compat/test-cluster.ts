@@ -50,6 +50,8 @@ interface Ports {
 export class TestCluster {
   /** What brokers logged as warnings or errors. */
   readonly lines: string[] = [];
+  /** The fields of the audit lines for changes and logins. */
+  readonly audited: object[] = [];
   /** Why brokers stopped by themselves; a test that does not expect any should find none. */
   readonly failures: unknown[] = [];
   readonly #directory: string;
@@ -146,7 +148,8 @@ export class TestCluster {
     const { config } = parseBrokerConfig(text.join('\n'));
     const note = (fields: object, message: string): void =>
       void this.lines.push(`${message} ${JSON.stringify(fields)}`);
-    const log: Log = { debug: () => {}, info: () => {}, warn: note, error: note };
+    const info = (fields: object): void => void ('audit' in fields && this.audited.push(fields));
+    const log: Log = { debug: () => {}, info, warn: note, error: note };
     const environment = await openNodeEnvironment(directory);
     const peers = await openPeerSecurity(config, log, environment);
     this.#peerFiles.set(id, peers.files);
