@@ -626,6 +626,7 @@ export class BrokerInstance {
       services,
       groups: replicas.driver,
       forwarding: replicas.driver.forwarding,
+      isDiskWorking: () => !replicas.driver.diskFull && !replicas.driver.isDiskStalled,
       authorizer: this.#authorizer,
       quotas: replicas.quotas,
       coordinator,

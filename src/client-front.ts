@@ -54,6 +54,7 @@ export interface ServedParts {
   readonly services: ClusterServices;
   readonly groups: RaftGroups;
   readonly forwarding: ForwardChannel;
+  readonly isDiskWorking: () => boolean;
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
   readonly coordinator: GroupCoordinator;
@@ -170,6 +171,7 @@ export class ClientFront {
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
+      isDiskWorking: parts.isDiskWorking,
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);

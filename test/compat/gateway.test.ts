@@ -94,13 +94,13 @@ async function idempotentBatches(connection: Connection, leaderEpoch: number) {
 
 const plainBatch = (value: string) => encodeRecordBatch([{ timestamp: Date.now(), value: Buffer.from(value) }]);
 
-describe('metadata', () => {
-  const leadersSeenBy = async (clientId: string, topic: string) => {
-    const admin = await connected(kafkaOf(clientId).admin());
-    const { partitions } = (await admin.fetchTopicMetadata({ topics: [topic] })).topics[0]!;
-    return [...new Set(partitions.map(({ leader }) => leader))].sort();
-  };
+const leadersSeenBy = async (clientId: string, topic: string) => {
+  const admin = await connected(kafkaOf(clientId).admin());
+  const { partitions } = (await admin.fetchTopicMetadata({ topics: [topic] })).topics[0]!;
+  return [...new Set(partitions.map(({ leader }) => leader))].sort();
+};
 
+describe('metadata', () => {
   test('gives each kafkajs client one gateway, and uses all brokers for that', async () => {
     const topic = await createTopic();
     const gateways = [];
@@ -237,6 +237,15 @@ test('the admin lists offsets and deletes records in all partitions, audited onc
   expect(offsets.map(({ low, high }) => `${low}-${high}`)).toEqual(partitions.map(() => '2-3'));
   const client = { principal: 'User:ANONYMOUS', host: '127.0.0.1', listener: 'PLAINTEXT' };
   expect(cluster.audited.filter((line) => 'deletedBefore' in line)).toMatchObject(partitions.map(() => client));
+});
+
+test('metadata names no broker whose disk is full, until it has space again', async () => {
+  const topic = await createTopic(1);
+  const [gateway] = (await leadersSeenBy('app', topic)) as [number];
+  cluster.driver(gateway).diskFull = true;
+  await until(async () => (await leadersSeenBy('app', topic))[0] !== gateway);
+  cluster.driver(gateway).diskFull = false;
+  await until(async () => (await leadersSeenBy('app', topic))[0] === gateway);
 });
 
 // From here on brokers are stopped, after which a new connection's first Fetch is a prompt to rejoin.

@@ -41,6 +41,8 @@ export interface GatewayOptions {
   readonly metrics: GatewayMetrics;
   /** For the batches that other gateways have waiting here. */
   readonly forwardedMemory: MemoryBudget;
+  /** A broker whose disk is full or stalled may not be able to apply metadata, and is no gateway meanwhile. */
+  readonly isDiskWorking: () => boolean;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -53,14 +55,15 @@ export class Gateway {
   readonly #prompts: LossPrompts;
   #timer: TimerHandle | undefined;
 
-  constructor(services: HandlerServices, { channel, random, metrics, forwardedMemory, onFailure }: GatewayOptions) {
+  constructor(services: HandlerServices, options: GatewayOptions) {
+    const { channel, random, metrics, forwardedMemory, isDiskWorking, onFailure } = options;
     const { cluster, groups, config, clock, timers } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory)]]);
     for (const each of [fetch, ...offsets])
       served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
-    const peers = new PeerCalls({ channel, groups, services: served });
+    const peers = new PeerCalls({ channel, groups, services: served, isFit: isDiskWorking });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     this.#parts = { ...services, random, channel, peers, choice, metrics };
     this.#pauses = new PauseWatch(
@@ -100,6 +103,7 @@ export class Gateway {
 
   #tick(): void {
     this.#pauses.review();
+    this.#parts.peers.announce();
     this.#parts.choice.review();
     this.#timer = this.#parts.timers.after(TICK_MS, () => this.#tick());
   }

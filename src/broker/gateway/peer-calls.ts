@@ -60,6 +60,8 @@ export interface PeerCallsOptions {
   readonly channel: ForwardChannel;
   readonly groups: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
   readonly services: ReadonlyMap<number, CallService>;
+  /** False while this broker's metadata may stand still, so that it would not know new topics. */
+  readonly isFit: () => boolean;
 }
 
 export class PeerCalls {
@@ -76,7 +78,7 @@ export class PeerCalls {
 
   /** The number of brokers that this one can forward to, itself included; 0 while it takes no new clients. */
   get reach(): number {
-    if (!this.#isGateway) return 0;
+    if (!this.#isGateway || !this.#options.isFit()) return 0;
     let reach = 1;
     for (const peer of this.#links.keys()) if (this.canCall(peer)) reach++;
     return reach;
@@ -100,7 +102,7 @@ export class PeerCalls {
     });
     groups.onBrokerLivenessChanged((peer, isLive) => {
       if (!isLive) this.#missed(peer);
-      this.#announce();
+      this.announce();
     });
     for (const peer of channel.linkedPeers()) this.#sendStatus(peer, true);
   }
@@ -108,7 +110,7 @@ export class PeerCalls {
   /** Other brokers stop naming this one as a gateway. Calls in both directions go on. */
   resign(): void {
     this.#isGateway = false;
-    this.#announce();
+    this.announce();
   }
 
   /** Undefined if the call could not be sent. Otherwise `done` is called once, later, unless the call is cancelled. */
@@ -138,7 +140,7 @@ export class PeerCalls {
     if (kind === KIND.status) {
       link.status = { reach: reader.int32(), epoch: reader.int32() };
       if (reader.bool()) this.#sendStatus(from, false);
-      this.#announce();
+      this.announce();
       return;
     }
     const slot = reader.int32();
@@ -182,7 +184,7 @@ export class PeerCalls {
     this.#links.delete(peer);
     if (link !== undefined) abandon(link);
     this.#sendStatus(peer, false);
-    this.#announce();
+    this.announce();
   }
 
   #missed(peer: BrokerId): void {
@@ -192,7 +194,8 @@ export class PeerCalls {
     this.#sendStatus(peer, false);
   }
 
-  #announce(): void {
+  /** Tells the other brokers if the reach has changed. */
+  announce(): void {
     const { reach } = this;
     if (reach === this.#announcedReach) return;
     this.#announcedReach = reach;
