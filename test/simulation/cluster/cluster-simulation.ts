@@ -90,6 +90,7 @@ interface Seen {
 
 const FORM_MS = 30_000;
 const CONVERGE_MS = 90_000;
+const NOT_COMPACTED = 'is not compacted';
 /** An exporter that failed often waits for half a minute, by its own clock. */
 const EXPORT_MS = 180_000;
 /** One file of rejects after the other, from a slow bucket. */
@@ -569,10 +570,15 @@ export class ClusterSimulation {
 
   async #becomeQuiet(core: readonly SimulatedNode[]): Promise<void> {
     let problem: string | undefined;
-    const isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, () => {
+    const hasNoProblem = (): boolean => {
       problem = this.#problem(core);
       return problem === undefined;
-    });
+    };
+    let isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
+    // At the slowest pace, a cleaner needs minutes for what clients wrote in a long calm stretch.
+    if (problem?.endsWith(NOT_COMPACTED) === true) {
+      isEven = await this.#runUntil(this.#time.now + this.plan.calmMs, hasNoProblem);
+    }
     if (!isEven) throw new Violation(`Not settled ${CONVERGE_MS} ms after everything healed: ${problem}`);
     // Leaderships may still move to the preferred brokers, once.
     const untilMs = this.#time.now + CONVERGE_MS;
@@ -630,7 +636,7 @@ export class ClusterSimulation {
         if (replica?.replicaId !== replicaId) return `replica ${replicaId} of ${name} is not on broker ${brokerId}`;
         const { stateMachine } = replica;
         if (stateMachine instanceof PartitionStateMachine && stateMachine.compactionTask() !== undefined)
-          return `replica ${replicaId} of ${name} is not compacted`;
+          return `replica ${replicaId} of ${name} ${NOT_COMPACTED}`;
         if (replica.appliedIndex !== leader.lastIndex)
           return `replica ${replicaId} of ${name} is at ${replica.appliedIndex} of ${leader.lastIndex}`;
       }
