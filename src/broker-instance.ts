@@ -285,7 +285,7 @@ export class BrokerInstance {
     });
     this.#formation = formation;
     peerNetwork.answer(id, formation, (presence) => this.#peerDirectory?.introduce(presence));
-    peerNetwork.reportReadiness?.(() => this.#admin !== undefined && this.#admin.reasonNotReady() === undefined);
+    peerNetwork.reportReadiness?.(this.#processSources().isReady);
     await peerNetwork.listen(config['raft.listener']);
     // Before the store is bound to a cluster: a bound store without a WAL has lost it.
     this.#wal = await Wal.open({

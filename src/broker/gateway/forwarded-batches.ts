@@ -8,11 +8,9 @@ import type { GroupId } from '../../std/brands.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
 import { failedProduce } from '../handlers/produce.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
-import type { BatchContent } from '../partition/batch-content.ts';
+import { type BatchContent, NO_DIGEST } from '../partition/batch-content.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
 import type { CallService, WriteBody } from './peer-calls.ts';
-
-const NO_DIGEST = -1;
 
 const { request, response } = defineApi({
   key: ApiKey.Produce,

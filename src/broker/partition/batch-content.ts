@@ -1,9 +1,9 @@
 import { crc32c } from '../../std/crc32c.ts';
 import { crc32cShifted } from '../../std/crc32c-combine.ts';
-import { BATCH_HEADER_BYTES, readInt32 } from './log/stored-batch.ts';
+import { ATTRIBUTES_AT, BATCH_HEADER_BYTES, CRC_AT, readInt32 } from './log/stored-batch.ts';
 
-const CRC_AT = 17;
-const CHECKSUMMED_FROM = 21;
+/** Stands for a missing digest where one is stored or sent. Digests are unsigned. */
+export const NO_DIGEST = -1;
 
 /**
  * Marks a batch whose sequence number does not identify it. kafkajs gives the sequence numbers of a failed request to
@@ -17,6 +17,6 @@ export interface BatchContent {
 
 /** CRC-32C of the bytes after a batch's header, which a retry does not change. Derived from the batch's own CRC. */
 export function digestOf(batch: Uint8Array): number {
-  const header = crc32c(batch.subarray(CHECKSUMMED_FROM, BATCH_HEADER_BYTES));
+  const header = crc32c(batch.subarray(ATTRIBUTES_AT, BATCH_HEADER_BYTES));
   return (crc32cShifted(header, batch.length - BATCH_HEADER_BYTES) ^ readInt32(batch, CRC_AT)) >>> 0;
 }

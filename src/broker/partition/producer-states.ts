@@ -15,7 +15,7 @@ import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
-import type { BatchContent } from './batch-content.ts';
+import { type BatchContent, NO_DIGEST } from './batch-content.ts';
 import type { TransactionIdentity } from './transaction.ts';
 import { NO_TRANSACTIONS, type ProducerTransactions, transactionFault } from './transactions/producer-transactions.ts';
 
@@ -29,7 +29,6 @@ const SEQUENCES_HALF = 2 ** 30;
 /** Flags of an encoded producer. Digests are written from feature level 9 on. */
 const IS_FROM_START = 1;
 const HAS_DIGESTS = 2;
-const NO_DIGEST = -1;
 
 export interface RememberedBatch {
   readonly firstSequence: number;

@@ -4,23 +4,12 @@ import { movePartitions } from '../../../src/client/move-partitions.ts';
 import { electLeadersApi } from '../../../src/kafka-protocol/messages/elect-leaders.ts';
 import { TOPIC } from '../workload/workload.ts';
 import type { NemesisContext } from './nemesis.ts';
+import { restartGracefully } from './process-faults.ts';
 
-const READY_TIMEOUT_MS = 30_000;
 const REPLICAS = 3;
 
 export async function restartGateway(context: NemesisContext): Promise<void> {
-  const { cluster } = context;
-  while (context.hasTime) {
-    const broker = await context.who('gateway');
-    await context.fault('graceful restart of gateway', [broker], async () => {
-      await cluster.stop(broker);
-      const isGone = cluster.pid(broker) === undefined;
-      await cluster.restart(broker);
-      return isGone ? `broker ${broker} had stopped` : undefined;
-    });
-    await context.awaitReady(READY_TIMEOUT_MS);
-    await context.sleepBetween(500, 1_500);
-  }
+  while (context.hasTime) await restartGracefully(context, 'graceful restart of gateway', await context.who('gateway'));
 }
 
 /** Gives partitions other leaders. With more than three brokers their replicas move too, also away from gateways. */

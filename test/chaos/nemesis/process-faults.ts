@@ -105,16 +105,22 @@ export async function rollingRestart(context: NemesisContext): Promise<void> {
   while (context.hasTime) {
     for (const broker of cluster.ids) {
       if (!context.hasTime) return;
-      await context.fault('graceful restart', [broker], async () => {
-        await cluster.stop(broker);
-        const isGone = cluster.pid(broker) === undefined;
-        await cluster.restart(broker);
-        return isGone ? `broker ${broker} had stopped` : undefined;
-      });
-      await context.awaitReady(READY_TIMEOUT_MS);
-      await context.sleepBetween(500, 1_500);
+      await restartGracefully(context, 'graceful restart', broker);
     }
   }
+}
+
+/** Stops and starts one broker, and waits until the cluster is ready again. */
+export async function restartGracefully(context: NemesisContext, name: string, broker: number): Promise<void> {
+  const { cluster } = context;
+  await context.fault(name, [broker], async () => {
+    await cluster.stop(broker);
+    const isGone = cluster.pid(broker) === undefined;
+    await cluster.restart(broker);
+    return isGone ? `broker ${broker} had stopped` : undefined;
+  });
+  await context.awaitReady(READY_TIMEOUT_MS);
+  await context.sleepBetween(500, 1_500);
 }
 
 /** Starts a second process on the data of one that runs, where neither sees the other's ports and sockets; now and then after kill -9, when the first one's lock must be gone. */
