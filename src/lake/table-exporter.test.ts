@@ -454,7 +454,7 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ next: 7, rows: 7, rejects: 0, duplicates: 0, missing: 0 });
   });
 
-  it('reads a few manifests for each file of rejects that it takes in, however many there are', async () => {
+  it('replays many files of rejects with a few commits, and reads a few manifests for each', async () => {
     const files = 60;
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset === 0 ? '{"n":1}' : '{"n":{"x":1}}');
@@ -464,12 +464,14 @@ describe('TableExporter', () => {
       await time.runFor(15_000);
     }
     await renameColumn('n', 'old_n');
-    let reads = 0;
+    let [reads, commits] = [0, 0];
     bucket.onCall = (operation, key) => {
       if (operation === 'read' && key.endsWith('.avro')) reads++;
+      if (operation === 'create' && key.endsWith('.metadata.json')) commits++;
     };
     expect(await time.settle(exporter.replay())).toEqual({ replayed: files, rejects: 0 });
     expect(reads / files).toBeLessThan(12);
+    expect(commits).toBeLessThan(10);
   });
 
   it('leaves no files behind that it could not append', async () => {

@@ -3,7 +3,7 @@
  * call does a small part of what is due, so that new records do not wait for it.
  */
 import type { ExportTable, TableMaintenance } from '../iceberg/export-table.ts';
-import type { FileRewrite } from '../iceberg/rewrite-files.ts';
+import type { FileRewrite, RewriteLimits } from '../iceberg/rewrite-files.ts';
 import type { Clock, Random } from '../std/environment.ts';
 import type { Encoder } from './encoder.ts';
 import { isOwnFile, newFilePath } from './own-file.ts';
@@ -12,8 +12,7 @@ import { UnusedFiles } from './unused-files.ts';
 const MAINTAIN_MS = 10 * 60_000;
 const REWRITE_MS = 60 * 60_000;
 /** Files are merged in memory. */
-const MERGED_BYTES = 32 * 1024 * 1024;
-const MERGED_FILES_MIN = 8;
+const REWRITE_LIMITS: RewriteLimits = { targetBytes: 32 * 1024 * 1024, filesMin: 8, isReadable: isOwnFile };
 
 export interface TableKeeperOptions {
   readonly table: ExportTable;
@@ -46,9 +45,14 @@ export class TableKeeper {
       await maintenance.maintain();
     } else if (nowMs - this.#plannedMs >= REWRITE_MS) {
       this.#plannedMs = nowMs;
-      const limits = { targetBytes: MERGED_BYTES, filesMin: MERGED_FILES_MIN, isReadable: isOwnFile };
-      this.#rewrites = [...(await maintenance.planRewrites(limits))];
+      this.#rewrites = [...(await maintenance.planRewrites(REWRITE_LIMITS))];
     }
+  }
+
+  /** Merges all small files at once, without waiting for their turn. */
+  async mergeFiles(): Promise<void> {
+    this.#rewrites = [];
+    for (const rewrite of await this.#options.maintenance.planRewrites(REWRITE_LIMITS)) await this.#rewrite(rewrite);
   }
 
   async #rewrite(rewrite: FileRewrite): Promise<void> {

@@ -96,10 +96,13 @@ export class TableRepairs {
 
   /** One file of rejects after the other: each is an append, and then leaves the other table. */
   async replay(): Promise<Replay> {
-    const paths: string[] = [];
-    for await (const { path } of this.#options.readFiles('rejects')) paths.push(path);
+    // Each file costs two commits, and every commit of the export may have left one.
+    if ((await this.#rejectFiles()).length > 1) {
+      await this.#begin();
+      await this.#tables.mergeRejects();
+    }
     let [replayed, rejects] = [0, 0];
-    for (const path of paths) {
+    for (const path of await this.#rejectFiles()) {
       const done = await this.#replayFile(path);
       replayed += done.replayed;
       rejects += done.rejects;
@@ -107,11 +110,21 @@ export class TableRepairs {
     return { replayed, rejects };
   }
 
+  async #rejectFiles(): Promise<string[]> {
+    const paths: string[] = [];
+    for await (const { path } of this.#options.readFiles('rejects')) paths.push(path);
+    return paths;
+  }
+
+  /** Finishes what an earlier replay left, and keeps other exporters away from the rejects. */
+  async #begin(): Promise<void> {
+    if ((await this.#tables.begin(await this.#options.source.positions())) === undefined) throw overtaken();
+  }
+
   async #replayFile(path: string): Promise<Replay> {
-    const { encoder, random, settings, source } = this.#options;
+    const { encoder, random, settings } = this.#options;
     const tables = this.#tables;
-    // Finishes what an earlier replay left, and keeps other exporters away from the rejects.
-    if ((await tables.begin(await source.positions())) === undefined) throw overtaken();
+    await this.#begin();
     const { table } = await tables.open('records');
     const { table: rejects } = await tables.open('rejects');
     const appender = new TableAppender(table);

@@ -119,6 +119,11 @@ export class TopicTables {
     }
   }
 
+  async mergeRejects(): Promise<void> {
+    await this.open('rejects');
+    await this.#keepers.get('rejects')!.mergeFiles();
+  }
+
   /** Behind the watermark of the table, if it has one for this topic. Undefined: another exporter is at it. */
   async begin(positions: readonly PartitionPosition[]): Promise<ExportRun | undefined> {
     const { source, encoder, clock, random, settings, readFiles } = this.#options;
