@@ -440,14 +440,16 @@ export class ClusterWorkload {
   ): Promise<string | undefined> {
     let found: string | undefined;
     let silent = 0;
-    for (const { port } of this.#options.nodes) {
+    for (const { port, driver } of this.#options.nodes) {
       const connection = await client.connect(port);
       const answer = await connection
         ?.request(metadataApi, 12, { topics: [{ name, topicId: NO_TOPIC_ID }] }, client.options.requestTimeoutMs)
         .catch(() => undefined);
       connection?.close();
       const known = answer?.topics[0];
-      if (answer === undefined) {
+      // A broker with no room even for metadata learns nothing new, like one that is down.
+      const isOutdated = known?.errorCode !== ErrorCode.NONE || known.topicId === deletedId;
+      if (answer === undefined || (isOutdated && driver?.diskFull === true)) {
         silent++;
         continue;
       }
