@@ -934,7 +934,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'cut-extent-dropped',
     bug: 'An object in which the log begins now is removed with those before it, and so are the records behind the log start',
-    harness: 'backup',
+    harness: 'story',
+    story: 'trimmedTieredTopic',
     file: 'src/broker/partition/tier/tier-state.ts',
     find: 'this.extents[count]!.next <= startOffset',
     replace: 'this.extents[count]!.base < startOffset',

@@ -1,47 +1,14 @@
 /** A tiered topic comes back from the backup while brokers die and the bucket is away: its records are read as before, and never pass over the disks of the brokers. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
-import { splitBatches } from '../../support/partition-fixture.ts';
 import { imageOf } from '../cluster/node-image.ts';
-import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
-import { SimulatedTime } from '../simulated-clock.ts';
-import { StoryCluster } from './story-cluster.ts';
-
-const TOPIC = 'orders';
-const STEP_MS = 60_000;
-const ANSWER_MS = 10_000;
-const RECORDS = 100;
-const RECORD_BYTES = 2_000;
+import type { StoryCluster } from './story-cluster.ts';
+import { ANSWER_MS, RECORDS, readAll, STEP_MS, TOPIC, writeTieredTopic } from './tiered-topic.ts';
 
 export async function restoredTieredTopic(seed: number): Promise<void> {
-  const time = new SimulatedTime();
-  const backup = new SimulatedBackup(time, {
-    seed,
-    properties: { 'remote.storage.url': 's3://backups/prod' },
-    overrides: {
-      'backup.interval.ms': 300,
-      'backup.keep.deleted.ms': 600_000,
-      'remote.log.manager.task.interval.ms': 300,
-      'log.retention.check.interval.ms': 500,
-    },
-    latencyMs: 10,
-    faultEveryMs: undefined,
-    excludedTopic: undefined,
-  });
-  const cluster = new StoryCluster(seed, [1, 1, 1], {}, { time, backup });
-  const { nodes, random } = cluster;
-  await cluster.form();
-  await cluster.createTopic(TOPIC, [
-    { name: 'remote.storage.enable', value: 'true' },
-    { name: 'local.retention.bytes', value: '20000' },
-    { name: 'segment.bytes', value: '10000' },
-  ]);
-  for (let i = 0; i < RECORDS; i++) {
-    await cluster.append(TOPIC, random.bytes(RECORD_BYTES), STEP_MS, 'A record is not taken');
-  }
-  await time.runFor(5_000);
+  const { cluster, backup } = await writeTieredTopic(seed);
+  const { nodes, random, time } = cluster;
   const written = await cluster.settle(readAll(cluster), STEP_MS, 'The records can not be read');
   await cluster.deleteTopic(TOPIC);
   await cluster.retry(() => restore(cluster), STEP_MS, 'The topic is not taken from the backup');
@@ -68,28 +35,6 @@ export async function restoredTieredTopic(seed: number): Promise<void> {
   cluster.oracle.restored(cluster.groupIdOf(TOPIC)!, RECORDS);
   const restored = await cluster.settle(readAll(cluster), STEP_MS, 'The restored records can not be read');
   if (!restored.equals(written)) throw new Violation('The restored records are others');
-}
-
-/** Asks until it has all of them. */
-async function readAll(cluster: StoryCluster): Promise<Buffer> {
-  const found: Uint8Array[] = [];
-  for (let next = 0; next < RECORDS; ) {
-    const leader = cluster.leaderOf(TOPIC);
-    const connection = leader && (await cluster.client.connect(leader.port));
-    const partitions = [{ partition: 0, fetchOffset: next, partitionMaxBytes: 20_000 }];
-    const topics = [{ topic: TOPIC, partitions }];
-    const body = { maxWaitMs: 500, minBytes: 1, maxBytes: 20_000, topics, forgottenTopicsData: [] };
-    const answer = await connection?.request(fetchApi, 11, body, ANSWER_MS).catch(() => undefined);
-    connection?.close();
-    const records = answer?.responses[0]?.partitions[0]?.records;
-    for (const { baseOffset, nextOffset, bytes } of splitBatches(records ? [records] : [])) {
-      if (baseOffset !== next) throw new Violation(`Offset ${next} is followed by ${baseOffset}`);
-      found.push(bytes);
-      next = nextOffset;
-    }
-    await cluster.client.sleep(10);
-  }
-  return Buffer.concat(found);
 }
 
 async function restore({ client }: StoryCluster): Promise<true | undefined> {

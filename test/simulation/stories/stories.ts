@@ -38,6 +38,7 @@ import { staleCoordinator } from './stale-coordinator.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
+import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
@@ -79,6 +80,7 @@ export const STORIES = {
   supersededRows,
   takenOver,
   transactionSteps,
+  trimmedTieredTopic,
   uninformedCoordinator,
   uncommittedMove,
   wrongClocks,

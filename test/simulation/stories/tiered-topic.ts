@@ -1,0 +1,65 @@
+/** The stage of stories about a topic whose older records are only in the bucket. */
+import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
+import { splitBatches } from '../../support/partition-fixture.ts';
+import { SimulatedBackup } from '../cluster/simulated-backup.ts';
+import { Violation } from '../raft-oracle.ts';
+import { SimulatedTime } from '../simulated-clock.ts';
+import { StoryCluster } from './story-cluster.ts';
+
+export const TOPIC = 'orders';
+export const STEP_MS = 60_000;
+export const ANSWER_MS = 10_000;
+export const RECORDS = 100;
+const RECORD_BYTES = 2_000;
+
+export async function writeTieredTopic(seed: number): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
+  const time = new SimulatedTime();
+  const backup = new SimulatedBackup(time, {
+    seed,
+    properties: { 'remote.storage.url': 's3://backups/prod' },
+    overrides: {
+      'backup.interval.ms': 300,
+      'backup.keep.deleted.ms': 600_000,
+      'remote.log.manager.task.interval.ms': 300,
+      'log.retention.check.interval.ms': 500,
+    },
+    latencyMs: 10,
+    faultEveryMs: undefined,
+    excludedTopic: undefined,
+  });
+  const cluster = new StoryCluster(seed, [1, 1, 1], {}, { time, backup });
+  const { random } = cluster;
+  await cluster.form();
+  await cluster.createTopic(TOPIC, [
+    { name: 'remote.storage.enable', value: 'true' },
+    { name: 'local.retention.bytes', value: '20000' },
+    { name: 'segment.bytes', value: '10000' },
+  ]);
+  for (let i = 0; i < RECORDS; i++) {
+    await cluster.append(TOPIC, random.bytes(RECORD_BYTES), STEP_MS, 'A record is not taken');
+  }
+  await time.runFor(5_000);
+  return { cluster, backup };
+}
+
+/** Asks until it has all of them. */
+export async function readAll(cluster: StoryCluster, from = 0): Promise<Buffer> {
+  const found: Uint8Array[] = [];
+  for (let next = from; next < RECORDS; ) {
+    const leader = cluster.leaderOf(TOPIC);
+    const connection = leader && (await cluster.client.connect(leader.port));
+    const partitions = [{ partition: 0, fetchOffset: next, partitionMaxBytes: 20_000 }];
+    const topics = [{ topic: TOPIC, partitions }];
+    const body = { maxWaitMs: 500, minBytes: 1, maxBytes: 20_000, topics, forgottenTopicsData: [] };
+    const answer = await connection?.request(fetchApi, 11, body, ANSWER_MS).catch(() => undefined);
+    connection?.close();
+    const records = answer?.responses[0]?.partitions[0]?.records;
+    for (const { baseOffset, nextOffset, bytes } of splitBatches(records ? [records] : [])) {
+      if (baseOffset !== next) throw new Violation(`Offset ${next} is followed by ${baseOffset}`);
+      found.push(bytes);
+      next = nextOffset;
+    }
+    await cluster.client.sleep(10);
+  }
+  return Buffer.concat(found);
+}
