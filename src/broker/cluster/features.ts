@@ -11,8 +11,8 @@ export interface Feature {
 
 export const FEATURES: readonly Feature[] = [
   // The level by itself, for what Kafka has no feature for.
-  { name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7, 8, 9] },
-  { name: 'transaction.version', versions: [0, 0, 0, 0, 0, 0, 0, 2, 2] },
+  { name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] },
+  { name: 'transaction.version', versions: [0, 0, 0, 0, 0, 0, 0, 2, 2, 2] },
 ];
 
 /** Version of a feature at a feature level. */
