@@ -6,7 +6,7 @@
  * Stop: no new requests → leaderships move away → checkpoints → links, WAL and files close.
  */
 import { AdminHttp } from './broker/admin-http.ts';
-import type { BackgroundTask } from './broker/cluster/background-task.ts';
+import { BackgroundTask } from './broker/cluster/background-task.ts';
 import type { Cluster } from './broker/cluster/cluster.ts';
 import { ClusterServices } from './broker/cluster/cluster-services.ts';
 import { ClusterTime } from './broker/cluster/cluster-time.ts';
@@ -71,6 +71,7 @@ import { ClusterFormation, type Formation } from './raft/identity/formation.ts';
 import { PeerSessionFile } from './raft/identity/peer-session-file.ts';
 import { Store } from './raft/identity/store.ts';
 import { examining } from './raft/identity/store-claim.ts';
+import { WalWitness } from './raft/identity/wal-witness.ts';
 import type { PeerNetwork } from './raft/peer-network.ts';
 import type { RaftGroup } from './raft/raft-group.ts';
 import type { StateMachine } from './raft/state-machine.ts';
@@ -79,6 +80,7 @@ import { type OpenStore, RestoreSource } from './restore/restore-source.ts';
 import { Restores } from './restore/restores.ts';
 import { UncopiedRecords } from './restore/uncopied-records.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID, replicaId } from './std/brands.ts';
+import type { Disk } from './std/disk.ts';
 import type { Environment } from './std/environment.ts';
 import { HIGHEST_FEATURE_LEVEL } from './std/feature-level.ts';
 import { fromHex } from './std/hex.ts';
@@ -94,6 +96,7 @@ import { usualSegmentBytes } from './wal/segment-size.ts';
 import { Wal } from './wal/wal.ts';
 
 const WAL_DIRECTORY = 'wal';
+const WAL_POSITION_INTERVAL_MS = 10_000;
 const OFFSETS_TOPIC_TIMEOUT_MS = 10_000;
 /** After a start; until then nobody is missed. */
 const LINKS_EXPECTED_MS = 2_000;
@@ -159,6 +162,7 @@ export class BrokerInstance {
   readonly #front: ClientFront;
   readonly #eventLoop: EventLoopMonitor;
   readonly #disk: PatientDisk;
+  readonly #impatientDisk: Disk;
   readonly #space: SpaceWatcher;
   #admin: AdminHttp | undefined;
   #findProblems: (() => readonly Finding[]) | undefined;
@@ -169,6 +173,7 @@ export class BrokerInstance {
   #introduction: BackgroundTask | undefined;
   #claims: StoreClaims | undefined;
   #wal: Wal | undefined;
+  #closeWal: (() => Promise<void>) | undefined;
   #driver: RaftDriver | undefined;
   #partitions: Partitions | undefined;
   #services: ClusterServices | undefined;
@@ -189,6 +194,7 @@ export class BrokerInstance {
   /** `onFailure`: the broker can not go on and its process has to end, without a graceful stop. */
   constructor(config: BrokerConfig, machine: BrokerMachine, onFailure: (error: unknown) => void) {
     this.#config = config;
+    this.#impatientDisk = machine.disk;
     this.#disk = new PatientDisk(machine.disk, machine.timers, machine.log);
     this.#machine = { ...machine, disk: this.#disk };
     this.#onFailure = onFailure;
@@ -261,14 +267,13 @@ export class BrokerInstance {
     const { disk, random } = this.#machine;
     const id = brokerId(this.#config['node.id']);
     const store = await Store.open(disk, random, id);
-    await refuseLostWal(store, await disk.list(WAL_DIRECTORY));
     return { id, store, sessions: await PeerSessionFile.open(disk) };
   }
 
   /** The Raft port answers from here on: others need this broker's word to form the cluster. */
   async #joinCluster({ id, store }: Identity): Promise<Membership> {
     const config = this.#config;
-    const { disk, clock, timers, log, peers: peerNetwork } = this.#machine;
+    const { timers, log, peers: peerNetwork } = this.#machine;
     const voters = config['controller.quorum.voters'].map((voter) => ({
       ...voter,
       brokerId: brokerId(voter.brokerId),
@@ -288,21 +293,38 @@ export class BrokerInstance {
     peerNetwork.reportReadiness?.(this.#processSources().isReady);
     await peerNetwork.listen(config['raft.listener']);
     // Before the store is bound to a cluster: a bound store without a WAL has lost it.
-    this.#wal = await Wal.open({
+    await this.#openWal(store);
+    const formed = await formation.run();
+    log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Member of the cluster');
+    const disagreement = voterListProblem(voters, formed.initialVoters);
+    if (disagreement !== undefined) log.warn({}, disagreement);
+    return { formation, formed, voters };
+  }
+
+  async #openWal(store: Store): Promise<void> {
+    const { disk, clock, timers, log } = this.#machine;
+    const witness = await WalWitness.open(this.#impatientDisk, store);
+    const wal = await Wal.open({
       disk,
       clock,
       timers,
       log,
       directory: WAL_DIRECTORY,
       storeId: fromHex(store.storeId),
-      segmentBytes: usualSegmentBytes(config['wal.segment.bytes']),
-      bytesLimit: config['wal.max.bytes'],
+      segmentBytes: usualSegmentBytes(this.#config['wal.segment.bytes']),
+      bytesLimit: this.#config['wal.max.bytes'],
+      check: (lastLsn) => witness.check(lastLsn),
     });
-    const formed = await formation.run();
-    log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Member of the cluster');
-    const disagreement = voterListProblem(voters, formed.initialVoters);
-    if (disagreement !== undefined) log.warn({}, disagreement);
-    return { formation, formed, voters };
+    this.#wal = wal;
+    const run = (): Promise<void> => witness.record(wal.flushedLsn);
+    await run();
+    const task = new BackgroundTask({ timers, intervalMs: WAL_POSITION_INTERVAL_MS, run, fail: this.#onFailure });
+    task.start();
+    this.#closeWal = async () => {
+      task.stop();
+      await wal.close();
+      await run();
+    };
   }
 
   /** The replicas of this broker and its links, which do nothing yet. */
@@ -724,7 +746,7 @@ export class BrokerInstance {
     this.#disk.giveUp();
     await this.#driver?.close();
     this.#machine.peers.close();
-    await this.#wal?.close();
+    await this.#closeWal?.();
     await this.#httpListener?.close();
     this.#space.stop();
     this.#activity?.stop();
@@ -835,14 +857,6 @@ export class BrokerInstance {
 
 function usageOf({ usedBytes, limitBytes }: MemoryBudget): { usedBytes: number; limitBytes: number } {
   return { usedBytes, limitBytes };
-}
-
-/** A store that belongs to a cluster has voted and acknowledged; without its WAL it would do both again, from nothing. */
-async function refuseLostWal(store: Store, walFiles: readonly string[]): Promise<void> {
-  if (store.cluster === undefined || walFiles.length > 0) return;
-  throw new StoreError(
-    'The data directory (log.dirs) belongs to a cluster but its write-ahead log is gone, so its votes and acknowledgements are lost. Give an empty directory; the broker then gets its data from its peers',
-  );
 }
 
 /** First start of an initial voter. Later ones find the replica in the WAL. */

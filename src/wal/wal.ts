@@ -63,6 +63,8 @@ export interface WalOptions {
   readonly cacheBytes?: number;
   /** An idle log states after this long that its last flush is durable. */
   readonly idleMs?: number;
+  /** Gets the last LSN of an undamaged log, 0 if it is empty, before anything is appended. It may throw to refuse it. */
+  readonly check?: (lastLsn: number) => void;
 }
 
 /** All replicas of a broker in one segmented log. Made by {@link Wal.open}. */
@@ -111,6 +113,7 @@ export class Wal implements ReplicaStorage {
     const files = new SegmentFiles(options.disk, options.directory, segmentBytes);
     const memory = new SegmentMemory(options.disk);
     const recovery = await recover({ files, storeId: options.storeId, stamps, log, memory });
+    if (recovery.storeDamage === undefined) options.check?.(recovery.nextLsn - 1);
     const size = new SegmentSize(segmentBytes, Math.min(FLUSH_BYTES_MAX, segmentBytes / 4));
     const unflushed = takeUnflushedEntries(recovery);
     const table = encodeTable(recovery.logs.values(), recovery.storeDamage);

@@ -90,8 +90,10 @@ describe('Store', () => {
   it('refuses a directory that has data but no identity', async () => {
     const m = machine();
     await m.time.settle(m.disk.makeDirectory('wal'));
+    await put(m, 'wal/00000001.wal', '');
     await expect(open(m)).rejects.toThrow('no meta.properties but holds wal');
     await m.time.settle(m.disk.removeDirectory('wal'));
+    await m.time.settle(m.disk.makeDirectory('wal/lost+found'));
     await put(m, 'lock', '');
     await put(m, `${META_FILE}.tmp`, 'left over');
     await open(m);

@@ -41,6 +41,8 @@ const KEY = {
 /** Files that say nothing about whether the directory holds data of a broker. */
 const IGNORED = /^\.|^lost\+found$|^lock$|\.lock$|\.tmp$/;
 
+const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
+
 export class Store {
   readonly brokerId: BrokerId;
   /** Hex of 16 bytes. */
@@ -120,12 +122,20 @@ export class Store {
 }
 
 async function refuseForeignData(disk: Disk): Promise<void> {
-  const found = (await disk.list('.')).filter((name) => !IGNORED.test(name));
+  const found: string[] = [];
+  for (const name of await disk.list('.')) {
+    if (!IGNORED.test(name) && !(await isEmptyVolume(disk, name))) found.push(name);
+  }
   if (found.length === 0) return;
   const names = found.slice(0, 5).join(', ') + (found.length > 5 ? ', …' : '');
   throw new IdentityError(
     `The data directory (log.dirs) has no ${META_FILE} but holds ${names}: whose data this is cannot be known, and formatting it would abandon it. Restore ${META_FILE} or give an empty directory`,
   );
+}
+
+/** A volume that is mounted inside the data directory, with nothing on it but what its file system made. */
+async function isEmptyVolume(disk: Disk, name: string): Promise<boolean> {
+  return MOUNT_POINTS.has(name) && (await disk.list(name)).every((inner) => inner === 'lost+found');
 }
 
 function refuseOther(properties: ReadonlyMap<string, string>, brokerId: BrokerId): void {

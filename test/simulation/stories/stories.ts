@@ -28,6 +28,7 @@ import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { removedReplica } from './removed-replica.ts';
+import { replacedWal } from './replaced-wal.ts';
 import { restoredCluster } from './restored-cluster.ts';
 import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
@@ -69,6 +70,7 @@ export const STORIES = {
   recreatedTopic,
   rememberedDigests,
   removedReplica,
+  replacedWal,
   restoredCluster,
   restoredTieredTopic,
   restoredTopic,

@@ -59,6 +59,8 @@ export class StoryCluster {
   readonly backups: SimulatedBucket;
   /** A replica came to be, or a broker that starts finds it. */
   onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
+  /** A broker stops or refuses to start. True: the story expects it. */
+  onFailed: (node: SimulatedNode, error: unknown) => boolean = () => false;
   readonly #createNode: (id: number) => SimulatedNode;
   readonly #bootstrap: number[];
   #failure: { readonly error: unknown } | undefined;
@@ -122,7 +124,9 @@ export class StoryCluster {
           this.oracle.watch(node.brokerId, group, machine);
           this.onReplica(node, group);
         },
-        failed: (_node, error) => fail(error),
+        failed: (node, error) => {
+          if (!this.onFailed(node, error)) fail(error);
+        },
       });
     this.nodes = IDS.map(this.#createNode);
     this.#bootstrap = this.nodes.map(({ port }) => port);
