@@ -805,6 +805,7 @@ export class BrokerInstance {
     const activity = new RecentActivity(() => activityOf(sources), this.#machine.timers);
     const sources: MetricSources = {
       ...this.#processSources(),
+      findProblems: () => findProblems(sources),
       requests: this.#front.requests,
       logins: this.#front.logins,
       listeners: this.#listenerSources(),
@@ -838,7 +839,7 @@ export class BrokerInstance {
     };
     this.#activity = activity;
     activity.start();
-    this.#findProblems = () => findProblems(sources);
+    this.#findProblems = sources.findProblems;
     const registry = createMetricsRegistry(sources);
     return new AdminHttp({
       cluster: services.controller,

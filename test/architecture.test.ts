@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
-/** Folder → the folders of src/ that it may import, besides itself. `main.ts` may import all. */
+/** Folder → the folders of src/ that it may import, besides itself. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
   std: [],
   node: ['std'],
@@ -19,21 +19,51 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   iceberg: ['std'],
   lake: ['std', 'kafka-protocol', 'parquet', 'iceberg'],
   backup: ['std', 'kafka-protocol'],
+  restore: ['std', 'kafka-protocol', 'raft', 'broker', 'backup'],
   console: ['std', 'kafka-protocol', 'client'],
   kafkajs: ['kafka-protocol'],
   cli: ['std', 'node', 'kafka-protocol', 'client'],
 };
-/** Room of src/broker → the rooms that it may not import: each is above it, or beside it. */
-const BROKER_ROOMS: Record<string, readonly string[]> = {
-  handlers: ['gateway'],
-  partition: ['cluster', 'coordinator', 'gateway', 'groups', 'handlers', 'network', 'transactions'],
-  cluster: ['coordinator', 'groups', 'handlers', 'network', 'transactions'],
-  coordinator: ['groups', 'handlers', 'network', 'partition', 'transactions'],
-  groups: ['handlers', 'network', 'transactions'],
-  transactions: ['groups', 'handlers', 'network'],
-  network: ['gateway', 'handlers', 'partition', 'groups', 'transactions'],
-  config: ['cluster', 'groups', 'handlers', 'network'],
-  security: ['cluster', 'config', 'coordinator', 'groups', 'handlers', 'network', 'partition'],
+/** The files directly in src/ that put a program together. They may import everything, and nothing else imports them. */
+const COMPOSITION_ROOT: readonly string[] = [
+  'broker-instance.ts',
+  'check-keys.ts',
+  'client-front.ts',
+  'cluster-backup.ts',
+  'command-line.ts',
+  'encoder-thread.ts',
+  'flotilla-broker.ts',
+  'group-topic.ts',
+  'lake-sources.ts',
+  'main.ts',
+  'open-catalog.ts',
+  'open-lake.ts',
+  'open-peer-security.ts',
+  'open-remote-storage.ts',
+  'partitions.ts',
+  'remote-storage.ts',
+  'serve-console.ts',
+  'table-encoder.ts',
+  'topic-exports.ts',
+  'transaction-topic.ts',
+];
+/** Folder of src/broker → the folders of src/broker that it may import, besides itself. `.` is the files directly in it. */
+const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
+  security: [],
+  config: ['security'],
+  network: ['config', 'security'],
+  partition: ['config'],
+  cluster: ['config', 'partition', 'security'],
+  coordinator: ['cluster'],
+  events: ['cluster'],
+  export: ['cluster', 'partition'],
+  groups: ['cluster', 'coordinator', 'partition'],
+  transactions: ['cluster', 'coordinator', 'partition'],
+  handlers: ['cluster', 'config', 'groups', 'network', 'partition', 'security', 'transactions'],
+  gateway: ['cluster', 'config', 'handlers', 'network', 'partition', 'security'],
+  metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security', 'transactions'],
+  findings: ['cluster', 'config', 'metrics', 'partition', 'transactions'],
+  '.': ['cluster', 'config'],
 };
 /** Implementations of the interfaces to the machine, whatever wraps a library that touches it, and browsers. */
 const TOUCHES_THE_MACHINE = [
@@ -79,37 +109,54 @@ function importsOf({ path, text }: SourceFile): string[] {
   return specifiers.map((specifier) => join(dirname(path), specifier).split(sep).join('/'));
 }
 
+type Rules = Readonly<Record<string, readonly string[]>>;
+
+/** Checks the imports between the folders of `parent`. A file without a rule is a violation, too. */
+function brokenRules(files: readonly SourceFile[], parent: string, rules: Rules): string[] {
+  const folderOf = (path: string): string => /^([^/]+)\//.exec(path.slice(parent.length))?.[1] ?? '.';
+  return files
+    .filter((file) => file.path.startsWith(parent) && !isTest(file))
+    .flatMap((file) => {
+      const folder = folderOf(file.path);
+      const allowed = rules[folder];
+      if (allowed === undefined) return [`${file.path} has no rule in test/architecture.test.ts`];
+      return importsOf(file)
+        .filter((target) => target.startsWith(parent) && ![folder, ...allowed].includes(folderOf(target)))
+        .map((target) => `${file.path} imports ${target}`);
+    });
+}
+
+function foldersInCircles(rules: Rules): string[] {
+  return Object.keys(rules).filter((folder) => {
+    const reached = new Set(rules[folder]);
+    for (const next of reached) for (const further of rules[next] ?? []) reached.add(further);
+    return reached.has(folder);
+  });
+}
+
 describe('source tree', () => {
   const files = sources();
 
   it('has files', () => expect(files.length).toBeGreaterThan(50));
 
   it('lets no import go back against the flow of data', () => {
-    const violations: string[] = [];
-    for (const file of files.filter((candidate) => !isTest(candidate))) {
-      const [, folder = ''] = file.path.split('/');
-      const allowed = MAY_IMPORT[folder];
-      if (allowed === undefined) continue;
-      for (const target of importsOf(file)) {
-        const [top, targetFolder = ''] = target.split('/');
-        if (top !== 'src' || targetFolder === folder || allowed.includes(targetFolder)) continue;
-        if (targetFolder === 'node' && file.path.startsWith('src/raft/grpc/')) continue;
-        violations.push(`${file.path} imports ${target}`);
-      }
-    }
-    expect(violations).toEqual([]);
+    const outsideRoot = files.filter(({ path }) => !COMPOSITION_ROOT.includes(path.slice('src/'.length)));
+    const violations = brokenRules(outsideRoot, 'src/', MAY_IMPORT);
+    const transportUsesNode = /^src\/raft\/grpc\/\S+ imports src\/node\//;
+    expect(violations.filter((violation) => !transportUsesNode.test(violation))).toEqual([]);
   });
 
-  it('keeps the rooms of the broker apart', () => {
-    const violations = files
-      .filter((file) => file.path.startsWith('src/broker/') && !isTest(file))
-      .flatMap((file) => {
-        const forbidden = BROKER_ROOMS[file.path.split('/')[2] ?? ''] ?? [];
-        return importsOf(file)
-          .filter((target) => forbidden.some((room) => target.startsWith(`src/broker/${room}/`)))
-          .map((target) => `${file.path} imports ${target}`);
-      });
-    expect(violations).toEqual([]);
+  it('keeps the folders of the broker apart', () => {
+    expect(brokenRules(files, 'src/broker/', BROKER_MAY_IMPORT)).toEqual([]);
+  });
+
+  it('imports nothing of the tests and scripts', () => {
+    const targets = files.filter((file) => !isTest(file)).flatMap(importsOf);
+    expect(targets.filter((target) => !target.startsWith('src/'))).toEqual([]);
+  });
+
+  it('allows no circle between folders', () => {
+    expect([MAY_IMPORT, BROKER_MAY_IMPORT].flatMap(foldersInCircles)).toEqual([]);
   });
 
   it('keeps the Raft core pure: it imports its own files, std, and types of the WAL only', () => {

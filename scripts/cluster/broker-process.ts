@@ -32,6 +32,8 @@ export interface BrokerStatus {
   readonly ready: boolean;
   /** Why it is not ready. */
   readonly reason?: string;
+  /** The group that has no leader, if that is the reason. */
+  readonly leaderless?: string;
 }
 
 /** Of pino. */

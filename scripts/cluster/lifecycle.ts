@@ -7,7 +7,7 @@ import { brokers, capital, confirm, print, progress, seconds, style } from '../.
 import { askDoctor } from '../../src/client/examine-cluster.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import type { DirectoryLock } from '../../src/node/directory-lock.ts';
-import { BrokerProcess } from './broker-process.ts';
+import { BrokerProcess, type BrokerStatus } from './broker-process.ts';
 import { isInPackage, moveOutOfPackage } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterFiles, REPOSITORY } from './cluster-files.ts';
@@ -131,14 +131,11 @@ async function leavePackage(): Promise<void> {
 /** Waits until the broker is ready, or until what is missing can only come with brokers that do not run. Says which. */
 async function waitForWhatCanBe(broker: BrokerProcess, files: ClusterFiles): Promise<string> {
   let leaderlessSince: number | undefined;
-  let reason = '';
+  let last: BrokerStatus | undefined;
   const settled = await broker.waitFor(async () => {
-    if (await broker.isReady()) {
-      reason = '';
-      return true;
-    }
-    reason = (await broker.status())?.reason ?? reason;
-    if (!isLeaderless(reason) || absentBrokers(files).length === 0) leaderlessSince = undefined;
+    last = (await broker.status()) ?? last;
+    if (last?.ready) return true;
+    if (last?.leaderless === undefined || absentBrokers(files).length === 0) leaderlessSince = undefined;
     else leaderlessSince ??= performance.now();
     return leaderlessSince !== undefined && performance.now() - leaderlessSince > LEADERLESS_MS;
   }, READY_TIMEOUT_MS);
@@ -147,15 +144,10 @@ async function waitForWhatCanBe(broker: BrokerProcess, files: ClusterFiles): Pro
       `Broker ${broker.id} did not become ready within ${READY_TIMEOUT_MS / 1000} s; ./cluster.sh logs ${broker.id} shows why`,
     );
   }
-  if (reason === '') return 'is ready';
+  const what = last?.leaderless;
+  if (what === undefined) return 'is ready';
   const absent = absentBrokers(files);
-  const [what = ''] = reason.split(':');
-  return `serves what it can: ${what.charAt(0).toLowerCase()}${what.slice(1)} while ${brokers(absent)} ${absent.length === 1 ? 'is' : 'are'} not running`;
-}
-
-/** Whether a broker's reason for not being ready is a group without enough replicas to choose a leader. */
-function isLeaderless(reason: string): boolean {
-  return /has no known leader(:|$)/.test(reason);
+  return `serves what it can: ${what.charAt(0).toLowerCase()}${what.slice(1)} has no known leader while ${brokers(absent)} ${absent.length === 1 ? 'is' : 'are'} not running`;
 }
 
 function absentBrokers(files: ClusterFiles): number[] {

@@ -4,7 +4,7 @@
  *     /metrics   Prometheus
  *     /healthz   200: the process lives and its event loop turns
  *     /readyz    200: it serves: metadata known, registered, every group of its own has a leader that counts it as in sync; else 503 and the reason
- *     /status    JSON: {nodeId, version, session, clusterId, featureLevel, leaders, ready, reason, openListeners}; session counts the starts of its store
+ *     /status    JSON: {nodeId, version, session, clusterId, featureLevel, leaders, ready, reason, leaderless, openListeners}; session counts the starts of its store
  *     /events    server-sent events: elections, catch-ups, brokers that go and come back
  *     /scrub     JSON: {pass, isRunning, rows}: the last search for damage in partition files, or the one that runs
  *     /scrub/now begins one at full speed; answers when it is complete, as /scrub does. By POST; GET is for scripts only (refuse-http-request.ts)
@@ -75,10 +75,18 @@ export class AdminHttp {
 
   /** Undefined when this broker serves everything it should. Otherwise what is missing, and after a colon what helps. */
   reasonNotReady(): string | undefined {
+    return this.#obstacle()?.reason;
+  }
+
+  /** `leaderless` names the group, if the reason is that it has no leader. */
+  #obstacle(): { readonly reason: string; readonly leaderless?: string } | undefined {
     const { cluster, groups } = this.#options;
-    if (!this.#options.isServing()) return 'It is starting or stopping';
+    if (!this.#options.isServing()) return { reason: 'It is starting or stopping' };
     if (!cluster.image.brokers.has(cluster.brokerId)) {
-      return 'It is not registered in the cluster yet: most of the brokers in controller.quorum.voters have to run for that';
+      return {
+        reason:
+          'It is not registered in the cluster yet: most of the brokers in controller.quorum.voters have to run for that',
+      };
     }
     for (const group of groups.all()) {
       const { groupId, membership } = group;
@@ -86,15 +94,19 @@ export class AdminHttp {
       if (group.role === 'leader' && group.isReady) continue;
       const what = (): string => groupName(cluster.image, groupId);
       const announced = groups.leaderOf(groupId);
-      if (announced === undefined) return `${what()} has no known leader: ${this.#whatElects(group)}`;
+      if (announced === undefined) {
+        return { reason: `${what()} has no known leader: ${this.#whatElects(group)}`, leaderless: what() };
+      }
       if (isVoter && !announced.inSync.includes(cluster.brokerId)) {
-        return `${what()} is not caught up here: broker ${announced.leader} sends what is missing, wait for it`;
+        return {
+          reason: `${what()} is not caught up here: broker ${announced.leader} sends what is missing, wait for it`,
+        };
       }
       // Until it votes it replaces nobody: whoever replaces disks one by one has to wait for it. Metadata has learners for
       // life, unless the vote of this broker's lost store waits for the new one.
       const isLearner = membership.learners.some((learner) => learner.brokerId === cluster.brokerId);
       if (isLearner && (isVoter || groupId !== METADATA_GROUP_ID)) {
-        return `${what()} is still being filled here: wait for it before another broker is stopped`;
+        return { reason: `${what()} is still being filled here: wait for it before another broker is stopped` };
       }
     }
     return undefined;
@@ -108,7 +120,7 @@ export class AdminHttp {
 
   status(): object {
     const { cluster, groups, openListeners, session } = this.#options;
-    const reason = this.reasonNotReady();
+    const obstacle = this.#obstacle();
     let leaders = 0;
     for (const { role } of groups.all()) if (role === 'leader') leaders++;
     return {
@@ -121,8 +133,8 @@ export class AdminHttp {
       liveBrokers: cluster.liveBrokers(),
       leaders,
       openListeners,
-      ready: reason === undefined,
-      ...(reason === undefined ? {} : { reason }),
+      ready: obstacle === undefined,
+      ...obstacle,
     };
   }
 }

@@ -63,7 +63,7 @@ export class SpaceWatcher {
     if (refuses !== this.refusesProduce) {
       this.refusesProduce = refuses;
       log.warn(
-        { freeBytes, freeMinBytes },
+        { event: refuses ? 'disk-full' : 'disk-has-space', freeBytes, freeMinBytes },
         refuses
           ? 'The disk is full: this broker leads nothing that another one can lead, and takes no records until there is space'
           : 'There is space again: this broker leads and takes records',
@@ -78,7 +78,7 @@ export class SpaceWatcher {
 
   async #giveUpReserve(): Promise<void> {
     this.#options.log.warn(
-      { reserveBytes: this.#options.reserveBytes },
+      { event: 'disk-reserve-released', reserveBytes: this.#options.reserveBytes },
       'Hardly any space is left: giving up the reserve',
     );
     this.#hasReserve = false;

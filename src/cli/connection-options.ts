@@ -84,7 +84,7 @@ export async function withClient<T>(options: ConnectionOptions, use: (client: Ka
   try {
     return await use(client);
   } catch (error) {
-    if (options.commandConfig || !(error instanceof Error) || !error.message.endsWith(CLOSED.message)) throw error;
+    if (options.commandConfig || !(error instanceof Error) || (error.cause ?? error) !== CLOSED) throw error;
     throw new Error(`${error.message}. If that listener wants TLS or a login, give --command-config FILE`);
   } finally {
     client.close();

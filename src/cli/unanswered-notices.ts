@@ -10,7 +10,7 @@ export function unansweredNotices(
   return (server, reason) => {
     const address = addressOf(server);
     if (!remaining.delete(address)) return;
-    const why = reason.includes('ECONNREFUSED') ? 'connection refused' : reason.trim().split('\n')[0];
+    const why = reason.trim().split('\n')[0];
     const next = remaining.size > 0 ? [...remaining].join(', ') : `again for up to ${timeoutSeconds} s`;
     write(`flotilla: ${address} does not answer (${why}); trying ${next}\n`);
   };

@@ -14,7 +14,11 @@ const SILENCE_MAX_MS = 90_000;
 /** Made once: in a simulation thousands of connections end, and a stack costs more than all else about it. */
 export const CLOSED = new Error('The broker closed the connection');
 const CLOSED_HERE = new Error('The client closed the connection');
-const NO_ANSWER = new Error('No answer in time');
+export const NO_ANSWER = new Error('No answer in time');
+
+export function isConnectionRefused(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';
+}
 
 interface Pending {
   readonly correlationId: number;

@@ -35,7 +35,7 @@ export async function diagnoseCluster(client: KafkaClient): Promise<Diagnosis> {
 }
 
 function problemsAt(visit: Visit, visits: readonly Visit[]): readonly Problem[] {
-  if (visit.failure !== undefined) return [noAnswer(visit, visit.failure)];
+  if (visit.failure !== undefined) return [noAnswer(visit)];
   if (visit.status === undefined) return [unexamined(visit)];
   const isCutOff = unheardBy(visit, visits).length > 0 && visits.some(isController);
   return visit.problems.flatMap((problem) => {
@@ -43,8 +43,8 @@ function problemsAt(visit: Visit, visits: readonly Visit[]): readonly Problem[] 
     const missed = visits.find(({ id }) => problem.code === 'broker-away' && id === problem.broker);
     if (missed === undefined) return [problem];
     if (missed.failure === undefined) return [];
-    const remedy = isFrozen(missed.failure) ? 'Kill it (kill -9 loses nothing) and start it again' : problem.remedy;
-    return [{ ...problem, cause: causeOf(missed.failure), remedy }];
+    const remedy = missed.outage === 'frozen' ? 'Kill it (kill -9 loses nothing) and start it again' : problem.remedy;
+    return [{ ...problem, cause: causeOf(missed), remedy }];
   });
 }
 
@@ -76,13 +76,9 @@ function brokenLinks(visits: readonly Visit[]): Problem[] {
   ];
 }
 
-function isFrozen(failure: string): boolean {
-  return failure.includes('No answer in time');
-}
-
-function causeOf(failure: string): string {
-  if (failure.includes('ECONNREFUSED')) return 'The process does not run: nothing listens on its port';
-  if (isFrozen(failure)) {
+function causeOf({ failure, outage }: Visit): string {
+  if (outage === 'down') return 'The process does not run: nothing listens on its port';
+  if (outage === 'frozen') {
     return 'Its port takes connections, but nothing answers: the process is frozen, or a proxy in front of it is';
   }
   return `It can not be reached from here: ${failure}`;
@@ -99,12 +95,13 @@ function nobodyAnswers(failure: string): Problem {
   };
 }
 
-function noAnswer({ id, host, port }: Visit, failure: string): Problem {
+function noAnswer(visit: Visit): Problem {
+  const { id, host, port } = visit;
   return {
     code: 'no-answer',
     severity: 'critical',
     problem: `Broker ${id} (${host}:${port}) does not answer`,
-    cause: causeOf(failure),
+    cause: causeOf(visit),
     consequence: 'Clients that need it wait. The others take over what it leads once they miss it, too',
     remedy: 'Check advertised.listeners and the way from here to that address, then its log',
   };

@@ -2,19 +2,11 @@
 
 import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
+import type { Finding } from '../std/finding.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 
-export interface Problem {
-  readonly code: string;
-  readonly severity: 'critical' | 'warning' | 'notice';
-  readonly problem: string;
-  readonly cause: string;
-  readonly consequence: string;
-  readonly remedy: string;
-  /** Of `broker-away`: which one. */
-  readonly broker?: number;
-}
+export type Problem = Finding;
 
 export async function askDoctor<Answer>(
   client: KafkaClient,

@@ -10,7 +10,7 @@ import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import type { VersionRange } from '../kafka-protocol/schema.ts';
 import type { Clock, Random, TimerHandle, Timers } from '../std/environment.ts';
 import type { Socket } from '../std/network.ts';
-import { Connection } from './connection.ts';
+import { Connection, isConnectionRefused } from './connection.ts';
 import { type Credentials, logIn } from './log-in.ts';
 import { RequestError } from './request-error.ts';
 
@@ -220,6 +220,7 @@ export class KafkaClient {
     const { clock, timeoutMs, bootstrap } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     let problem = 'nobody says who answers it';
+    let cause: unknown;
     for (let attempt = 0; ; attempt++) {
       this.#expectOpen();
       const leftMs = deadlineMs - clock.monotonicMs();
@@ -230,16 +231,17 @@ export class KafkaClient {
           const response = await this.askOnce(endpoint, question, Math.max(1, leftMs));
           const code = question.codeOf?.(response) ?? ErrorCode.NONE;
           if (!isRetriable(code) || isLast) return response;
-          problem = errorName(code);
+          [problem, cause] = [errorName(code), undefined];
         }
       } catch (error) {
         if (isRefusal(error)) throw error;
         // The last attempt has so little time that its failure would hide the real cause.
-        if (!isLast || attempt === 0) problem = (error as Error).message;
+        if (!isLast || attempt === 0) [problem, cause] = [(error as Error).message, error];
       }
       if (isLast) {
         const servers = bootstrap.map(addressOf).join(', ');
-        throw new Error(`No answer to ${question.api.name} from ${servers} within ${timeoutMs / 1000} s: ${problem}`);
+        const message = `No answer to ${question.api.name} from ${servers} within ${timeoutMs / 1000} s: ${problem}`;
+        throw new Error(message, { cause });
       }
       // The next bootstrap server is tried at once.
       if ((attempt + 1) % bootstrap.length === 0) await this.pause();
@@ -284,7 +286,7 @@ export class KafkaClient {
       const versions = new Map(apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]));
       return this.#logIn({ connection, versions, renewAtMs: Number.POSITIVE_INFINITY });
     } catch (error) {
-      report((error as Error).message);
+      report(isConnectionRefused(error) ? 'connection refused' : (error as Error).message);
       throw error;
     } finally {
       silence?.cancel();

@@ -1,6 +1,7 @@
 /** Asks each broker once, at its own address, what it says of itself and of the cluster. */
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
+import { isConnectionRefused, NO_ANSWER } from './connection.ts';
 import { doctorResult, type Problem } from './examine-cluster.ts';
 import { featureLevelsIn, SOFTWARE } from './feature-level.ts';
 import { type Endpoint, isRefusal, type KafkaClient, type Metadata } from './kafka-client.ts';
@@ -21,6 +22,8 @@ export interface Visit extends Endpoint {
   readonly id: number;
   /** Why there was no answer. */
   readonly failure?: string;
+  /** `down`: nothing listens on its port. `frozen`: the port accepts connections, but nothing responds. */
+  readonly outage?: 'down' | 'frozen' | undefined;
   readonly highestLevel?: number;
   /** Absent without an answer, and where the broker is too old to say it. */
   readonly status?: BrokerStatus;
@@ -59,6 +62,7 @@ async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promi
     return { ...silent, highestLevel, status, problems };
   } catch (error) {
     if (isRefusal(error)) throw error;
-    return { ...silent, failure: (error as Error).message };
+    const outage = error === NO_ANSWER ? 'frozen' : isConnectionRefused(error) ? 'down' : undefined;
+    return { ...silent, failure: (error as Error).message, outage };
   }
 }

@@ -161,7 +161,8 @@ export class TableExporter {
       if (this.#isPaused || this.#problem !== undefined) await this.#look();
       if (this.#isPaused) return 'done';
       const isMore = await this.#inTurn(() => this.#cycle());
-      if (this.#problem !== undefined) this.#options.log.info(this.#names, 'The export goes on');
+      if (this.#problem !== undefined)
+        this.#options.log.info({ event: 'export-resumed', ...this.#names }, 'The export goes on');
       this.#problem = undefined;
       this.#failures = 0;
       this.counters.cyclesSucceeded++;
@@ -179,7 +180,10 @@ export class TableExporter {
     const problem = isDropped ? `${message}: ${remakeHint(this.#options.source.topic)}` : message;
     if (problem !== this.#problem) {
       const details = type === 'internal' && error instanceof Error ? { stack: error.stack } : {};
-      this.#options.log.error({ ...this.#names, type, problem, ...details }, 'A topic can not be exported now');
+      this.#options.log.error(
+        { event: 'export-failed', ...this.#names, type, problem, ...details },
+        'A topic can not be exported now',
+      );
     }
     this.#problem = problem;
     this.#failures++;
@@ -216,7 +220,7 @@ export class TableExporter {
     if (outcome !== undefined && outcome !== 'overtaken') return outcome === 'more';
     this.#endRun();
     this.#options.log.info(
-      this.#names,
+      { event: 'export-watermark-moved', ...this.#names },
       'Somebody else exports this topic, or moved the watermark of its table: going on behind it',
     );
     return false;

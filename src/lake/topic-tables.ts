@@ -262,7 +262,10 @@ export class TopicTables {
         'The topic was deleted and created anew, and this broker does not know of it yet',
       );
     }
-    log.info({ topic: source.topic }, 'The records of a new topic follow those of an earlier one in its table');
+    log.info(
+      { event: 'export-topic-recreated', topic: source.topic },
+      'The records of a new topic follow those of an earlier one in its table',
+    );
     const unpassed = await this.#unpassedRejects(before);
     return { ...identity, earlier: exportedRows(before), earlierRejects: [...earlierRejects, ...unpassed] };
   }

@@ -1,6 +1,6 @@
 /**
  * Where a part of the broker writes lines for people. pino's loggers fit; tests collect or drop. Never on the path of a
- * record.
+ * record. A line that code reads has a field `event` with a stable name, so that its message can be reworded.
  */
 export interface Log {
   debug(fields: object, message: string): void;

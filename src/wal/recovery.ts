@@ -122,7 +122,10 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
   if (aside > end.found.sequence) replay.lose(`Segment ${aside} has no readable header`);
   replay.finish();
   if (replay.storeDamage !== undefined)
-    log.error({ reason: replay.storeDamage }, 'The WAL is damaged: no replica of this store may vote');
+    log.error(
+      { event: 'wal-damaged', reason: replay.storeDamage },
+      'The WAL is damaged: no replica of this store may vote',
+    );
   return {
     logs: replay.logs,
     chain,
@@ -150,22 +153,31 @@ async function applyWalk(
       replay.applyFlush(extent.header);
       lastWhole = extent.header.position;
     } else if (extent.kind === 'damagedFlush') {
-      options.log.error({ sequence, position: extent.header.position }, 'A flush in the WAL is damaged');
+      options.log.error(
+        { event: 'wal-flush-damaged', sequence, position: extent.header.position },
+        'A flush in the WAL is damaged',
+      );
       replay.applyDamagedFlush(extent.header);
     } else {
-      options.log.error({ sequence, position: extent.position }, 'A part of the WAL is unreadable');
+      options.log.error(
+        { event: 'wal-part-unreadable', sequence, position: extent.position },
+        'A part of the WAL is unreadable',
+      );
       replay.lose(`Segment ${sequence} is unreadable at ${extent.position}`);
     }
   }
   const { tail } = walk;
   if (tail.verdict === 'torn') {
     options.log.warn(
-      { sequence, position: tail.position, bytes: tail.end - tail.position },
+      { event: 'wal-torn-flush', sequence, position: tail.position, bytes: tail.end - tail.position },
       'Cutting a torn flush, which was never acknowledged',
     );
     await options.files.keepTorn(sequence, tail.position, bytes.subarray(tail.position, tail.end));
   } else if (tail.verdict === 'damage') {
-    options.log.error({ sequence, position: tail.position }, 'The last flush in the WAL is damaged');
+    options.log.error(
+      { event: 'wal-last-flush-damaged', sequence, position: tail.position },
+      'The last flush in the WAL is damaged',
+    );
     if (tail.header === undefined) replay.lose(`Segment ${sequence} is unreadable at ${tail.position}`);
     else replay.applyDamagedFlush(tail.header);
   }
@@ -191,7 +203,7 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
       // Either never used, or its header was damaged into zeros: only content can tell.
       headless.push({ file, sizeBytes });
     } else if (header === 'damaged') {
-      log.error({ path: file.path }, 'The header of a WAL segment is damaged');
+      log.error({ event: 'wal-header-damaged', path: file.path }, 'The header of a WAL segment is damaged');
       headless.push({ file, sizeBytes });
     } else {
       if (Buffer.compare(header.storeId, storeId) !== 0)

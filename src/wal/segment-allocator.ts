@@ -172,7 +172,7 @@ export class SegmentAllocator {
     } catch (error) {
       if (!isNoSpace(error)) throw error;
       this.#options.log.warn(
-        { error: error.message },
+        { event: 'wal-no-space', error: error.message },
         'No space for another WAL segment; going on with those there are',
       );
       this.#options.onCreationFailure(error);

@@ -3,7 +3,7 @@ import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { listMetrics, RELEASED } from '../interfaces/interfaces.ts';
+import { labelsOfMetrics, METRIC_LABELS, namesMissingIn, RELEASED } from '../interfaces/interfaces.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const TOPIC = 'measured';
@@ -267,16 +267,15 @@ describe('metrics', () => {
     }
   });
 
-  test('are those that releases had, with their kinds and labels, and so is all else over HTTP', async () => {
+  test('have their released labels, and the released routes respond', async () => {
     const texts = await Promise.all(cluster.ids.map(async (id) => (await cluster.http(id, '/metrics')).text));
-    const now = new Map(listMetrics(texts.join('\n')).map((line) => splitMetric(line)));
-    for (const [metric, labels] of RELEASED.metrics!.map((line) => splitMetric(line))) {
-      expect(now.get(metric), metric).toEqual(expect.arrayContaining(labels));
-    }
+    const now = { [METRIC_LABELS]: labelsOfMetrics(texts.join('\n')) };
+    expect(namesMissingIn(now, { [METRIC_LABELS]: RELEASED[METRIC_LABELS]! })).toEqual([]);
     await cluster.untilReady(1);
-    for (const route of RELEASED['HTTP routes']!) expect((await cluster.http(1, route)).status, route).toBe(200);
-    const status = JSON.parse((await cluster.http(1, '/status')).text) as object;
-    expect(Object.keys(status)).toEqual(expect.arrayContaining([...RELEASED['fields of /status']!]));
+    // The stream of /events has no end: cluster-events.test.ts reads it.
+    for (const route of RELEASED['HTTP routes']!.filter((each) => each !== '/events')) {
+      expect((await cluster.http(1, route)).status, route).toBe(200);
+    }
   });
 
   test('name version and process as dashboards of Prometheus expect it', async () => {
@@ -311,12 +310,6 @@ function flipByte(directory: string): void {
   byte[0]! ^= 1;
   writeSync(file, byte, 0, 1, 100);
   closeSync(file);
-}
-
-/** Name with kind, and labels. */
-function splitMetric(line: string): [metric: string, labels: string[]] {
-  const [name, kind, labels] = line.split(' ');
-  return [`${name} ${kind}`, labels?.split(',') ?? []];
 }
 
 async function groupLabels(): Promise<string[]> {

@@ -1,29 +1,40 @@
 /** What the programs of the project take on their command lines, without running them. */
-import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 
-/** Arguments and options of each command of cluster.sh. It parses its arguments when it is imported: that is where it is stopped. */
-export async function clusterCommands(): Promise<Record<string, string[]>> {
+/** cluster.sh parses its arguments when it is imported: that is where it is stopped. */
+export async function clusterProgram(): Promise<Command> {
   const { parseAsync } = Command.prototype;
   const { exitCode } = process;
-  const commands: Record<string, string[]> = {};
+  let program: Command | undefined;
   Command.prototype.parseAsync = function stop(this: Command): never {
-    for (const command of this.commands) commands[command.name()] = wordsOf(command);
+    program = this;
     throw new Error('Seen');
   };
-  await import('../../scripts/cluster.ts').catch(() => undefined);
+  await import('../../scripts/cluster.ts').catch((error: unknown) => {
+    if (program === undefined) throw error;
+  });
   Command.prototype.parseAsync = parseAsync;
   process.exitCode = exitCode;
-  return commands;
+  return program!;
 }
 
-function wordsOf(command: Command): string[] {
-  const names = command.registeredArguments.map((argument) => argument.name());
-  return [...names, ...command.options.map(({ long, short }) => long ?? short ?? '')].sort();
+/** All commands below `parent`, with the words that call them. */
+export function commandsOf(parent: Command): { readonly words: string[]; readonly command: Command }[] {
+  return parent.commands.flatMap((command) =>
+    [command.name(), ...command.aliases()].flatMap((name) => [
+      { words: [name], command },
+      ...commandsOf(command).map((inner) => ({ ...inner, words: [name, ...inner.words] })),
+    ]),
+  );
 }
 
-/** Options of a tool whose import takes seconds, as they stand in its file. */
-export function flagsIn(file: string): string[] {
-  const text = readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
-  return [...new Set([...text.matchAll(/'(--[a-z-]+)(?: <[^>]+>)?'/g)].map(([, flag]) => flag!))].sort();
+/** Arguments, flags, and the values of flags that have choices. */
+export function wordsOf({ registeredArguments, options }: Command): string[] {
+  return [
+    ...registeredArguments.flatMap((argument) => [argument.name(), ...(argument.argChoices ?? [])]),
+    ...options.flatMap(({ long, short, argChoices = [] }) => [
+      ...[long, short].filter((flag) => flag !== undefined),
+      ...argChoices.map((choice) => `${long} ${choice}`),
+    ]),
+  ];
 }

@@ -1,22 +1,28 @@
-/** Nothing that people build on goes away: released.json has what releases had. Metrics and HTTP routes are looked at where brokers run (test/compat/metrics.test.ts). */
+/** Nothing that people build on goes away: released.json has what releases had. Labels of metrics are checked on running brokers (test/compat/metrics.test.ts). */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
-import { listInterfaces, RELEASED } from './interfaces.ts';
+import { beforeAll, expect, test } from 'vitest';
+import { DAMAGE_EVENTS, RECOVERY_EVENTS } from '../simulation/cluster/coverage.ts';
+import { type Interfaces, listInterfaces, METRIC_LABELS, namesMissingIn, RELEASED } from './interfaces.ts';
 
-const OF_RUNNING_BROKERS = new Set(['HTTP routes', 'fields of /status', 'metrics']);
+let now: Interfaces;
+beforeAll(async () => {
+  now = await listInterfaces();
+}, 120_000);
 
-test('flags, commands, properties, configs and programs of earlier releases are still there', async () => {
-  const now = await listInterfaces();
-  const gone = Object.entries(RELEASED).flatMap(([list, names]) =>
-    OF_RUNNING_BROKERS.has(list)
-      ? []
-      : names.filter((name) => !now[list]?.includes(name)).map((name) => `${list}: ${name}`),
-  );
-  expect(gone).toEqual([]);
+test('every released name is still there', () => {
+  expect(namesMissingIn(now, { ...RELEASED, [METRIC_LABELS]: [] })).toEqual([]);
+});
+
+test('every name is in released.json: `npm run interfaces` adds new ones', () => {
+  expect(namesMissingIn(RELEASED, now)).toEqual([]);
+});
+
+test('brokers log the events that the simulation looks for', () => {
+  expect(now['log events']).toEqual(expect.arrayContaining([...RECOVERY_EVENTS, ...DAMAGE_EVENTS]));
 });
 
 test('a command that did not do what it says still exits with 1 (those of the broker: test/compat/process.test.ts)', async () => {

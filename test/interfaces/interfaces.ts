@@ -1,8 +1,16 @@
-/** What people and their programs build on, as lists of names: nothing of it may go. Metrics and HTTP routes are those of a running broker. */
+/** What people and their programs build on, as lists of names. released.json has those that must stay. */
 import { readFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { metricsOf } from '../../scripts/metrics-page.ts';
 import { BROKER_PROPERTIES } from '../../src/broker/config/broker-properties.ts';
 import { TOPIC_CONFIGS } from '../../src/broker/config/topic-config.ts';
-import { clusterCommands, flagsIn } from './command-line.ts';
+import { METRIC_GROUPS } from '../../src/broker/metrics/broker-metrics.ts';
+import { createProgram } from '../../src/cli/program.ts';
+import { recordToJson } from '../../src/cli/record-json.ts';
+import { parseCommandLine, USAGE } from '../../src/command-line.ts';
+import { clusterProgram, commandsOf, wordsOf } from './command-line.ts';
+import { JsonKeys } from './json-keys.ts';
+import { matchesIn, valuesOfField } from './source-files.ts';
 
 const TOOLS = {
   simulate: 'test/simulation/run.ts',
@@ -10,37 +18,105 @@ const TOOLS = {
   chaos: 'test/chaos/chaos.ts',
   bench: 'scripts/bench/bench.ts',
 };
+/** Where the results of Flotilla's own requests are made. */
+const RESULTS = {
+  backup: ['src/backup/backup.ts'],
+  restore: ['src/restore'],
+  lake: ['src/lake/lake-commands.ts', 'src/topic-exports.ts'],
+};
+const FINDINGS = ['src/broker/findings', 'src/client', 'src/console/watch'];
 
 export type Interfaces = Readonly<Record<string, readonly string[]>>;
 
-/** What releases had. */
-export const RELEASED = JSON.parse(readFileSync(new URL('released.json', import.meta.url), 'utf8')) as Interfaces;
+export const RELEASED_FILE = new URL('released.json', import.meta.url);
+export const RELEASED = JSON.parse(readFileSync(RELEASED_FILE, 'utf8')) as Interfaces;
+/** Only a running broker shows which metric has which label: test/compat/metrics.test.ts checks this list. */
+export const METRIC_LABELS = 'labels of metrics';
 
 export async function listInterfaces(): Promise<Interfaces> {
-  const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
-    bin: object;
-    scripts: object;
-    exports?: object;
-  };
-  const lists: Record<string, readonly string[]> = {
-    'broker properties': Object.keys(BROKER_PROPERTIES).sort(),
-    'topic configs': Object.keys(TOPIC_CONFIGS).sort(),
-    programs: Object.keys(manifest.bin).sort(),
-    'npm run': Object.keys(manifest.scripts).sort(),
-    exports: Object.keys(manifest.exports ?? {}).sort(),
-  };
-  for (const [command, words] of Object.entries(await clusterCommands())) lists[`./cluster.sh ${command}`] = words;
-  for (const [name, file] of Object.entries(TOOLS)) lists[`npm run ${name} --`] = flagsIn(file);
+  const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as Record<
+    'bin' | 'scripts' | 'exports',
+    object
+  >;
+  const json = new JsonKeys();
+  try {
+    const lists: Record<string, readonly string[]> = {
+      'broker properties': Object.keys(BROKER_PROPERTIES),
+      'topic configs': Object.keys(TOPIC_CONFIGS),
+      programs: Object.keys(manifest.bin),
+      'npm run': Object.keys(manifest.scripts),
+      exports: Object.keys(manifest.exports),
+      'flotilla/kafkajs': matchesIn(['src/kafkajs/kafkajs.d.cts'], /^(?:export (?:declare )?\w+| +readonly) (\w+)/gm),
+      'environment variables': matchesIn(['src', 'scripts/cluster', 'cluster.sh'], /\b(FLOTILLA_[A-Z_]+)/g),
+      metrics: Object.keys(METRIC_GROUPS).flatMap((group) =>
+        metricsOf(group).map(({ name, type }) => `${name} ${type}`),
+      ),
+      'names of labels': matchesIn(['src/broker/metrics'], /labels: \{ ([^}]+) \}/g).flatMap((fields) =>
+        fields.split(', ').flatMap((field) => /^\w+/.exec(field) ?? []),
+      ),
+      'HTTP routes': matchesIn(['src/broker/admin-http.ts'], /case '(\/[^']*)'/g),
+      'fields of /status': json.ofResults('src/broker/admin-http.ts'),
+      'pages of the console': matchesIn(['src/console/web/pages/pages.ts'], /^ {2}(\w+): \{ title/gm),
+      'finding codes': valuesOfField(FINDINGS, 'code'),
+      'log events': valuesOfField(['src'], 'event'),
+      'flotilla-broker': (USAGE.match(/--[a-z-]+/g) ?? []).filter(
+        (flag) => parseCommandLine([flag, 'FILE']).kind !== 'refused',
+      ),
+      ...commandLists(
+        'flotilla',
+        createProgram(() => {}),
+        (words) => (words[0] === 'consume' ? keysOfRecords() : json.ofCommand('src/cli', words)),
+      ),
+      ...commandLists('./cluster.sh', await clusterProgram(), (words) => json.ofCommand('scripts/cluster.ts', words)),
+    };
+    for (const [name, paths] of Object.entries(RESULTS)) {
+      lists[`results of ${name} requests`] = paths.flatMap((path) => json.ofResults(path));
+    }
+    for (const [name, file] of Object.entries(TOOLS)) {
+      lists[`npm run ${name} --`] = matchesIn([file], /'(--[a-z-]+)(?: <[^>]+>)?'/g);
+    }
+    return lists;
+  } finally {
+    json.close();
+  }
+}
+
+function commandLists(name: string, program: Command, keysOf: (words: readonly string[]) => string[]): Interfaces {
+  const commands = commandsOf(program);
+  const lists = { [name]: [...wordsOf(program), ...commands.map(({ words }) => words.join(' '))] };
+  for (const { words, command } of commands) {
+    const [typed, taken] = [[name, ...words].join(' '), wordsOf(command)];
+    lists[typed] = taken;
+    if (!taken.includes('--json')) continue;
+    const keys = keysOf(words);
+    if (keys.length === 0) throw new Error(`The keys of "${typed} --json" are not known: give what it prints a type`);
+    lists[`${typed} --json`] = keys;
+  }
   return lists;
 }
 
-/** Metrics with their kind and labels, from what a broker says at /metrics. */
-export function listMetrics(text: string): string[] {
-  const kinds = new Map([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, kind]) => [name!, kind!]));
-  const labels = new Map([...kinds.keys()].map((name) => [name, new Set<string>()]));
-  for (const [, sample, pairs] of text.matchAll(/^(\w+)\{(.*)\} /gm)) {
-    const name = kinds.has(sample!) ? sample! : sample!.replace(/_(bucket|sum|count)$/, '');
-    for (const [, label] of pairs!.matchAll(/(\w+)="(?:[^"\\]|\\.)*"/g)) labels.get(name)?.add(label!);
-  }
-  return [...kinds].map(([name, kind]) => `${name} ${kind} ${[...labels.get(name)!].sort()}`.trim()).sort();
+/** `consume` writes its JSON by hand. */
+function keysOfRecords(): string[] {
+  return [Buffer.from('text'), Buffer.of(0xff)].flatMap((bytes) => {
+    const record = { offset: 0, timestamp: 0, key: bytes, value: bytes, headers: [{ key: 'name', value: bytes }] };
+    const line = JSON.parse(recordToJson({ topic: 'topic', partition: 0 }, record)) as { headers: [object] };
+    return [...Object.keys(line), ...Object.keys(line.headers[0]).map((key) => `headers[].${key}`)];
+  });
+}
+
+/** "list: name" for each name that `some` has and `other` lacks. */
+export function namesMissingIn(other: Interfaces, some: Interfaces): string[] {
+  return Object.entries(some).flatMap(([list, names]) =>
+    [...new Set(names)].filter((name) => !other[list]?.includes(name)).map((name) => `${list}: ${name}`),
+  );
+}
+
+/** "metric label" for each label in what a broker serves at /metrics. */
+export function labelsOfMetrics(text: string): string[] {
+  const metrics = new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name!));
+  const labels = [...text.matchAll(/^(\w+)\{(.*)\} /gm)].flatMap(([, sample, pairs]) => {
+    const name = metrics.has(sample!) ? sample! : sample!.replace(/_(bucket|sum|count)$/, '');
+    return [...pairs!.matchAll(/(\w+)="(?:[^"\\]|\\.)*"/g)].map(([, label]) => `${name} ${label}`);
+  });
+  return [...new Set(labels)].sort();
 }

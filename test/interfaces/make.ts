@@ -1,10 +1,11 @@
-/** `npx tsx test/interfaces/make.ts`: writes released.json anew. Only for a release that adds something: what is in the file already stays. */
+/** `npm run interfaces`: adds new names to released.json. It never removes one. */
 import { writeFileSync } from 'node:fs';
-import { listInterfaces, RELEASED } from './interfaces.ts';
+import { listInterfaces, namesMissingIn, RELEASED, RELEASED_FILE } from './interfaces.ts';
 
-const released: Record<string, readonly string[]> = { ...RELEASED };
-for (const [name, words] of Object.entries(await listInterfaces())) {
-  released[name] = [...new Set([...(released[name] ?? []), ...words])].sort();
-}
-writeFileSync(new URL('released.json', import.meta.url), `${JSON.stringify(released, null, 2)}\n`);
+const now = await listInterfaces();
+const lists = Object.keys({ ...RELEASED, ...now })
+  .sort()
+  .map((list) => [list, [...new Set([...(RELEASED[list] ?? []), ...(now[list] ?? [])])].sort()]);
+writeFileSync(RELEASED_FILE, `${JSON.stringify(Object.fromEntries(lists), null, 2)}\n`);
+for (const name of namesMissingIn(RELEASED, now)) process.stdout.write(`Added ${name}\n`);
 process.exit();

@@ -1,7 +1,7 @@
 /** Doctor (10004): what is wrong, as this broker sees it, and what it says of itself. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { doctorApi } from '../../kafka-protocol/messages/doctor.ts';
-import type { Finding } from '../findings/finding.ts';
+import type { Finding } from '../../std/finding.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import { commandResponse, forbiddenCommand } from './command-response.ts';

@@ -8,12 +8,14 @@ import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
 import { Histogram, SIZE_BOUNDS_BYTES } from '../../std/histogram.ts';
 import { SILENT_LOG } from '../../std/log.ts';
+import { findProblems } from '../findings/find-problems.ts';
 import { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import { AuditLog } from '../security/audit-log.ts';
 import { createMetricsRegistry } from './broker-metrics.ts';
 import { DenialMetrics } from './denial-metrics.ts';
 import { EventLoopMonitor } from './event-loop-monitor.ts';
 import { LoginMetrics } from './login-metrics.ts';
+import type { MetricSources } from './metric-sources.ts';
 import { RequestMetrics } from './request-metrics.ts';
 
 const WITHOUT_PREFIX = /^(process|offload|watermark)_/;
@@ -63,7 +65,8 @@ function setUp({ hasLake = true } = {}) {
   };
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine));
-  const registry = createMetricsRegistry({
+  const sources: MetricSources = {
+    findProblems: () => findProblems(sources),
     gateway: new GatewayMetrics(),
     requests,
     logins,
@@ -137,7 +140,8 @@ function setUp({ hasLake = true } = {}) {
     ],
     time,
     lake: hasLake ? lake : undefined,
-  });
+  };
+  const registry = createMetricsRegistry(sources);
   const value = async (name: string, labels = '') => {
     const line = (await registry.metrics())
       .split('\n')

@@ -2,6 +2,7 @@
 import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import type { Finding } from '../../std/finding.ts';
 import type { HistogramView } from '../../std/histogram.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
@@ -195,6 +196,7 @@ export interface ProcessSources {
 }
 
 export interface MetricSources extends ProcessSources {
+  findProblems(): readonly Finding[];
   readonly requests: RequestMetrics;
   readonly logins: LoginMetrics;
   readonly listeners: ListenerSources;

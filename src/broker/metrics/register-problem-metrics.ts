@@ -1,7 +1,6 @@
 /** What `flotilla doctor` says, as numbers. */
 import type { Registry } from 'prom-client';
-import { findProblems } from '../findings/find-problems.ts';
-import type { Finding } from '../findings/finding.ts';
+import type { Finding } from '../../std/finding.ts';
 import { registerGauge } from './collected-metric.ts';
 import type { MetricSources } from './metric-sources.ts';
 
@@ -14,7 +13,7 @@ export function registerProblemMetrics(registry: Registry, sources: MetricSource
     },
     () => {
       const counts = new Map<string, { labels: Pick<Finding, 'code' | 'severity'>; value: number }>();
-      for (const { code, severity } of findProblems(sources)) {
+      for (const { code, severity } of sources.findProblems()) {
         const sample = counts.get(`${code} ${severity}`) ?? { labels: { code, severity }, value: 0 };
         sample.value++;
         counts.set(`${code} ${severity}`, sample);

@@ -98,7 +98,10 @@ export class CatchUpSender {
     const { metrics, log, nowMs, config } = this.#context;
     if (index === undefined) {
       metrics.catchUpsFailed++;
-      log.warn({ groupId: replica.groupId, follower, reason }, 'A catch-up ended without effect');
+      log.warn(
+        { event: 'catch-up-failed', groupId: replica.groupId, follower, reason },
+        'A catch-up ended without effect',
+      );
       const broker = replica.brokerOf(follower);
       if (broker !== undefined) replica.withholding.catchUpFailed(broker);
       this.#release(replica, follower);

@@ -32,7 +32,10 @@ export class RepairWatch {
     if (repairTarget === undefined || repairTarget.term !== core.term) return;
     if (core.applyIndex < repairTarget.index || core.termAt(repairTarget.index) !== repairTarget.term) return;
     replica.repairTarget = undefined;
-    this.#context.log.info({ groupId: replica.groupId, index: core.applyIndex }, 'A damaged replica is repaired');
+    this.#context.log.info(
+      { event: 'replica-repaired', groupId: replica.groupId, index: core.applyIndex },
+      'A damaged replica is repaired',
+    );
     this.#context.enqueue(() => {
       if (replica.removed) return;
       this.#context.storage.repaired(replica.replicaId);

@@ -229,7 +229,10 @@ export class ReplicaLifecycle {
       return this.#restoreNothing(replica, hardState, membership, error.message);
     }
     if (damage !== undefined)
-      this.#context.log.error({ groupId, replicaId, ...damage }, 'A replica lost data to a damaged disk');
+      this.#context.log.error(
+        { event: 'replica-data-lost', groupId, replicaId, ...damage },
+        'A replica lost data to a damaged disk',
+      );
     const commitIndex = logIndex(Math.min(replica.commitIndexAtStart, lastIndex));
     if (groupId === METADATA_GROUP_ID) await this.#replay(replica, commitIndex);
     // Damage may have hidden a vote: acting under this id again could elect a second leader.
@@ -267,7 +270,7 @@ export class ReplicaLifecycle {
     replica.checkpointIndex = none;
     replica.membershipHistory.reset(none, membership);
     this.#context.log.error(
-      { groupId, replicaId, reason },
+      { event: 'replica-state-lost', groupId, replicaId, reason },
       membership.voters.length + membership.votersOutgoing.length > 1
         ? 'A replica lost its state to a damaged disk: it neither votes nor leads until it has everything back from a leader'
         : 'The only replica of a group lost its state to a damaged disk: nothing of it is served',
@@ -288,7 +291,10 @@ export class ReplicaLifecycle {
     const { groupId, replicaId, stateLost } = replica;
     assert(stateLost !== undefined && replica.frozen, 'Only a replica without state is renewed');
     replica.stateLost = undefined;
-    log.info({ groupId, replicaId }, 'A replica without state takes everything from its leader');
+    log.info(
+      { event: 'replica-renewed', groupId, replicaId },
+      'A replica without state takes everything from its leader',
+    );
     this.#context.afterFlush(storage.lose(replicaId, stateLost), () => {
       if (replica.removed) return;
       const restored = replica.stateMachine.restore(undefined);

@@ -189,8 +189,8 @@ export class ClusterSimulation {
           lake: this.#lake?.lake,
           backup: this.#backup?.backup,
           log: (brokerId, level, message, fields) => {
-            noteLine(this.#coverage, message);
-            if (isDamageLine(message) && !this.#faults.hasLied(brokerId)) {
+            noteLine(this.#coverage, fields);
+            if (isDamageLine(fields) && !this.#faults.hasLied(brokerId)) {
               fail(
                 new Violation(`Broker ${brokerId} has damage that nobody did: ${message} ${JSON.stringify(fields)}`),
               );

@@ -17,45 +17,45 @@ export const ROLE_CHANGES = [
   'voter → learner',
 ] as const;
 
-/** What brokers say when they take a path that leads out of trouble. */
-export const RECOVERY_LINES = [
-  'Cutting a torn flush, which was never acknowledged',
-  'The last flush in the WAL is damaged',
-  'A flush in the WAL is damaged',
-  'A part of the WAL is unreadable',
-  'The header of a WAL segment is damaged',
-  'The WAL is damaged: no replica of this store may vote',
-  'A replica lost data to a damaged disk',
-  'A replica lost its state to a damaged disk: it neither votes nor leads until it has everything back from a leader',
-  'A damaged replica is repaired',
-  'A replica without state takes everything from its leader',
-  'A partition file is damaged: nothing of that place is served, and it is repaired from the other replicas',
-  'A damaged partition file is repaired from the other replicas',
-  'The file of a checkpoint is damaged: another one is made',
-  'No space for another WAL segment; going on with those there are',
-  'Hardly any space is left: giving up the reserve',
-  'The disk is full: this broker leads nothing that another one can lead, and takes no records until there is space',
-  'There is space again: this broker leads and takes records',
-  'A catch-up ended without effect',
-  'A topic can not be exported now',
-  'The export goes on',
-  'Somebody else exports this topic, or moved the watermark of its table: going on behind it',
-  'The records of a new topic follow those of an earlier one in its table',
+/** The `event` fields of the log lines that brokers write on a recovery path. */
+export const RECOVERY_EVENTS = [
+  'wal-torn-flush',
+  'wal-last-flush-damaged',
+  'wal-flush-damaged',
+  'wal-part-unreadable',
+  'wal-header-damaged',
+  'wal-damaged',
+  'replica-data-lost',
+  'replica-state-lost',
+  'replica-repaired',
+  'replica-renewed',
+  'partition-file-damaged',
+  'partition-file-repaired',
+  'checkpoint-damaged',
+  'wal-no-space',
+  'disk-reserve-released',
+  'disk-full',
+  'disk-has-space',
+  'catch-up-failed',
+  'export-failed',
+  'export-resumed',
+  'export-watermark-moved',
+  'export-topic-recreated',
 ] as const;
-/** What a broker says only of what its disk lost or changed; one whose disk keeps its promises never does. */
-const DAMAGE_LINES: ReadonlySet<string> = new Set([
-  'The WAL is damaged: no replica of this store may vote',
-  'A replica lost data to a damaged disk',
-  'A replica lost its state to a damaged disk: it neither votes nor leads until it has everything back from a leader',
-  'A partition file is damaged: nothing of that place is served, and it is repaired from the other replicas',
-  'The file of a checkpoint is damaged: another one is made',
+/** Events that a broker logs only when its disk lost or changed data. */
+export const DAMAGE_EVENTS: ReadonlySet<string> = new Set([
+  'wal-damaged',
+  'replica-data-lost',
+  'replica-state-lost',
+  'partition-file-damaged',
+  'checkpoint-damaged',
 ]);
 /** A log that loses its last entries because they contradict a leader's. */
 export const CONFLICT = 'A conflicting suffix is cut';
 /** In a topic that was created anew. */
 export const RESUMPTION = 'A producer goes on where it was';
 
-const recoveryLines: ReadonlySet<string> = new Set(RECOVERY_LINES);
+const recoveryEvents: ReadonlySet<string> = new Set(RECOVERY_EVENTS);
 
 /** What a replica was when somebody looked last. */
 export interface ReplicaView {
@@ -75,12 +75,12 @@ export function noteChange(coverage: Coverage, before: ReplicaView, now: Replica
   if (now.lastIndex < before.lastIndex) add(coverage, CONFLICT);
 }
 
-export function isDamageLine(message: string): boolean {
-  return DAMAGE_LINES.has(message);
+export function isDamageLine({ event = '' }: { readonly event?: string }): boolean {
+  return DAMAGE_EVENTS.has(event);
 }
 
-export function noteLine(coverage: Coverage, message: string): void {
-  if (recoveryLines.has(message)) add(coverage, message);
+export function noteLine(coverage: Coverage, { event = '' }: { readonly event?: string }): void {
+  if (recoveryEvents.has(event)) add(coverage, event);
 }
 
 export function noteResumption(coverage: Coverage): void {

@@ -2,7 +2,7 @@
 import type { RunRange } from '../run-range.ts';
 import { CLUSTER_FAULTS } from './cluster-plan.ts';
 import { ClusterSimulation } from './cluster-simulation.ts';
-import { CONFLICT, RECOVERY_LINES, RESUMPTION, ROLE_CHANGES } from './coverage.ts';
+import { CONFLICT, RECOVERY_EVENTS, RESUMPTION, ROLE_CHANGES } from './coverage.ts';
 import { FAILPOINTS } from './failpoints.ts';
 import { optionsOf, type PlanLimits } from './plan-limits.ts';
 import { RunTotals, type TotalsData } from './run-totals.ts';
@@ -118,7 +118,7 @@ function printCoverage({ data }: RunTotals): void {
       faults,
     ),
     'changes of roles, as far as they were seen': some(ROLE_CHANGES, coverage),
-    'ways out of trouble': some([CONFLICT, RESUMPTION, ...RECOVERY_LINES], coverage),
+    'ways out of trouble': some([CONFLICT, RESUMPTION, ...RECOVERY_EVENTS], coverage),
     'what the brokers counted': counters,
   };
   const never: string[] = [];

@@ -117,8 +117,8 @@ export class StoryCluster {
         backups: this.backups,
         backup: stage?.backup,
         lake: stage?.lake,
-        log: (own, _level, message) => {
-          if (isDamageLine(message)) fail(new Violation(`Broker ${own} has damage that nobody did: ${message}`));
+        log: (own, _level, message, fields) => {
+          if (isDamageLine(fields)) fail(new Violation(`Broker ${own} has damage that nobody did: ${message}`));
         },
         watch: (node, group, machine) => {
           this.oracle.watch(node.brokerId, group, machine);

@@ -204,7 +204,7 @@ export class PartitionRepair {
     this.#damaged.set(segment.logPath, { target, segment });
     const { groupId, replicaId } = target.group;
     this.#options.log.error(
-      { groupId, replicaId, path: segment.logPath, offset, position, flaw },
+      { event: 'partition-file-damaged', groupId, replicaId, path: segment.logPath, offset, position, flaw },
       'A partition file is damaged: nothing of that place is served, and it is repaired from the other replicas',
     );
   }
@@ -214,7 +214,7 @@ export class PartitionRepair {
     if (!this.isDamaged(target)) this.metrics.replicasRepaired++;
     const { groupId, replicaId } = target.group;
     this.#options.log.info(
-      { groupId, replicaId, path: segment.logPath, places },
+      { event: 'partition-file-repaired', groupId, replicaId, path: segment.logPath, places },
       'A damaged partition file is repaired from the other replicas',
     );
   }

@@ -271,7 +271,7 @@ export class Scrubber {
       row.found++;
       this.#repair.metrics.damageFound++;
       this.#options.log.error(
-        { groupId: group.groupId, replicaId: group.replicaId, flaw },
+        { event: 'checkpoint-damaged', groupId: group.groupId, replicaId: group.replicaId, flaw },
         'The file of a checkpoint is damaged: another one is made',
       );
       this.#options.checkpointAgain(group.groupId);

@@ -1,0 +1,134 @@
+/**
+ * The keys of JSON output, read from its types: a run would show only the keys of the states that it reaches.
+ * Nested keys are paths, such as `partitions[].leader`.
+ */
+import { basename, join } from 'node:path';
+import * as ast from 'typescript/unstable/ast';
+import { API, type Project, SymbolFlags, type Type } from 'typescript/unstable/sync';
+import { ROOT, sourceFiles } from './source-files.ts';
+
+const COMMAND_FOLDERS = ['src/cli', 'scripts/cluster'];
+
+/** Arguments by the name of their parameter, for a function that prints what it is given. */
+type Bindings = ReadonlyMap<string, ast.Node>;
+
+export class JsonKeys {
+  readonly #api = new API({ cwd: ROOT });
+  readonly #project: Project = this.#api
+    .updateSnapshot({ openProjects: [join(ROOT, 'tsconfig.json')] })
+    .getProjects()[0]!;
+
+  close(): void {
+    this.#api.close();
+  }
+
+  /** Everything that the action of a command passes to JSON.stringify. `words` are as typed, without the program. */
+  ofCommand(folder: string, words: readonly string[]): string[] {
+    const [name = '', parent] = words.toReversed();
+    const named = this.#nodesIn(folder).filter((node) => this.#namesOfAction(node).includes(name));
+    const hasParent = new RegExp(`command\\('${parent}'\\)|\\b${parent}: Command`);
+    const actions = named.length === 1 ? named : named.filter((node) => hasParent.test(node.getSourceFile().text));
+    if (actions.length !== 1) throw new Error(`Found ${actions.length} actions for "${words.join(' ')}" in ${folder}`);
+    const [callback] = (actions[0] as ast.CallExpression).arguments;
+    return this.#printedBy(callback!, new Map(), []).flatMap((node) => this.#keysOfNode(node));
+  }
+
+  /** What brokers respond with, which commands print unseen: results of commands, and values returned as `object`. */
+  ofResults(folder: string): string[] {
+    return this.#nodesIn(folder).flatMap((node) => {
+      if (ast.isPropertyAssignment(node) && node.name.getText() === 'result') return this.#keysOfNode(node.initializer);
+      if (!ast.isReturnStatement(node) || node.expression === undefined) return [];
+      let owner: ast.Node = node;
+      while (!ast.isFunctionLikeDeclaration(owner)) owner = owner.parent;
+      return /^(object|Promise<object>)$/.test(owner.type?.getText() ?? '') ? this.#keysOfNode(node.expression) : [];
+    });
+  }
+
+  #nodesIn(folder: string): ast.Node[] {
+    return sourceFiles(folder).flatMap((path) => descendants(this.#project.program.getSourceFile(path)!));
+  }
+
+  /** The name in the last `command(NAME)` before `.action(…)`; several, if the command is declared in a loop. */
+  #namesOfAction(node: ast.Node): unknown[] {
+    if (calledName(node) !== 'action') return [];
+    const { end } = (node as ast.CallExpression).expression;
+    const before = descendants(node.getSourceFile()).filter((each) => declaresCommand(each) && each.end < end);
+    const name = (before.sort((some, other) => other.end - some.end)[0] as ast.CallExpression | undefined)
+      ?.arguments[0];
+    const type = name && this.#project.checker.getTypeAtLocation(name);
+    return (type?.isUnionType() ? type.getTypes() : [type]).map((each) => each?.isStringLiteralType() && each.value);
+  }
+
+  #printedBy(body: ast.Node, bindings: Bindings, callers: readonly ast.Node[]): ast.Node[] {
+    const resolve = (node: ast.Node): ast.Node => bindings.get(node.getText()) ?? node;
+    return descendants(body).flatMap((node) => {
+      if (!ast.isCallExpression(node)) return [];
+      if (node.expression.getText() === 'JSON.stringify') return [resolve(node.arguments[0]!)];
+      const callee = this.#functionOf(node.expression);
+      if (callee === undefined || callers.includes(callee)) return [];
+      const given = node.arguments.map(
+        (each, at) => [callee.parameters[at]?.name.getText() ?? '', resolve(each)] as const,
+      );
+      return this.#printedBy(callee, new Map(given), [...callers, callee]);
+    });
+  }
+
+  #functionOf(name: ast.Node): ast.FunctionDeclaration | undefined {
+    const { checker } = this.#project;
+    const symbol = ast.isIdentifier(name) ? checker.getSymbolAtLocation(name) : undefined;
+    const handle = (symbol && symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
+      ?.valueDeclaration;
+    if (!COMMAND_FOLDERS.some((folder) => handle?.path.includes(`/${folder}/`))) return undefined;
+    const declaration = handle?.resolve();
+    return declaration && ast.isFunctionDeclaration(declaration) ? declaration : undefined;
+  }
+
+  #keysOfNode(node: ast.Node): string[] {
+    return this.#keysOf(this.#project.checker.getTypeAtLocation(node), '', []);
+  }
+
+  #keysOf(type: Type | undefined, path: string, outer: readonly Type[]): string[] {
+    const { checker } = this.#project;
+    if (type === undefined || outer.includes(type)) return [];
+    const within = (inner: Type | undefined, at: string): string[] => this.#keysOf(inner, at, [...outer, type]);
+    if (type.isUnionType()) return type.getTypes().flatMap((each) => within(each, path));
+    if (!type.isObjectType() && !type.isIntersectionType()) return [];
+    if (type.isTypeReference() && checker.isArrayLikeType(type)) {
+      return checker.getTypeArguments(type).flatMap((each) => within(each, `${path}[]`));
+    }
+    if (type.isTypeReference() && type.getSymbol()?.name === 'Promise') {
+      return within(checker.getTypeArguments(type)[0], path);
+    }
+    const prefix = path === '' ? '' : `${path}.`;
+    // The methods of a Map, or of a branded number, are no keys.
+    const own = checker
+      .getPropertiesOfType(type)
+      .filter(
+        ({ name, declarations }) => !name.includes('@') && !basename(declarations[0]?.path ?? '').startsWith('lib.'),
+      );
+    return [
+      ...own.flatMap((key) => [prefix + key.name, ...within(checker.getTypeOfSymbol(key), prefix + key.name)]),
+      ...checker.getIndexInfosOfType(type).flatMap(({ valueType }) => within(valueType, `${prefix}*`)),
+    ];
+  }
+}
+
+function descendants(root: ast.Node): ast.Node[] {
+  const nodes = [root];
+  for (const node of nodes) node.forEachChild((child) => void nodes.push(child));
+  return nodes;
+}
+
+/** `command(NAME)`, or a helper that takes a name and a description. */
+function declaresCommand(node: ast.Node): boolean {
+  if (!ast.isCallExpression(node)) return false;
+  const isHelper = ast.isIdentifier(node.expression) && node.arguments.filter(ast.isStringLiteral).length === 2;
+  return isHelper || calledName(node) === 'command';
+}
+
+function calledName(node: ast.Node): string | undefined {
+  if (!ast.isCallExpression(node)) return undefined;
+  const { expression } = node;
+  if (ast.isPropertyAccessExpression(expression)) return expression.name.text;
+  return ast.isIdentifier(expression) ? expression.text : undefined;
+}
