@@ -14,7 +14,7 @@ import { InternalTopic } from './broker/cluster/internal-topic.ts';
 import { MetadataFreshness } from './broker/cluster/metadata-freshness.ts';
 import type { MetadataState } from './broker/cluster/metadata-state.ts';
 import { MetadataStateMachine } from './broker/cluster/metadata-state-machine.ts';
-import { introductionTask, PeerDirectory } from './broker/cluster/peer-directory.ts';
+import { introduceToAll, introductionTask, PeerDirectory } from './broker/cluster/peer-directory.ts';
 import { encodeReplicaDescriptor } from './broker/cluster/replica-descriptor.ts';
 import { securityLevelRefusal } from './broker/cluster/security-level.ts';
 import { StoreClaims } from './broker/cluster/store-claims.ts';
@@ -53,6 +53,8 @@ import type { MemoryBudget } from './broker/network/memory-budget.ts';
 import { firstUsersOf } from './broker/network/sasl-servers.ts';
 import { RetentionHold } from './broker/partition/retention-hold.ts';
 import { PatientDisk } from './broker/patient-disk.ts';
+import { OrphanedTransactions } from './broker/recovery/orphaned-transactions.ts';
+import { Recovery } from './broker/recovery/recovery.ts';
 import { ownNamesOf, refuseHttpRequest } from './broker/refuse-http-request.ts';
 import { registeredBrokers } from './broker/registered-brokers.ts';
 import { type Authorizer, NO_AUTHORIZER } from './broker/security/authorizer.ts';
@@ -70,11 +72,12 @@ import { type VoterAddress, voterListProblem } from './raft/identity/cluster-ide
 import { ClusterFormation, type Formation } from './raft/identity/formation.ts';
 import { PeerSessionFile } from './raft/identity/peer-session-file.ts';
 import { Store } from './raft/identity/store.ts';
-import { examining } from './raft/identity/store-claim.ts';
+import { directoryId, examining, StoreRetiredError } from './raft/identity/store-claim.ts';
 import { WalWitness } from './raft/identity/wal-witness.ts';
 import type { PeerNetwork } from './raft/peer-network.ts';
 import type { RaftGroup } from './raft/raft-group.ts';
 import type { StateMachine } from './raft/state-machine.ts';
+import { isSamePlace } from './raft/transport.ts';
 import type { RemoteStorage, RemoteStorageOptions } from './remote-storage.ts';
 import { type OpenStore, RestoreSource } from './restore/restore-source.ts';
 import { Restores } from './restore/restores.ts';
@@ -100,6 +103,7 @@ const WAL_POSITION_INTERVAL_MS = 10_000;
 const OFFSETS_TOPIC_TIMEOUT_MS = 10_000;
 /** After a start; until then nobody is missed. */
 const LINKS_EXPECTED_MS = 2_000;
+const METADATA_ATTEMPTS_UNSAID = 3;
 const LEVEL_REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_RETRY_MS = 50;
@@ -144,6 +148,7 @@ interface Membership {
   readonly formation: ClusterFormation;
   readonly formed: Formation;
   readonly voters: readonly VoterAddress[];
+  introduce(place: VoterAddress): Promise<void>;
 }
 
 interface Replicas {
@@ -172,6 +177,8 @@ export class BrokerInstance {
   #peerDirectory: PeerDirectory | undefined;
   #introduction: BackgroundTask | undefined;
   #claims: StoreClaims | undefined;
+  #condemned: Promise<void> | undefined;
+  #recovery: Recovery | undefined;
   #wal: Wal | undefined;
   #closeWal: (() => Promise<void>) | undefined;
   #driver: RaftDriver | undefined;
@@ -292,13 +299,24 @@ export class BrokerInstance {
     peerNetwork.answer(id, formation, (presence) => this.#peerDirectory?.introduce(presence));
     peerNetwork.reportReadiness?.(this.#processSources().isReady);
     await peerNetwork.listen(config['raft.listener']);
-    // Before the store is bound to a cluster: a bound store without a WAL has lost it.
-    await this.#openWal(store);
+    const introduce = async (place: VoterAddress): Promise<void> => {
+      try {
+        await formation.introduce(place);
+      } catch (error) {
+        if (error instanceof StoreRetiredError) this.#condemned ??= store.condemn('the cluster has gone on without it');
+        await this.#condemned;
+        throw error;
+      }
+    };
+    // Directories that were declared lost can come back as a majority. They must hear of it before they elect a leader.
+    const known = store.cluster === undefined ? [] : otherVoters(id, [...voters, ...store.cluster.initialVoters]);
+    // The WAL before the store is bound to a cluster: a bound store without a WAL has lost it.
+    await Promise.all([this.#openWal(store), introduceToAll(known, introduce)]);
     const formed = await formation.run();
     log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Member of the cluster');
     const disagreement = voterListProblem(voters, formed.initialVoters);
     if (disagreement !== undefined) log.warn({}, disagreement);
-    return { formation, formed, voters };
+    return { formation, formed, voters, introduce };
   }
 
   async #openWal(store: Store): Promise<void> {
@@ -347,7 +365,7 @@ export class BrokerInstance {
       timers,
       random,
       log,
-      acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => this.#liveStoreOf(broker)),
+      acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => this.#driver?.liveStoreOf(broker)),
       ownStoreIsStale: (reason) => {
         store.condemn(reason).then(
           () => this.#onFailure(new StoreError(`The data directory (log.dirs) must not be used: ${reason}`)),
@@ -556,7 +574,7 @@ export class BrokerInstance {
   }
 
   /** Replicas are restored, links are made, and what this broker does for the cluster begins. */
-  async #takePart({ formation, formed, voters }: Membership, replicas: Replicas, services: ClusterServices) {
+  async #takePart({ formed, voters, introduce }: Membership, replicas: Replicas, services: ClusterServices) {
     const { driver, partitions, stateMachine } = replicas;
     const { clock, timers } = this.#machine;
     const id = driver.brokerId;
@@ -582,12 +600,12 @@ export class BrokerInstance {
         const isKnown =
           services.registrar.isRegistered || (formed.kind === 'formed' && !stateMachine.image.brokers.has(id));
         if (!isKnown) return unlinked;
-        // One that lost its disk may know of nobody; unless somebody tells it, it forms a cluster of its own.
-        if (clock.monotonicMs() - startedMs < LINKS_EXPECTED_MS) return [];
-        return unlinked.filter((place) => formed.initialVoters.some((voter) => voter.brokerId === place.brokerId));
+        // One that lost its disk may know of nobody; unless somebody tells it, it forms a cluster of its own. And one that
+        // refuses the link may know that this store was declared lost.
+        return clock.monotonicMs() - startedMs < LINKS_EXPECTED_MS ? [] : unlinked;
       },
       timers,
-      introduce: (place) => formation.introduce(place),
+      introduce,
       fail: this.#onFailure,
     });
     this.#introduction.start();
@@ -595,6 +613,17 @@ export class BrokerInstance {
     const { log } = this.#machine;
     const cluster = services.controller;
     serveTopicSources(driver, cluster);
+    this.#recovery = new Recovery({
+      groups: driver,
+      stateMachine,
+      changes: cluster.changes,
+      transactions: new OrphanedTransactions({ cluster, groups: driver, coordinator: this.#transactions! }),
+      lostStoreIds: this.#config['recovery.lost.directory.ids'] ?? [],
+      timers,
+      log,
+      fail: this.#onFailure,
+    });
+    this.#recovery.task.start();
     this.#restores = this.#createRestores(replicas, services);
     this.#lake = this.#machine.createExports?.({
       cluster,
@@ -653,6 +682,7 @@ export class BrokerInstance {
       quotas: replicas.quotas,
       coordinator,
       transactions: this.#transactions!,
+      recovery: this.#recovery!,
       lake: this.#lake,
       restores: this.#restores,
       remote: this.#remote,
@@ -709,10 +739,19 @@ export class BrokerInstance {
   async #untilMetadataIsCurrent(cluster: Cluster): Promise<void> {
     const needsFirstUsers = firstUsersOf(this.#config) !== undefined;
     if (!needsFirstUsers && !this.#authorizer.isEnabled) return;
-    const { timers } = this.#machine;
-    while (!this.#isStopping) {
+    const { timers, log } = this.#machine;
+    for (let attempt = 1; !this.#isStopping; attempt++) {
       const isCurrent = await cluster.refresh(METADATA_REFRESH_TIMEOUT_MS);
       const { image } = cluster;
+      const live = new Set(cluster.liveBrokers());
+      const away = [...image.brokers.values()].filter((broker) => !live.has(broker.brokerId));
+      if (!isCurrent && attempt === METADATA_ATTEMPTS_UNSAID && away.length > 0) {
+        const [ids, directories] = [away.map((each) => each.brokerId), away.map((each) => directoryId(each.storeId))];
+        log.warn(
+          {},
+          `No client is served before a controller confirms the users and ACLs. Start brokers ${ids.join(', ')}. If their data is lost for good, restart this broker with recovery.lost.directory.ids=${directories.join(',')}`,
+        );
+      }
       const hasUsers = image.security.secret !== undefined || securityLevelRefusal(image) !== undefined;
       if (isCurrent && (hasUsers || !needsFirstUsers)) return;
       await new Promise<void>((resolve) => timers.after(METADATA_RETRY_MS, resolve));
@@ -732,6 +771,7 @@ export class BrokerInstance {
     this.#freshness?.stop();
     this.#formation?.stop();
     this.#introduction?.stop();
+    this.#recovery?.task.stop();
     const transferTimeoutMs = this.#config['shutdown.transfer.timeout.ms'];
     this.#coordinator?.stop();
     this.#transactions?.stop();
@@ -751,11 +791,6 @@ export class BrokerInstance {
     this.#space.stop();
     this.#activity?.stop();
     this.#eventLoop.stop();
-  }
-
-  #liveStoreOf(broker: BrokerId): string | undefined {
-    const peer = this.#driver?.peers.get(broker);
-    return peer?.live === true ? peer.link?.storeId : undefined;
   }
 
   async #answerHttp(request: HttpRequest): Promise<HttpReply> {
@@ -858,6 +893,13 @@ export class BrokerInstance {
 
 function usageOf({ usedBytes, limitBytes }: MemoryBudget): { usedBytes: number; limitBytes: number } {
   return { usedBytes, limitBytes };
+}
+
+/** Each place once. */
+function otherVoters(own: BrokerId, voters: readonly VoterAddress[]): VoterAddress[] {
+  return voters.filter(
+    (voter, at) => voter.brokerId !== own && voters.findIndex((other) => isSamePlace(other, voter)) === at,
+  );
 }
 
 /** First start of an initial voter. Later ones find the replica in the WAL. */

@@ -6,7 +6,13 @@ import type { Finding } from './broker/findings/finding.ts';
 import { Gateway } from './broker/gateway/gateway.ts';
 import { GatewayMetrics } from './broker/gateway/gateway-metrics.ts';
 import type { GroupCoordinator } from './broker/groups/group-coordinator.ts';
-import { backupHandler, placementHandler, restoreHandler } from './broker/handlers/controller-commands.ts';
+import {
+  backupHandler,
+  type ControllerCommands,
+  placementHandler,
+  recoveryHandler,
+  restoreHandler,
+} from './broker/handlers/controller-commands.ts';
 import { doctorHandler, type Reports } from './broker/handlers/doctor.ts';
 import { groupHandlers } from './broker/handlers/group-handlers.ts';
 import type { HandlerServices, RecordCounters } from './broker/handlers/handler-services.ts';
@@ -59,6 +65,7 @@ export interface ServedParts {
   readonly quotas: ClientQuotas;
   readonly coordinator: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly recovery: ControllerCommands;
   readonly lake: Lake | undefined;
   readonly restores: Restores | undefined;
   readonly remote: RemoteStorage | undefined;
@@ -181,6 +188,7 @@ export class ClientFront {
     handlers.add(restoreHandler(restores, this.#audit));
     handlers.add(doctorHandler(parts));
     handlers.add(placementHandler(services.mover, this.#audit));
+    handlers.add(recoveryHandler(parts.recovery, this.#audit));
     handlers.add(backupHandler(remote?.backup, this.#audit));
     return new ClientListener({
       network,

@@ -59,6 +59,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   export: ['cluster', 'partition'],
   groups: ['cluster', 'coordinator', 'partition'],
   transactions: ['cluster', 'coordinator', 'partition'],
+  recovery: ['cluster', 'partition', 'transactions'],
   handlers: ['cluster', 'config', 'groups', 'network', 'partition', 'security', 'transactions'],
   gateway: ['cluster', 'config', 'handlers', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security', 'transactions'],

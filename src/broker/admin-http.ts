@@ -14,6 +14,7 @@ import { type GroupId, METADATA_GROUP_ID } from '../std/brands.ts';
 import type { HttpReply } from '../std/http.ts';
 import { VERSION } from '../std/version.ts';
 import type { Cluster } from './cluster/cluster.ts';
+import { lostGroups } from './cluster/is-lost-for-good.ts';
 import type { MetadataImage } from './cluster/metadata-image.ts';
 import { whatElects } from './cluster/what-elects.ts';
 
@@ -88,6 +89,7 @@ export class AdminHttp {
           'It is not registered in the cluster yet: most of the brokers in controller.quorum.voters have to run for that',
       };
     }
+    let lost: ReadonlySet<GroupId> | undefined;
     for (const group of groups.all()) {
       const { groupId, membership } = group;
       const isVoter = membership.voters.some((voter) => voter.brokerId === cluster.brokerId);
@@ -95,6 +97,9 @@ export class AdminHttp {
       const what = (): string => groupName(cluster.image, groupId);
       const announced = groups.leaderOf(groupId);
       if (announced === undefined) {
+        // This broker serves everything else, and no restart or wait brings that partition back.
+        lost ??= lostGroups(cluster.image);
+        if (lost.has(groupId)) continue;
         return { reason: `${what()} has no known leader: ${this.#whatElects(group)}`, leaderless: what() };
       }
       if (isVoter && !announced.inSync.includes(cluster.brokerId)) {

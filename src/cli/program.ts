@@ -12,6 +12,7 @@ import { addDoctorCommand } from './doctor.ts';
 import { addGroupCommands } from './groups.ts';
 import { addLakeCommands } from './lake.ts';
 import { addProduceCommand } from './produce.ts';
+import { addRecoverCommand } from './recover.ts';
 import { addRestoreCommand } from './restore.ts';
 import { addTopicCommands } from './topics.ts';
 import { addTransactionCommands } from './transactions.ts';
@@ -38,6 +39,7 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addAclCommands(program);
   addUserCommands(program);
   addLakeCommands(program);
+  addRecoverCommand(program);
   addRestoreCommand(program);
   addBackupCommands(program);
   program

@@ -47,6 +47,7 @@ import { offsetFetchApi } from './messages/offset-fetch.ts';
 import { offsetForLeaderEpochApi } from './messages/offset-for-leader-epoch.ts';
 import { placementApi } from './messages/placement.ts';
 import { produceApi } from './messages/produce.ts';
+import { recoveryApi } from './messages/recovery.ts';
 import { restoreApi } from './messages/restore.ts';
 import { saslAuthenticateApi } from './messages/sasl-authenticate.ts';
 import { saslHandshakeApi } from './messages/sasl-handshake.ts';
@@ -163,7 +164,7 @@ export const ApiKey = {
 /** Name of an API key, for logs and metrics. */
 export function apiName(key: number): string {
   return (
-    [...ALL_APIS, lakeApi, restoreApi, backupApi, placementApi, doctorApi].find((api) => api.key === key)?.name ??
-    `Unknown${key}`
+    [...ALL_APIS, lakeApi, restoreApi, backupApi, placementApi, doctorApi, recoveryApi].find((api) => api.key === key)
+      ?.name ?? `Unknown${key}`
   );
 }

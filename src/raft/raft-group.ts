@@ -3,7 +3,8 @@
  * this broker on the WAL and the transport.
  */
 import type { BrokerId, GroupId, LogIndex, ReplicaId, Term } from '../std/brands.ts';
-import type { Membership, Role } from './core/types.ts';
+import type { Survivor } from './core/choose-survivor.ts';
+import type { Appointment, Member, Membership, Role } from './core/types.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { NamedAddress } from './transport.ts';
 
@@ -94,6 +95,29 @@ export interface CreateGroup {
   readonly descriptor: Uint8Array;
   /** The replica neither votes nor leads before it has the state, from where the driver's `readSeed` finds it or from a leader. */
   readonly seed?: GroupSeed | undefined;
+}
+
+/** What a replica can give to a group that has no leader. */
+export type ReplicaReport =
+  | { readonly kind: 'survivor'; readonly survivor: Survivor }
+  | { readonly kind: 'stateLost'; readonly member: Member; readonly term: Term }
+  | { readonly kind: 'voteForgotten'; readonly member: Member }
+  /** It has a leader after all, or is starting or being filled. */
+  | { readonly kind: 'busy' };
+
+export type SeenSurvivor = Pick<Survivor, 'replicaId' | 'term' | 'lastIndex'>;
+
+/** What recovering from the loss of a majority needs of one broker's groups. */
+export interface RecoverableGroups {
+  readonly storeId: string;
+  linkedBrokers(): readonly BrokerId[];
+  /** The store that a broker runs with, this one included; undefined if it is not live. */
+  liveStoreOf(broker: BrokerId): string | undefined;
+  dropLinksTo(storeIds: ReadonlySet<string>): void;
+  /** Undefined if this broker has no replica of the group. */
+  reportReplica(groupId: GroupId): ReplicaReport | undefined;
+  /** Resolves with false, and does nothing, if the replica is no longer as it was seen. */
+  appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean>;
 }
 
 /** All groups of one broker. */

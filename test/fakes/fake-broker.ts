@@ -362,6 +362,7 @@ export class FakeBroker {
       appliedIndex: 1,
       brokers: this.brokers,
       drained: new Set(),
+      retiredStores: new Set(),
       topics: this.topics,
       topicById: (id: string) => [...this.topics.values()].find((topic) => topic.topicId === id),
       brokerConfigs: this.brokerConfigs,

@@ -26,7 +26,7 @@ export function fakeTransactions({
         timers.soon(() => {
           const command = decodeTransactionCommand(bytes);
           const result = state.apply(command, ++index);
-          if (command.kind !== 'forget') shard.applied(command.transactionalId);
+          if ('transactionalId' in command) shard.applied(command.transactionalId);
           done({ kind: 'applied', index: logIndex(index), term: term(1), result });
         }),
       readBarrier: (done) => timers.soon(() => done(true)),

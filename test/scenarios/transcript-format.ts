@@ -56,6 +56,8 @@ function formatEvent(event: RaftEvent): string {
       return `applied ${event.index}`;
     case 'propose':
       return `propose ${event.entries.map((entry) => entry.payload.map((piece) => Buffer.from(piece).toString()).join('')).join(' ')}`;
+    case 'appoint':
+      return `appoint in term ${event.appointment.term}, ${formatMembership(event.appointment.membership)}`;
     case 'leaderAnnounced':
       return `leaderAnnounced ${event.leader} term ${event.term}`;
     case 'leaderLost':

@@ -8,7 +8,7 @@ import type { BrokerStanding } from './next-moves.ts';
 export interface BrokerStandingsOptions {
   readonly brokerId: BrokerId;
   readonly groups: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
-  readonly image: () => Pick<MetadataImage, 'brokers' | 'drained'>;
+  readonly image: () => Pick<MetadataImage, 'brokers' | 'drained' | 'retiredStores'>;
   readonly clock: Clock;
   /** auto.replace.after.ms */
   readonly replaceAfterMs: number;
@@ -49,7 +49,8 @@ export class BrokerStandings {
 
   #stateOf(broker: BrokerId): BrokerStanding['state'] {
     const { image, replaceAfterMs, isDiskFull } = this.#options;
-    if (image().drained.has(broker)) return 'leaving';
+    const { brokers, drained, retiredStores } = image();
+    if (drained.has(broker) || retiredStores.has(brokers.get(broker)?.storeId ?? '')) return 'leaving';
     if (this.#isLive(broker)) return isDiskFull(broker) ? 'busy' : 'active';
     return this.settledMs(broker) < replaceAfterMs ? 'busy' : 'leaving';
   }

@@ -178,6 +178,7 @@ const STORED: {
     '011e0102630000018bcfe56800',
   ],
   drainBroker: [{ kind: 'drainBroker', brokerId: brokerId(300), isDrained: true }, '0128ac0201'],
+  retireStores: [{ kind: 'retireStores', storeIds: ['a1'], skipsIds: true }, '01320103613101'],
   backupTakenOver: [
     {
       kind: 'backupTakenOver',

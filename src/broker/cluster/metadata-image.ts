@@ -69,6 +69,8 @@ export interface MetadataImage {
   readonly restoredTopics: ReadonlyMap<string, RestoredTopic>;
   /** Brokers that shall hold no partitions. */
   readonly drained: ReadonlySet<BrokerId>;
+  /** Stores that were replaced or declared lost. They never count again, and nothing waits for them. */
+  readonly retiredStores: ReadonlySet<string>;
   readonly security: SecurityState;
   readonly ownership: OwnershipState;
   /** Replicas to be deleted; the only licence to delete data. */

@@ -61,7 +61,6 @@ export class MetadataState implements MetadataImage {
   readonly featureLevel: number;
   readonly clusterTimeMs: number | undefined;
   readonly tombstones: PersistentMap<ReplicaId, Tombstone>;
-  /** Stores that were replaced by another one under the same broker id: they never count again, so nothing waits for them either. */
   readonly retiredStores: ReadonlySet<string>;
   /** Next identities to give out; they only grow. */
   readonly nextGroupId: number;

@@ -131,12 +131,17 @@ export function introductionTask<Place>(options: {
     timers,
     intervalMs: INTRODUCTION_INTERVAL_MS,
     fail,
-    async run() {
-      // Those that can not be reached now hear of it in the next run.
-      const outcomes = await Promise.allSettled([...places()].map((place) => introduce(place)));
-      for (const outcome of outcomes) {
-        if (outcome.status === 'rejected' && outcome.reason instanceof StoreRefusedError) throw outcome.reason;
-      }
-    },
+    // Those that can not be reached now hear of it in the next run.
+    run: () => introduceToAll(places(), introduce),
   });
+}
+
+/** Rejects only with a {@link StoreRefusedError}. */
+export async function introduceToAll<Place>(
+  places: Iterable<Place>,
+  introduce: (place: Place) => Promise<unknown>,
+): Promise<void> {
+  for (const outcome of await Promise.allSettled([...places].map((place) => introduce(place)))) {
+    if (outcome.status === 'rejected' && outcome.reason instanceof StoreRefusedError) throw outcome.reason;
+  }
 }

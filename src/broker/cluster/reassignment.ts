@@ -17,7 +17,7 @@ import type { ChangeClient } from './change-client.ts';
 import type { PartitionVersion } from './changes/partition-version.ts';
 import type { Cluster } from './cluster.ts';
 import { isMoving } from './is-moving.ts';
-import type { PartitionPlacement } from './metadata-image.ts';
+import type { PartitionPlacement, ReplicaPlacement } from './metadata-image.ts';
 import { sameReplicas } from './metadata-membership.ts';
 
 /** A run looks at every partition. What changes triggers one; this is for changes that failed. */
@@ -81,7 +81,7 @@ export class Reassignment {
       const target = this.#targetOf(log);
       if (target === undefined) continue;
       if (this.#changing.has(log.groupId)) redirected.push(log);
-      else if (target.replicas.every(({ brokerId }) => live.has(brokerId))) promising.push(log);
+      else if (this.#reachable(target).every(({ brokerId }) => live.has(brokerId))) promising.push(log);
       else doubtful.push(log);
     }
     return [...redirected, ...[...promising, ...doubtful].slice(0, Math.max(0, CHANGES_MAX - this.#changing.size))];
@@ -93,12 +93,20 @@ export class Reassignment {
     const target = this.#options.cluster.image.topicById(topicId)?.partitions[partition];
     if (target === undefined || this.#changing.get(groupId) === target.version) return undefined;
     const { voters, votersOutgoing, learners } = group.membership;
-    const isThere = votersOutgoing.length === 0 && learners.length === 0 && sameReplicas(voters, target.replicas);
-    return isThere && !isMoving(target) ? undefined : target;
+    const reachable = this.#reachable(target);
+    const isThere = votersOutgoing.length === 0 && learners.length === 0 && sameReplicas(voters, reachable);
+    return isThere && (!isMoving(target) || reachable !== target.replicas) ? undefined : target;
+  }
+
+  /** While a target has a replica on a lost store, every replica that exists votes, and the move does not end. */
+  #reachable({ replicas, removing }: PartitionPlacement): readonly ReplicaPlacement[] {
+    const exists = ({ storeId }: ReplicaPlacement): boolean => !this.#options.cluster.image.retiredStores.has(storeId);
+    return replicas.every(exists) ? replicas : [...replicas, ...removing].filter(exists);
   }
 
   async #drive({ group, groupId, topicId, partition }: PartitionLog, target: PartitionPlacement): Promise<void> {
-    const { version, replicas } = target;
+    const { version } = target;
+    const replicas = this.#reachable(target);
     const term = group.currentTerm;
     const voters = replicas.map(({ replicaId, brokerId, storeId }): Member => ({ replicaId, brokerId, storeId }));
     this.#changing.set(groupId, version);
@@ -106,7 +114,7 @@ export class Reassignment {
     // A leader that removed itself leaves the report to the next one.
     const isFinal = isCommitted && (await new Promise<boolean>((resolve) => group.readBarrier(resolve)));
     if (this.#changing.get(groupId) === version) this.#changing.delete(groupId);
-    if (isFinal && group.currentTerm === term && isMoving(target))
+    if (isFinal && group.currentTerm === term && isMoving(target) && replicas === target.replicas)
       this.#unreported.push({ topicId, partition, version });
     if (isCommitted) this.task.trigger();
   }

@@ -129,11 +129,13 @@ export const BROKER_PROPERTIES = {
     allowed: 'a directory.id of meta.properties',
     documentation:
       'Data directory of this node.id that is lost for good and that this broker stands in for. Needed only if it also has another raft address than the lost one, and may stay.',
-    parse: (value) => {
-      const bytes = Buffer.from(value.trim(), 'base64url');
-      if (bytes.length !== 16) throw new RefusedConfigError(`"${value}" is not a directory.id`);
-      return bytes.toString('hex');
-    },
+    parse: parseDirectoryId,
+  }),
+  'recovery.lost.directory.ids': text({
+    allowed: 'directory.ids, separated by commas',
+    documentation:
+      'Data directories that are lost for good. If the metadata has no leader, this broker recovers it without them, as flotilla recover does. Needed only where users or ACLs keep a broker from serving that command, and may stay.',
+    parse: (value) => value.split(',').map(parseDirectoryId),
   }),
 
   // Topics
@@ -479,4 +481,11 @@ function nonEmpty(value: string): string {
   const trimmed = value.trim();
   if (trimmed === '') throw new RefusedConfigError('It is empty');
   return trimmed;
+}
+
+/** In hex. */
+function parseDirectoryId(value: string): string {
+  const bytes = Buffer.from(value.trim(), 'base64url');
+  if (bytes.length !== 16) throw new RefusedConfigError(`"${value}" is not a directory.id`);
+  return bytes.toString('hex');
 }

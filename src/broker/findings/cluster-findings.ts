@@ -1,7 +1,10 @@
 /** What is wrong with brokers, quorums and replicas, as this broker sees it. */
+
+import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { isLostForGood } from '../cluster/is-lost-for-good.ts';
 import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
-import { whatElects } from '../cluster/what-elects.ts';
+import { absentVoters, whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { counted, type Finding, named } from './finding.ts';
@@ -32,7 +35,7 @@ function* controllerFindings({ cluster, groups }: Sources): Generator<Finding> {
     problem: 'The cluster has no controller',
     cause: `More than half of the brokers that vote on its metadata have to be there: ${metadata.membership.voters.map((voter) => voter.brokerId).join(', ')}`,
     consequence: 'Topics can not be created or changed, and nothing that fails is replaced',
-    remedy: capital(whatElects(metadata.membership, isLive({ cluster, groups }))),
+    remedy: capital(whatHelps(metadata.membership, isLive({ cluster, groups }))),
   };
 }
 
@@ -51,11 +54,24 @@ function* absentBrokers({ cluster, groups }: Sources): Generator<Finding> {
         held > 0
           ? `${counted(held, 'partition')} ${verb('lack', held)} a replica. If there are further brokers, they get these replicas after auto.replace.after.ms`
           : 'None: it holds nothing',
-      remedy: mayLeave({ cluster, groups }, brokerId)
-        ? `Start it. If it is gone for good: flotilla decommission ${brokerId}`
-        : `Start it. If its disk is lost, start a broker with node.id=${brokerId} and an empty directory: the others fill it`,
+      remedy: absenceRemedy({ cluster, groups }, brokerId),
     };
   }
+}
+
+function absenceRemedy({ cluster, groups }: Sources, broker: BrokerId): string {
+  const { image, controllerId } = cluster;
+  const replace = `start a broker with node.id=${broker} and an empty directory: the others fill it`;
+  const decommission = mayLeave({ cluster, groups }, broker) ? `flotilla decommission ${broker}` : undefined;
+  if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
+    return `Its data was declared lost. ${capital(replace)}${decommission === undefined ? '' : `. Or: ${decommission}`}`;
+  }
+  // The others cannot fill it then, and an empty directory would only give up its votes.
+  const isNeeded =
+    controllerId === undefined ||
+    partitionsOn(image, broker, ({ groupId }) => groups.leaderOf(groupId) === undefined).length > 0;
+  if (isNeeded) return 'Start it with its data. If that is lost for good: flotilla recover';
+  return `Start it. ${decommission === undefined ? `If its disk is lost, ${replace}` : `If it is gone for good: ${decommission}`}`;
 }
 
 /** Whether there are brokers enough to take over its replicas and its vote. */
@@ -104,18 +120,34 @@ function* olderBrokers({ cluster, groups }: Sources): Generator<Finding> {
 function* leaderless({ cluster, groups }: Sources): Generator<Finding> {
   const isThere = isLive({ cluster, groups });
   const byCause = new Map<string, string[]>();
+  const lost: string[] = [];
   for (const { name, partitions } of cluster.image.topics.values()) {
-    for (const { partition, groupId, replicas, removing } of partitions) {
+    for (const placement of partitions) {
+      const { partition, groupId, replicas, removing } = placement;
       if (groups.leaderOf(groupId) !== undefined) continue;
+      if (isLostForGood(cluster.image, placement)) {
+        lost.push(`${name}-${partition}`);
+        continue;
+      }
       const holders = [...replicas, ...removing];
       const own = cluster.partition(name, partition)?.group.membership;
       // A broker with a replica knows better who votes, unless all of them are away.
       if (own === undefined && holders.some(({ brokerId }) => isThere(brokerId))) continue;
-      const remedy = whatElects(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
+      const remedy = whatHelps(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
       const names = byCause.get(remedy) ?? [];
       names.push(`${name}-${partition}`);
       byCause.set(remedy, names);
     }
+  }
+  if (lost.length > 0) {
+    yield {
+      code: 'majority-lost',
+      severity: 'critical',
+      problem: `${counted(lost.length, 'partition')} lost the majority of replicas for good: ${named(lost.sort())}`,
+      cause: 'Their data directories were replaced by empty ones, or declared lost',
+      consequence: 'Nothing is written to them or read from them, and waiting does not help',
+      remedy: 'See what survived and what may be lost: flotilla recover',
+    };
   }
   for (const [remedy, names] of byCause) {
     yield {
@@ -176,6 +208,15 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
       remedy: 'Wait for it: flotilla cluster status',
     };
   }
+}
+
+function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolean): string {
+  const absent = absentVoters(membership, isThere);
+  const otherwise =
+    absent.length === 0
+      ? 'If none is, replicas are damaged: flotilla recover'
+      : `If ${absent.length === 1 ? 'its' : 'their'} data is lost for good: flotilla recover --lost ${absent.join(',')}`;
+  return `${whatElects(membership, isThere)}. ${otherwise}`;
 }
 
 function isLive({ cluster, groups }: Sources): (broker: Parameters<Sources['groups']['isBrokerLive']>[0]) => boolean {

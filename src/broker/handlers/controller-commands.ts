@@ -1,8 +1,9 @@
-/** Backup (10001), Restore (10002) and Placement (10003): hand over what `flotilla` asks of the broker that leads the metadata. Others answer with error 41. */
+/** Backup (10001), Restore (10002), Placement (10003) and Recovery (10005): hand over what `flotilla` asks of the broker that leads the metadata. Others answer with error 41. */
 import type { CommandApi } from '../../kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { backupApi } from '../../kafka-protocol/messages/backup.ts';
 import { placementApi } from '../../kafka-protocol/messages/placement.ts';
+import { recoveryApi } from '../../kafka-protocol/messages/recovery.ts';
 import { restoreApi } from '../../kafka-protocol/messages/restore.ts';
 import type { CommandAnswer } from '../../std/command-answer.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
@@ -16,7 +17,7 @@ export interface ControllerCommands {
 }
 
 /** Commands that change nothing. */
-const READING: ReadonlySet<string> = new Set(['status', 'verify', 'topics', 'deletedTopics', 'topicStatus']);
+const READING: ReadonlySet<string> = new Set(['status', 'verify', 'topics', 'deletedTopics', 'topicStatus', 'plan']);
 const MALFORMED: CommandAnswer = { kind: 'refused', message: 'The options of a command have to be a JSON object' };
 
 export function backupHandler(backup: ControllerCommands | undefined, audit: AuditLog): AnyHandler {
@@ -26,6 +27,10 @@ export function backupHandler(backup: ControllerCommands | undefined, audit: Aud
 
 export function placementHandler(placement: ControllerCommands, audit: AuditLog): AnyHandler {
   return controllerHandler(placementApi, placement, { absent: '', audit });
+}
+
+export function recoveryHandler(recovery: ControllerCommands, audit: AuditLog): AnyHandler {
+  return controllerHandler(recoveryApi, recovery, { absent: '', audit });
 }
 
 export function restoreHandler(restore: ControllerCommands | undefined, audit: AuditLog): AnyHandler {

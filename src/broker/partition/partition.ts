@@ -441,6 +441,15 @@ export class Partition implements PartitionLog {
     }));
   }
 
+  openTransactions(): TransactionIdentity[] {
+    const { producers } = this.#machine;
+    return Array.from(producers.all(), ({ producerId, producerEpoch }) => ({
+      producerId,
+      producerEpoch,
+      number: producers.transactionsOf(producerId).openNumber,
+    })).filter(({ number }) => number !== 0);
+  }
+
   get exportedOffset(): number | undefined {
     return this.#machine.exportedOffset;
   }

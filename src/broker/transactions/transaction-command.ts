@@ -70,7 +70,9 @@ export type TransactionCommand =
       readonly kind: 'forget';
       readonly unused: readonly { readonly transactionalId: string; readonly number: number }[];
       readonly touchedMaxMs: number;
-    };
+    }
+  /** The first entry after a recovery that may have lost entries. Needs feature level 10. */
+  | { readonly kind: 'fenceAll' };
 
 const VERSION = 0;
 const VERSIONS = { min: 0, max: 0 };
@@ -119,7 +121,7 @@ const forget = define('ForgetTransactionalIds', {
 });
 
 /** Numbers on disk: never reused. */
-const KIND = { init: 1, join: 2, end: 3, timeOut: 4, settled: 5, forget: 6 } as const;
+const KIND = { init: 1, join: 2, end: 3, timeOut: 4, settled: 5, forget: 6, fenceAll: 7 } as const;
 
 export function encodeTransactionCommand(command: TransactionCommand): Uint8Array {
   const writer = new ByteWriter();
@@ -145,6 +147,8 @@ export function encodeTransactionCommand(command: TransactionCommand): Uint8Arra
       break;
     case 'forget':
       forget.write(writer, command, VERSION);
+      break;
+    case 'fenceAll':
       break;
   }
   return Buffer.concat(writer.finish());
@@ -178,6 +182,8 @@ export function decodeTransactionCommand(command: Uint8Array): TransactionComman
       return { kind: 'settled', ...settled.read(reader, VERSION) };
     case KIND.forget:
       return { kind: 'forget', ...forget.read(reader, VERSION) };
+    case KIND.fenceAll:
+      return { kind: 'fenceAll' };
     default:
       assert(false, `Unknown kind ${kind} of a transaction command`);
   }

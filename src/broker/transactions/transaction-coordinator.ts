@@ -116,6 +116,10 @@ export class TransactionCoordinator {
   }
 
   /** Shards that have a replica here, whether it leads or not. */
+  shardsByPartition(): ReadonlyMap<number, TransactionShard> {
+    return this.#shards;
+  }
+
   shards(): Iterable<TransactionShard> {
     return this.#shards.values();
   }

@@ -14,7 +14,7 @@ export class TransactionExtension implements PartitionExtension {
   apply(bytes: Uint8Array, { index }: ExtensionContext): ExtensionEffects {
     const command = decodeTransactionCommand(bytes);
     const result = this.state.apply(command, index);
-    if (command.kind !== 'forget') this.onApplied(command.transactionalId);
+    if ('transactionalId' in command) this.onApplied(command.transactionalId);
     return { result };
   }
 

@@ -65,7 +65,7 @@ class Harness {
     if (this.refusesProposals) return { kind: 'refused', reason: 'overloaded' };
     const command = decodeTransactionCommand(bytes);
     const result = this.state.apply(command, ++this.index);
-    if (command.kind !== 'forget') shard.applied(command.transactionalId);
+    if ('transactionalId' in command) shard.applied(command.transactionalId);
     return { kind: 'applied', index: logIndex(this.index), term: term(this.term), result };
   }
 

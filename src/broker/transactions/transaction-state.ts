@@ -25,6 +25,11 @@ type Command<Kind extends TransactionCommand['kind']> = Extract<TransactionComma
 
 const UNSETTLED: TransactionOutcome = { kind: 'unsettled' };
 const NEEDS_FRESH_ID: TransactionOutcome = { kind: 'needsFreshId' };
+const DONE_FOR_NOBODY: TransactionOutcome = {
+  kind: 'done',
+  identity: { producerId: -1, producerEpoch: -1 },
+  number: 0,
+};
 const refused = (errorCode: ErrorCode): TransactionOutcome => ({ kind: 'refused', errorCode });
 const done = ({ current, number }: TransactionalId): TransactionOutcome => ({
   kind: 'done',
@@ -60,6 +65,7 @@ export class TransactionState {
   /** `index` is that of the command in the log. */
   apply(command: TransactionCommand, index: number): TransactionOutcome {
     if (command.kind === 'forget') return this.#forget(command);
+    if (command.kind === 'fenceAll') return this.#fenceAll();
     const known = this.#ids.get(command.transactionalId);
     if (command.kind === 'init') return this.#init(known, command);
     if (known === undefined) return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
@@ -188,7 +194,18 @@ export class TransactionState {
       const isIdle = known !== undefined && !isUnfinished(known);
       if (isIdle && known.number === number && known.touchedMs <= touchedMaxMs) this.#ids.delete(transactionalId);
     }
-    return { kind: 'done', identity: { producerId: -1, producerEpoch: -1 }, number: 0 };
+    return DONE_FOR_NOBODY;
+  }
+
+  /** Aborts what is open, and leaves no epoch to any producer id: each producer has to start again with a new one. */
+  #fenceAll(): TransactionOutcome {
+    for (const known of this.#ids.values()) {
+      const current = { producerId: known.current.producerId, producerEpoch: LAST_EPOCH + 1 };
+      const fenced = { ...known, ended: undefined, before: undefined };
+      if (known.status === 'ongoing') this.#abort(fenced, current, known.touchedMs);
+      else this.#set({ ...fenced, current });
+    }
+    return DONE_FOR_NOBODY;
   }
 
   /** For whoever did not ask for it: the marker fences the producer in every partition, too. */

@@ -12,11 +12,11 @@
 import { assert } from '../../std/assert.ts';
 import { type ReplicaId, type Term, term as toTerm } from '../../std/brands.ts';
 import { becomeLeader } from './leader.ts';
-import { allVoters } from './membership.ts';
+import { allVoters, isVoter } from './membership.ts';
 import { voteResult } from './quorum.ts';
 import type { Replica } from './replica.ts';
 import type { CandidateState } from './roles.ts';
-import type { VoteRequest, VoteResponse } from './types.ts';
+import type { Appointment, VoteRequest, VoteResponse } from './types.ts';
 
 /** Starts an election if this replica may lead at all. */
 export function campaign(replica: Replica): void {
@@ -42,10 +42,22 @@ function startVote(replica: Replica, transfer: boolean): void {
   role.voteWrite = replica.hardStateWrite;
 }
 
+/** Enters the appointed term and votes for itself. A barred replica leads with what it has. */
+export function acceptAppointment(replica: Replica, appointment: Appointment): void {
+  assert(replica.role.kind !== 'leader', 'A leader is not appointed');
+  assert(isVoter(appointment.membership, replica.id), 'An appointed leader is a voter');
+  replica.barred = false;
+  replica.enterTerm(appointment.term);
+  replica.vote(replica.id);
+  const role = becomeCandidate(replica, 'candidate', false);
+  replica.role = { ...role, appointment, deadlineMs: Number.POSITIVE_INFINITY, voteWrite: replica.hardStateWrite };
+}
+
 /** After a flush: the own vote counts from now on, and others are asked. */
 export function candidatePersisted(replica: Replica): void {
   const role = replica.role;
   if (role.kind !== 'candidate' || role.voteWrite === 0 || !replica.durability.isFlushed(role.voteWrite)) return;
+  if (role.appointment !== undefined) return becomeLeader(replica, role.appointment);
   role.voteWrite = 0;
   role.votes.set(replica.id, true);
   if (tally(replica, role)) return;

@@ -14,16 +14,17 @@ import { quorumValue, valueReachedBy } from './quorum.ts';
 import { confirmReads } from './read-index.ts';
 import type { Replica } from './replica.ts';
 import type { LeaderState } from './roles.ts';
-import type { AppendEntriesResponse, Membership } from './types.ts';
+import type { AppendEntriesResponse, Appointment, Membership } from './types.ts';
 
-/** A candidate won: appends the no-op of its term. */
-export function becomeLeader(replica: Replica): void {
+/** A candidate won: appends the no-op of its term. What an appointment brings comes first, so a ready leader has applied it. */
+export function becomeLeader(replica: Replica, appointment?: Appointment): void {
   assert(replica.role.kind === 'candidate' && replica.votedFor === replica.id, 'Only an elected candidate leads');
   assert(!replica.barred, 'A barred replica never leads');
+  const appointed = appointment === undefined ? 0 : appointment.commands.length + 1;
   const role: LeaderState = {
     kind: 'leader',
     progress: new Map(),
-    ownTermIndex: logIndex(replica.log.lastIndex + 1),
+    ownTermIndex: logIndex(replica.log.lastIndex + 1 + appointed),
     transferee: 0,
     transferDeadlineMs: Number.POSITIVE_INFINITY,
     timeoutNowSent: false,
@@ -32,6 +33,10 @@ export function becomeLeader(replica: Replica): void {
   replica.role = role;
   replica.campaignsFailed = 0;
   trackMembers(replica, role);
+  if (appointment !== undefined) {
+    for (const command of appointment.commands) replica.appendOwn({ kind: ENTRY_KIND.command, payload: [command] });
+    appendConfiguration(replica, role, appointment.membership);
+  }
   replica.appendOwn({ kind: ENTRY_KIND.noop, payload: [] });
 }
 

@@ -6,6 +6,7 @@
  * - follower → candidate: TimeoutNow of its leader
  * - preCandidate → candidate: a quorum would vote for it
  * - candidate → leader: a quorum voted for it, its own flushed vote included
+ * - follower, preCandidate, candidate → candidate → leader: appointed after the loss of a majority; only its own vote is flushed
  * - preCandidate, candidate → follower: refused by a quorum, leader of its term found, higher term seen, or barred
  * - preCandidate, candidate → preCandidate: nobody won in time
  * - leader → follower: higher term seen, no quorum active (CheckQuorum), not a voter of the committed configuration, resigned, or barred
@@ -17,6 +18,7 @@
 
 import { assert, unreachable } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
+import type { TermRun } from '../../wal/replica-storage.ts';
 import * as election from './election.ts';
 import * as follower from './follower.ts';
 import * as leader from './leader.ts';
@@ -111,6 +113,18 @@ export class RaftCore {
 
   get configuration(): Configuration {
     return this.#replica.configurations.current;
+  }
+
+  /** The last committed membership and those after it. */
+  get possibleMemberships(): Membership[] {
+    const { possible } = this.#replica.configurations;
+    const committed = possible.findLastIndex(({ index }) => index <= this.commitIndex);
+    return possible.slice(Math.max(0, committed)).map(({ membership }) => membership);
+  }
+
+  /** The terms of the log from the commit index on. */
+  get uncommittedTerms(): TermRun[] {
+    return this.#replica.log.runsFrom(this.commitIndex);
   }
 
   /** The membership in force is committed: no change is pending. */
@@ -231,6 +245,8 @@ export class RaftCore {
         else if (replica.role.kind === 'preCandidate' || (replica.role.kind === 'follower' && !replica.role.held))
           election.campaign(replica);
         return;
+      case 'appoint':
+        return election.acceptAppointment(replica, event.appointment);
       case 'resign':
         if (replica.role.kind === 'leader') this.#resign();
         return;

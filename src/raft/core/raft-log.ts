@@ -61,6 +61,11 @@ export class RaftLog {
     return undefined;
   }
 
+  /** The first run starts at `index`, which is in the log or its base. */
+  runsFrom(index: LogIndex): TermRun[] {
+    return [{ firstIndex: index, term: this.termAt(index)! }, ...this.#runs.filter((run) => run.firstIndex > index)];
+  }
+
   /** Adds one entry behind the last. */
   append(index: LogIndex, entryTerm: Term): void {
     assert(index === this.#lastIndex + 1, 'An entry must follow the last one');

@@ -1,6 +1,7 @@
 /** What each role knows, and only it: a follower has no progress of others, a leader has no election deadline. Transitions are in replica.ts, election.ts and leader.ts. */
 import type { LogIndex, ReplicaId } from '../../std/brands.ts';
 import type { Progress } from './progress.ts';
+import type { Appointment } from './types.ts';
 
 export interface FollowerState {
   readonly kind: 'follower';
@@ -28,6 +29,8 @@ export interface CandidateState {
   readonly deadlineMs: number;
   /** Candidate: its own vote is in this write, nobody is asked and nothing is counted before it is flushed. 0 once that happened. */
   voteWrite: number;
+  /** It leads as soon as its own vote is flushed. */
+  readonly appointment?: Appointment;
 }
 
 export interface PendingRead {

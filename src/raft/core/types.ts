@@ -38,6 +38,14 @@ export interface ProposedEntry {
   readonly payloadChecksum?: number | undefined;
 }
 
+export interface Appointment {
+  /** Above the terms of all replicas in the membership. */
+  readonly term: Term;
+  readonly membership: Membership;
+  /** The first entries of the term. */
+  readonly commands: readonly Uint8Array[];
+}
+
 // ---------------------------------------------------------------- options
 
 export interface RaftCoreOptions {
@@ -197,6 +205,11 @@ export type RaftEvent =
   | { readonly kind: 'transferLeadership'; readonly nowMs: number; readonly target: ReplicaId }
   /** Start an election now, pre-vote first (first leader of a new group; operator). A pre-candidate asks again; nothing happens if this replica leads, is a candidate or was announced a leader. */
   | { readonly kind: 'campaign'; readonly nowMs: number }
+  /**
+   * Lead without an election, because a majority is lost for good. Raft's guarantees end here: the caller has made sure
+   * that no replica outside the new membership ever takes part again.
+   */
+  | { readonly kind: 'appoint'; readonly nowMs: number; readonly appointment: Appointment }
   /** Leave leadership without a successor in mind (stalled disk). */
   | { readonly kind: 'resign'; readonly nowMs: number }
   /**

@@ -17,8 +17,16 @@ import type { Clock, Random, TimerHandle, Timers } from '../../std/environment.t
 import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
-import type { Effects, OutboundMessage, RaftEvent, ReplicationLimits } from '../core/types.ts';
-import type { CreateGroup, LeaderAnnouncement, RaftGroup, RaftGroups } from '../raft-group.ts';
+import type { Appointment, Effects, OutboundMessage, RaftEvent, ReplicationLimits } from '../core/types.ts';
+import type {
+  CreateGroup,
+  LeaderAnnouncement,
+  RaftGroup,
+  RaftGroups,
+  RecoverableGroups,
+  ReplicaReport,
+  SeenSurvivor,
+} from '../raft-group.ts';
 import type { StateMachine } from '../state-machine.ts';
 import {
   CHANNEL,
@@ -31,6 +39,7 @@ import {
 } from '../transport.ts';
 import { AppendSender } from './append-sender.ts';
 import { ApplyLoop } from './apply-loop.ts';
+import { appointLeader, reportReplica } from './appoint-leader.ts';
 import { BulkSender } from './bulk-sender.ts';
 import { CatchUpReceiver } from './catch-up-receiver.ts';
 import { CatchUpSender } from './catch-up-sender.ts';
@@ -113,7 +122,7 @@ export class UnreadableEntryError extends Error {
   }
 }
 
-export class RaftDriver implements RaftGroups, DriverContext {
+export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext {
   readonly brokerId: BrokerId;
   readonly storeId: string;
   readonly config: RaftDriverConfig;
@@ -523,6 +532,11 @@ export class RaftDriver implements RaftGroups, DriverContext {
     if (role === 'leader') {
       if (ledTerm === undefined) this.metrics.leadershipsWon++;
       replica.ledTerm = currentTerm;
+      if (replica.damage !== undefined) {
+        // An appointed leader's log is the group's log now, whatever it had lost.
+        this.storage.repaired(replica.replicaId);
+        replica.damage = undefined;
+      }
       this.#applyLoop.hurry(replica);
     } else if (ledTerm !== undefined) {
       this.metrics.leadershipsLost++;
@@ -750,6 +764,36 @@ export class RaftDriver implements RaftGroups, DriverContext {
     const peer = this.peers.get(broker);
     if (peer?.wallMs === undefined) return undefined;
     return peer.wallMs + this.clock.monotonicMs() - peer.wallHeardMs;
+  }
+
+  linkedBrokers(): BrokerId[] {
+    return [...this.peers.values()].filter(({ live }) => live).map(({ brokerId }) => brokerId);
+  }
+
+  liveStoreOf(broker: BrokerId): string | undefined {
+    if (broker === this.brokerId) return this.storeId;
+    const peer = this.peers.get(broker);
+    return peer?.live === true ? peer.link?.storeId : undefined;
+  }
+
+  dropLinksTo(storeIds: ReadonlySet<string>): void {
+    for (const peer of this.peers.values()) {
+      if (peer.link !== undefined && storeIds.has(peer.link.storeId)) this.resetLink(peer, 'Its store is retired');
+    }
+  }
+
+  reportReplica(groupId: GroupId): ReplicaReport | undefined {
+    const replica = this.replicas.get(groupId);
+    return replica && reportReplica(this, replica);
+  }
+
+  appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean> {
+    return new Promise((resolve) =>
+      this.enqueue(() => {
+        const replica = this.replicas.get(groupId);
+        resolve(replica !== undefined && appointLeader(this, replica, seen, appointment));
+      }),
+    );
   }
 
   /** Replicas that lost something to a damaged disk and are not repaired. With `identity` they take no part at all: metadata must replace them. */

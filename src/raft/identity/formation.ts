@@ -24,7 +24,7 @@ import {
   votersDigest,
 } from './cluster-identity.ts';
 import { IdentityError } from './identity-error.ts';
-import { claimProblem, type StoreClaim, StoreRefusedError } from './store-claim.ts';
+import { claimProblem, type StoreClaim, StoreRefusedError, StoreRetiredError } from './store-claim.ts';
 
 /** What a broker says of itself before links exist. */
 export interface Presence {
@@ -94,7 +94,7 @@ const FAILURES_MAX = 4;
 /** Answers without a decision after which somebody has to know. */
 const UNDECIDED_MAX = 20;
 const UNDECIDED =
-  'There is a cluster that this broker belongs to, but it cannot decide now: most of the brokers that vote on its metadata have to run, with their data';
+  'There is a cluster that this broker belongs to, but it cannot decide now: most of the brokers that vote on its metadata have to run, with their data. If that is lost for good: flotilla recover';
 /** Members of clusters that are asked although no list has them. */
 const FOLLOWED_MAX = 8;
 
@@ -296,6 +296,7 @@ export class ClusterFormation {
       if (++this.#undecided === UNDECIDED_MAX) this.#waitFor(UNDECIDED);
       return;
     }
+    if (claim.verdict === 'retired') throw new StoreRetiredError(problem);
     if (claim.verdict !== 'absent') throw new StoreRefusedError(problem);
     this.#waitFor(problem);
   }

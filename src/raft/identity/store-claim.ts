@@ -31,6 +31,11 @@ export class StoreRefusedError extends IdentityError {
   override name = 'StoreRefusedError';
 }
 
+/** The cluster has gone on without this store, which must never take part again. */
+export class StoreRetiredError extends StoreRefusedError {
+  override name = 'StoreRetiredError';
+}
+
 /** The store's id as meta.properties and people have it. */
 export function directoryId(storeId: string): string {
   return Buffer.from(fromHex(storeId)).toString('base64url');
@@ -48,6 +53,6 @@ export function claimProblem(own: BrokerId, { verdict, ownerStoreId, address }: 
     case 'absent':
       return `node.id=${own} belongs to a broker with another data directory (directory.id=${directory}), which was at ${place} and does not answer now. If this one has its node.id by mistake, give it one of its own, and an empty data directory (log.dirs). If that directory is lost for good, start this broker with replaced.directory.id=${directory}`;
     case 'retired':
-      return `The data directory (log.dirs) of broker ${own} is not part of the cluster any more: another one took its place, or the broker was unregistered. Give an empty directory, and a node.id of its own if another broker has this one`;
+      return `The data directory (log.dirs) of broker ${own} is not part of the cluster any more: another one took its place, it was declared lost, or the broker was unregistered. Give an empty directory, and a node.id of its own if another broker has this one`;
   }
 }

@@ -104,6 +104,14 @@ export class ClusterOracle {
     this.#factsOf(groupId).endOffset = endOffset;
   }
 
+  /** A recovery is about to give up the entries after `index`, and with them the records from `endOffset` on. */
+  rewound(groupId: number, index: number, endOffset: number): void {
+    const facts = this.#factsOf(groupId);
+    facts.entries.length = Math.min(facts.entries.length, index + 1);
+    facts.endOffset = endOffset;
+    for (const offset of facts.batches.keys()) if (offset >= endOffset) facts.batches.delete(offset);
+  }
+
   /** Watches over what a replica applies, from its first entry on. */
   watch(brokerId: number, group: RaftGroup, machine: StateMachine): void {
     const { apply, advance, leadershipChanged } = machine;

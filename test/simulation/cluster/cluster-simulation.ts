@@ -7,6 +7,7 @@ import { PartitionDamageError } from '../../../src/broker/partition/log/partitio
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { checkHistory, type Verdict } from '../../chaos/checker/check-history.ts';
 import { Mark } from '../../chaos/history/history.ts';
@@ -34,6 +35,7 @@ import {
 } from './coverage.ts';
 import { KafkajsWorkload } from './kafkajs/kafkajs-workload.ts';
 import { LakeStage } from './lake-stage.ts';
+import { LostMajority } from './lost-majority.ts';
 import { beyondLimits, isAtRest, largestEntryBytes } from './memory-limits.ts';
 import { imageOf, newestImage } from './node-image.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
@@ -131,12 +133,14 @@ export class ClusterSimulation {
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #tempo = new Tempo();
   readonly #coverage: Coverage = {};
+  readonly #seed: number;
   readonly #lines: string[] = [];
   readonly #trace: ((line: string) => void) | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(seed: number, options: { trace?: (line: string) => void; limits?: PlanLimits } = {}) {
     this.#trace = options.trace;
+    this.#seed = seed;
     const random = new SeededRandom(seed);
     const plan = limitPlan(drawPlan(random.fork()), options.limits ?? {});
     this.plan = plan;
@@ -392,6 +396,7 @@ export class ClusterSimulation {
     await this.#becomeAvailable(core);
     await this.#exportEverything(core);
     await this.#becomeQuiet(core);
+    await this.#loseMajority(core);
     await this.#backUpEverything(core);
     // What was lost in the middle of it all, or at the end.
     const lost = halfway ?? this.#backup?.backup.snapshot();
@@ -510,6 +515,20 @@ export class ClusterSimulation {
     if (this.#transactional !== undefined) {
       await this.#settle(this.#transactional.stop(), CONVERGE_MS, 'The last transactions');
     }
+  }
+
+  async #loseMajority(core: readonly SimulatedNode[]): Promise<void> {
+    const isDamaged = core.some((node) => this.#faults.isDamaged(node));
+    const isUpgraded = core.every(({ driver }) => driver?.featureLevelOf(driver.brokerId) === HIGHEST_FEATURE_LEVEL);
+    if (core.length < this.#nodes.length || isDamaged || !isUpgraded) return;
+    const disaster = new LostMajority(this.#seed, core);
+    const victims = disaster.chooseVictims();
+    if (victims.length === 0 || !(await this.#runUntil(this.#time.now + QUIET_MS, () => disaster.isEven()))) return;
+    this.#log(`brokers ${victims.map(({ brokerId }) => brokerId)} lose their disks`);
+    for (const node of victims) this.#collect(node);
+    this.#coverage['recovery.lostMajorities'] = 1;
+    await this.#settle(disaster.loseAndRecover(victims, this.#workload.adminClient()), CONVERGE_MS, 'The recovery');
+    await this.#becomeQuiet(core);
   }
 
   /** Tables and topics become equal. */

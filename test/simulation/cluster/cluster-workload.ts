@@ -173,6 +173,10 @@ export class ClusterWorkload {
     this.#groupActors.push(watch);
   }
 
+  adminClient(): VirtualClient {
+    return this.#context(RETRY_MS).client;
+  }
+
   /** Resolves when no administration is under way. */
   settled(): Promise<void> {
     this.#isStopping = true;

@@ -22,8 +22,10 @@ import { returningGateway } from './kafkajs/returning-gateway.ts';
 import { largeRecord } from './large-record.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
+import { lostForGood } from './lost-for-good.ts';
 import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { officeLost } from './office-lost.ts';
+import { oneDiskLost } from './one-disk-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { recreatedTopic } from './recreated-topic.ts';
@@ -70,6 +72,8 @@ export const STORIES = {
   recreatedTopic,
   rememberedDigests,
   removedReplica,
+  lostForGood,
+  oneDiskLost,
   replacedWal,
   restoredCluster,
   restoredTieredTopic,

@@ -195,10 +195,18 @@ export class StoryCluster {
     return this.settle(again(), limitMs, otherwise);
   }
 
-  /** One partition with a replica on every broker, which has a leader when this resolves. */
-  async createTopic(name: string, configs: readonly { name: string; value: string }[] = []): Promise<void> {
+  /** One partition, by default with a replica on every broker, which has a leader when this resolves. */
+  async createTopic(
+    name: string,
+    configs: readonly { name: string; value: string }[] = [],
+    brokerIds?: readonly number[],
+  ): Promise<void> {
+    const placed =
+      brokerIds === undefined
+        ? { numPartitions: 1, replicationFactor: IDS.length, assignments: [] }
+        : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds }] };
     const body = {
-      topics: [{ name, numPartitions: 1, replicationFactor: IDS.length, assignments: [], configs }],
+      topics: [{ name, ...placed, configs }],
       timeoutMs: REQUEST_TIMEOUT_MS,
       validateOnly: false,
     };

@@ -21,6 +21,7 @@ import { replicasRemoved } from './replicas-removed.ts';
 import { restoreCluster } from './restore-cluster.ts';
 import { restoreComplete } from './restore-complete.ts';
 import { restoreTopic } from './restore-topic.ts';
+import { retireStores } from './retire-stores.ts';
 import { setReplicas } from './set-replicas.ts';
 import { topicRestored } from './topic-restored.ts';
 import { unregisterBroker } from './unregister-broker.ts';
@@ -60,4 +61,5 @@ export const CHANGES = [
   foundSecurity,
   ownerFound,
   backupTakenOver,
+  retireStores,
 ] as const;

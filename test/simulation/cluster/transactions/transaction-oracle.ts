@@ -140,6 +140,7 @@ export class TransactionOracle {
   }
 
   #coordinated(command: TransactionCommand, outcome: TransactionOutcome): Step | undefined {
+    if (command.kind === 'fenceAll') return undefined;
     if (command.kind === 'forget') {
       for (const { transactionalId } of command.unused) this.#entitled.delete(transactionalId);
       return undefined;

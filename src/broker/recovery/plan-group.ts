@@ -1,0 +1,89 @@
+/** What to do for one group without a leader, given what the brokers have left of it. Pure. */
+
+import type { GroupRecovery } from '../../kafka-protocol/messages/recovery.ts';
+import { canElect, chooseSurvivor } from '../../raft/core/choose-survivor.ts';
+import type { Member } from '../../raft/core/types.ts';
+import { type GroupId, term } from '../../std/brands.ts';
+import { eraOf, firstTermOf } from '../../std/term-era.ts';
+import type { LeaderAppointment, Survey } from './replica-survey.ts';
+
+export interface GroupFacts {
+  readonly groupId: GroupId;
+  /** Every replica that may exist. */
+  readonly members: readonly Member[];
+  /** Those of them that their brokers create by themselves, if they have not yet. */
+  readonly expected: readonly Member[];
+  /** No lost replica can have been in a later era than this, or than the survivors'. */
+  readonly era: number;
+}
+
+export interface GroupPlan extends GroupRecovery {
+  readonly endOffset: number | null;
+  /** Replicas that have no usable state. */
+  readonly unusable: readonly Member[];
+  /** Those of them that may never act under their id again. */
+  readonly voteForgotten: readonly Member[];
+  /** Undefined with the action `empty`: a replica has to be created first. */
+  readonly appointment: Omit<LeaderAppointment, 'commands'> | undefined;
+}
+
+const NOTHING = {
+  broker: null,
+  isComplete: false,
+  lastWriteMs: null,
+  endOffset: null,
+  waitsFor: [],
+  unusable: [],
+  voteForgotten: [],
+  appointment: undefined,
+} as const;
+
+export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: string) => boolean): GroupPlan {
+  const { groupId, members, expected } = facts;
+  // A replica that is not heard may have applied entries that the chosen one lacks, and would never follow it.
+  const silent = members.filter(({ storeId }) => !isLost(storeId) && !survey.storeIds.has(storeId));
+  if (silent.length > 0) {
+    const waitsFor = [...new Set(silent.map(({ brokerId }) => brokerId))].sort((a, b) => a - b);
+    return { ...NOTHING, action: 'blocked', waitsFor };
+  }
+  const reports = survey.replicas.get(groupId) ?? [];
+  const isMember = ({ replicaId }: Member): boolean => members.some((member) => member.replicaId === replicaId);
+  const survivors = reports.flatMap((each) => (each.kind === 'survivor' ? each.survivor : [])).filter(isMember);
+  const stateLost = reports.flatMap((each) => (each.kind === 'stateLost' ? each.member : [])).filter(isMember);
+  const voteForgotten = reports.flatMap((each) => (each.kind === 'voteForgotten' ? each.member : [])).filter(isMember);
+  const unusable = [...stateLost, ...voteForgotten];
+  const isComing = ({ replicaId, storeId }: Member): boolean =>
+    !isLost(storeId) && [...survivors, ...unusable].every((each) => each.replicaId !== replicaId);
+  if (reports.some(({ kind }) => kind === 'busy') || expected.some(isComing) || canElect(survivors)) {
+    return { ...NOTHING, action: 'elect' };
+  }
+  if (survivors.length === 0) return { ...NOTHING, action: 'empty', unusable, voteForgotten };
+
+  const { survivor, voters, isComplete } = chooseSurvivor(survivors);
+  const learners = [...survivors, ...stateLost]
+    .filter(({ replicaId }) => voters.every((voter) => voter.replicaId !== replicaId))
+    .map(({ replicaId, brokerId, storeId }) => ({ replicaId, brokerId, storeId }));
+  const known = Math.max(
+    ...[...survivors, ...reports.filter((each) => each.kind === 'stateLost')].map((each) => each.term),
+  );
+  // Clients ignore a leader whose epoch is below one that they have seen, and the lost replicas may have had later terms.
+  const next = isComplete ? known + 1 : firstTermOf(Math.max(eraOf(known), facts.era) + 1);
+  const { replicaId, brokerId, lastIndex } = survivor;
+  const { endOffset, lastWriteMs } = reports.find((each) => each.kind === 'survivor' && each.survivor === survivor)!;
+  return {
+    action: lastIndex === 0 ? 'empty' : 'continue',
+    broker: brokerId,
+    isComplete,
+    lastWriteMs,
+    endOffset,
+    waitsFor: [],
+    unusable,
+    voteForgotten,
+    appointment: {
+      groupId,
+      survivor: { replicaId, brokerId, term: survivor.term, lastIndex },
+      term: term(next),
+      membership: { voters, votersOutgoing: [], learners },
+    },
+  };
+}

@@ -1,0 +1,330 @@
+/**
+ * Puts groups that lost their majority for good back into service (docs/recovery.md). An operator's command does it in
+ * steps, each planned from a new survey, so it can be interrupted and repeated at any point. Where nothing can be lost,
+ * the controller does it by itself.
+ *
+ * The lost data directories are retired before a partition gets a leader, and by the first entry of a recovered
+ * metadata group: a lost replica never meets the new history.
+ */
+import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../../kafka-protocol/messages/recovery.ts';
+import { directoryId } from '../../raft/identity/store-claim.ts';
+import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
+import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import type { CommandAnswer } from '../../std/command-answer.ts';
+import type { Timers } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import { eraOf } from '../../std/term-era.ts';
+import { BackgroundTask } from '../cluster/background-task.ts';
+import type { ChangeClient } from '../cluster/change-client.ts';
+import { RECOVERY_FEATURE_LEVEL } from '../cluster/changes/retire-stores.ts';
+import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
+import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
+import { originOf } from '../cluster/restored-topic.ts';
+import { encodeExtensionHeader } from '../partition/partition-command.ts';
+import { encodeTransactionCommand } from '../transactions/transaction-command.ts';
+import { TRANSACTION_STATE_TOPIC } from '../transactions/transaction-coordinator.ts';
+import type { OrphanedTransactions } from './orphaned-transactions.ts';
+import { type GroupPlan, planGroup } from './plan-group.ts';
+import { ReplicaSurvey, type Survey } from './replica-survey.ts';
+
+const INTERVAL_MS = 2_000;
+const TIMEOUT_MS = 10_000;
+/** Every recovery that starts a partition empty follows a new placement, and few others lie between two of those. */
+const ERAS_PER_PLACEMENT = 4;
+
+export interface RecoveryOptions {
+  readonly groups: RaftGroups & RecoverableGroups;
+  readonly stateMachine: MetadataStateMachine;
+  readonly changes: ChangeClient;
+  readonly transactions: OrphanedTransactions;
+  /** recovery.lost.directory.ids, in hex. */
+  readonly lostStoreIds: readonly string[];
+  readonly timers: Timers;
+  readonly log: Log;
+  fail(error: unknown): void;
+}
+
+interface Leaderless {
+  readonly topic: TopicImage;
+  readonly placement: PartitionPlacement;
+}
+
+type PlannedPartition = Leaderless & { readonly plan: GroupPlan };
+
+class RefusedRecoveryError extends Error {}
+
+export class Recovery {
+  readonly task: BackgroundTask;
+  readonly #options: RecoveryOptions;
+  readonly #survey: ReplicaSurvey;
+  /** Settles when the running step has ended: two at once could appoint two leaders of an empty partition. */
+  #steps: Promise<unknown> = Promise.resolve();
+  /** The groups that had no leader at the last check. Most are in an election and are not worth a survey. */
+  #leaderlessBefore = new Set<number>();
+
+  constructor(options: RecoveryOptions) {
+    this.#options = options;
+    this.#survey = new ReplicaSurvey(options.groups);
+    const run = (): Promise<void> => this.#inTurn(() => this.#recoverUnasked());
+    this.task = new BackgroundTask({ timers: options.timers, intervalMs: INTERVAL_MS, run, fail: options.fail });
+    let retired = options.stateMachine.image.retiredStores;
+    options.stateMachine.onImageChanged(({ retiredStores }) => {
+      if (retiredStores !== retired) options.groups.dropLinksTo(retiredStores);
+      retired = retiredStores;
+    });
+  }
+
+  /** What `flotilla recover` asks: the controller answers, or any broker while there is none. */
+  async command(name: string, options: string): Promise<CommandAnswer> {
+    if (this.#hasController && !this.#isController) return { kind: 'elsewhere' };
+    try {
+      if (name === 'endTransactions') {
+        return { kind: 'done', result: { ended: (await this.#options.transactions.end()) ?? null } };
+      }
+      if (name !== 'plan' && name !== 'step') {
+        return { kind: 'refused', message: `Brokers of this version have no command "${name}"` };
+      }
+      const lost = this.#lostStores(options);
+      return { kind: 'done', result: await this.#inTurn(() => this.#recover(lost, name === 'step')) };
+    } catch (error) {
+      if (error instanceof RefusedRecoveryError) return { kind: 'refused', message: error.message };
+      throw error;
+    }
+  }
+
+  get #hasController(): boolean {
+    return this.#options.groups.leaderOf(METADATA_GROUP_ID) !== undefined;
+  }
+
+  get #isController(): boolean {
+    return this.#options.groups.get(METADATA_GROUP_ID)?.isReady === true;
+  }
+
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+    const done = this.#steps.then(step);
+    this.#steps = done.catch(() => undefined);
+    return done;
+  }
+
+  /**
+   * Brokers are named for a plan and directories for a step: by then an empty directory may have taken a lost one's
+   * place, and must not be retired with it.
+   */
+  #lostStores(options: string): readonly string[] {
+    const { brokers = [], directoryIds = [] } = JSON.parse(options) as Record<string, unknown>;
+    const isList = <T>(list: unknown, isItem: (item: unknown) => boolean): list is T[] =>
+      Array.isArray(list) && list.every(isItem);
+    if (
+      !isList<number>(brokers, Number.isSafeInteger) ||
+      !isList<string>(directoryIds, (id) => typeof id === 'string')
+    ) {
+      throw new RefusedRecoveryError('The option "brokers" is a list of broker ids, and "directoryIds" one of strings');
+    }
+    const { stateMachine, groups } = this.#options;
+    const registered = [...stateMachine.image.brokers.values()];
+    const unknown = brokers.find((id) => registered.every((broker) => broker.brokerId !== id));
+    if (unknown !== undefined) throw new RefusedRecoveryError(`Broker ${unknown} is not registered in this cluster`);
+    const lost = registered.filter(
+      (broker) => brokers.includes(broker.brokerId) || directoryIds.includes(directoryId(broker.storeId)),
+    );
+    const running = lost.find(({ brokerId, storeId }) => groups.liveStoreOf(brokerId) === storeId);
+    if (running !== undefined) {
+      throw new RefusedRecoveryError(
+        `Broker ${running.brokerId} is running, so its data directory is not lost. Leave it out of --lost`,
+      );
+    }
+    return lost.map(({ storeId }) => storeId);
+  }
+
+  async #recover(lostStoreIds: readonly string[], isExecuting: boolean): Promise<RecoveryPlan> {
+    const { image } = this.#options.stateMachine;
+    const fresh = lostStoreIds.filter((storeId) => !image.retiredStores.has(storeId));
+    const isLost = (storeId: string): boolean => image.retiredStores.has(storeId) || fresh.includes(storeId);
+    const leaderless = this.#leaderless();
+    const hasController = this.#hasController;
+    const survey = await this.#survey.take([
+      METADATA_GROUP_ID,
+      ...leaderless.map(({ placement }) => placement.groupId),
+    ]);
+    const metadata = hasController ? undefined : this.#planMetadata(survey, isLost);
+    const partitions = this.#planPartitions(leaderless, survey, isLost);
+    const hasWork = fresh.length > 0 || [metadata, ...partitions.map(({ plan }) => plan)].some(needsAppointment);
+    const raisesLevel = hasWork && image.featureLevel < RECOVERY_FEATURE_LEVEL;
+    if (raisesLevel) this.#requireLevel(survey, isLost);
+    if (isExecuting && hasWork) {
+      if (metadata !== undefined) await this.#recoverMetadata(metadata, fresh);
+      else if (fresh.length > 0 || raisesLevel) await this.#retire(fresh);
+      else if (this.#isController)
+        await this.#recoverPartitions(partitions.filter(({ plan }) => needsAppointment(plan)));
+    }
+    return {
+      lost: [...image.brokers.values()]
+        .filter(({ storeId }) => fresh.includes(storeId))
+        .map((broker) => ({ broker: broker.brokerId, directoryId: directoryId(broker.storeId) })),
+      raisesLevelTo: raisesLevel ? RECOVERY_FEATURE_LEVEL : null,
+      metadata: metadata === undefined ? null : describeGroup(metadata),
+      partitions: partitions.map(describePartition),
+    };
+  }
+
+  async #recoverUnasked(): Promise<void> {
+    const { stateMachine, groups, lostStoreIds } = this.#options;
+    const { retiredStores, brokers } = stateMachine.image;
+    if (!this.#hasController) {
+      const lost = [...brokers.values()].filter(({ storeId }) => lostStoreIds.includes(storeId));
+      const isDue = lost.some(({ storeId }) => !retiredStores.has(storeId));
+      if (isDue && this.#leaderlessBefore.has(METADATA_GROUP_ID)) await this.#recoverByProperty(lost);
+      this.#leaderlessBefore = new Set([METADATA_GROUP_ID]);
+      return;
+    }
+    const leaderless = this.#isController ? this.#leaderless() : [];
+    const isLost = (storeId: string): boolean => retiredStores.has(storeId);
+    const lasting = leaderless.filter(
+      ({ placement: { groupId, replicas, removing } }) =>
+        this.#leaderlessBefore.has(groupId) &&
+        [...replicas, ...removing].every(({ brokerId, storeId }) => isLost(storeId) || groups.isBrokerLive(brokerId)),
+    );
+    this.#leaderlessBefore = new Set(leaderless.map(({ placement }) => placement.groupId));
+    if (lasting.length === 0) return;
+    const survey = await this.#survey.take(lasting.map(({ placement }) => placement.groupId));
+    await this.#recoverPartitions(this.#planPartitions(lasting, survey, isLost).filter(({ plan }) => plan.isComplete));
+  }
+
+  /** For a broker that serves no client before its users and ACLs are current, so that no command can reach it. */
+  async #recoverByProperty(lost: readonly { readonly brokerId: BrokerId }[]): Promise<void> {
+    const { log } = this.#options;
+    try {
+      const storeIds = this.#lostStores(JSON.stringify({ brokers: lost.map((broker) => broker.brokerId) }));
+      const { metadata } = await this.#recover(storeIds, true);
+      if (metadata?.action !== 'blocked') return;
+      log.warn({ waitsFor: metadata.waitsFor }, 'The metadata cannot be recovered before all other brokers run');
+    } catch (error) {
+      if (!(error instanceof RefusedRecoveryError)) throw error;
+      log.warn({ reason: error.message }, 'recovery.lost.directory.ids has no effect');
+    }
+  }
+
+  #leaderless(): Leaderless[] {
+    const { stateMachine, groups } = this.#options;
+    return [...stateMachine.image.topics.values()].flatMap((topic) =>
+      topic.partitions
+        .filter(({ groupId }) => groups.leaderOf(groupId) === undefined)
+        .map((placement) => ({ topic, placement })),
+    );
+  }
+
+  #planMetadata(survey: Survey, isLost: (storeId: string) => boolean): GroupPlan {
+    const registered = Array.from(this.#options.stateMachine.image.brokers.values(), (broker) => ({
+      ...broker,
+      replicaId: broker.metadataReplicaId,
+    }));
+    // A broker that this one's image does not have yet may have the best replica.
+    const heard = (survey.replicas.get(METADATA_GROUP_ID) ?? []).flatMap((each) =>
+      each.kind === 'survivor' && !isLost(each.survivor.storeId) ? each.survivor : [],
+    );
+    const facts = { groupId: METADATA_GROUP_ID, members: [...registered, ...heard], expected: [], era: 0 };
+    return planGroup(facts, survey, isLost);
+  }
+
+  #planPartitions(
+    leaderless: readonly Leaderless[],
+    survey: Survey,
+    isLost: (storeId: string) => boolean,
+  ): PlannedPartition[] {
+    const { image } = this.#options.stateMachine;
+    return leaderless.map(({ topic, placement }) => {
+      const { groupId, replicas, removing, version } = placement;
+      const era = eraOf(originOf(image, topic.topicId, placement)?.seed.term ?? 0) + ERAS_PER_PLACEMENT * version;
+      const members = [...replicas, ...removing].filter(({ storeId }) => !isLost(storeId));
+      return { topic, placement, plan: planGroup({ groupId, members, expected: replicas, era }, survey, isLost) };
+    });
+  }
+
+  #requireLevel(survey: Survey, isLost: (storeId: string) => boolean): void {
+    for (const { brokerId, storeId } of this.#options.stateMachine.image.brokers.values()) {
+      if (isLost(storeId) || survey.storeIds.has(storeId)) continue;
+      throw new RefusedRecoveryError(
+        `A recovery raises the cluster to feature level ${RECOVERY_FEATURE_LEVEL}, and broker ${brokerId} does not answer or does not know that level. Start it with this version, or name it in --lost`,
+      );
+    }
+  }
+
+  async #retire(storeIds: readonly string[]): Promise<void> {
+    await this.#options.changes.execute<'retireStores'>(
+      { kind: 'retireStores', storeIds, skipsIds: false },
+      TIMEOUT_MS,
+    );
+  }
+
+  async #recoverMetadata({ action, appointment, broker }: GroupPlan, storeIds: readonly string[]): Promise<void> {
+    if (action !== 'continue' || appointment === undefined) return;
+    const command = encodeMetadataCommand({ kind: 'retireStores', storeIds, skipsIds: true }, RECOVERY_FEATURE_LEVEL);
+    this.#options.log.warn({ broker }, 'The metadata lost its majority and continues from a surviving replica');
+    await this.#survey.appoint([{ ...appointment, commands: [Buffer.concat(command).toString('base64')] }]);
+  }
+
+  async #recoverPartitions(partitions: readonly PlannedPartition[]): Promise<void> {
+    const { changes, log } = this.#options;
+    const appointments = partitions.flatMap(({ topic, placement: { partition }, plan }) => {
+      const { appointment, action, broker, endOffset, isComplete } = plan;
+      if (appointment === undefined) return [];
+      const facts = { topic: topic.name, partition, action, broker, endOffset, isComplete };
+      log.warn(facts, 'A partition lost its majority and gets a leader without an election');
+      return { ...appointment, commands: topic.name === TRANSACTION_STATE_TOPIC && !isComplete ? [fenceAll()] : [] };
+    });
+    await this.#survey.appoint(appointments);
+
+    const homeless = partitions.filter(({ plan }) => plan.appointment === undefined && plan.unusable.length === 0);
+    if (homeless.length > 0) {
+      const targets = homeless.map(({ topic: { topicId }, placement }) => ({
+        topicId,
+        partition: placement.partition,
+        version: placement.version,
+        brokerIds: this.#liveBrokersFor(placement),
+      }));
+      await changes.execute<'setReplicas'>({ kind: 'setReplicas', partitions: targets }, TIMEOUT_MS);
+    }
+    for (const { topic, placement, plan } of partitions) {
+      // Beside a leader, a replica without state is filled again under its own id.
+      const replaced = plan.appointment === undefined ? plan.unusable : plan.voteForgotten;
+      for (const [at, { replicaId }] of replaced.entries()) {
+        const target = { topicId: topic.topicId, partition: placement.partition, version: placement.version + at };
+        await changes.execute<'replaceReplica'>({ kind: 'replaceReplica', ...target, replicaId }, TIMEOUT_MS);
+      }
+    }
+  }
+
+  /** As many as the partition has replicas. Lost brokers keep the places that no live one can take. */
+  #liveBrokersFor({ groupId, replicas }: PartitionPlacement): BrokerId[] {
+    const { stateMachine, groups } = this.#options;
+    const { brokers, drained } = stateMachine.image;
+    const live = [...brokers.values()].filter((each) => groups.liveStoreOf(each.brokerId) === each.storeId);
+    const inTurn = live.map((_, at) => live[(groupId + at) % live.length]!.brokerId);
+    inTurn.sort((a, b) => Number(drained.has(a)) - Number(drained.has(b)));
+    return [...new Set([...inTurn, ...replicas.map((replica) => replica.brokerId)])].slice(0, replicas.length);
+  }
+}
+
+function needsAppointment(plan: GroupPlan | undefined): boolean {
+  return plan?.action === 'continue' || plan?.action === 'empty';
+}
+
+/** A coordinator that forgot its last entries would take a producer's next commit for the retry of an earlier one. */
+function fenceAll(): string {
+  return Buffer.concat([encodeExtensionHeader(-1), encodeTransactionCommand({ kind: 'fenceAll' })]).toString('base64');
+}
+
+function describeGroup({ action, broker, isComplete, lastWriteMs, waitsFor }: GroupPlan): GroupRecovery {
+  return { action, broker, isComplete, lastWriteMs, waitsFor };
+}
+
+function describePartition({ topic, placement, plan }: PlannedPartition): PartitionRecovery {
+  return {
+    topic: topic.name,
+    partition: placement.partition,
+    ...describeGroup(plan),
+    endOffset: plan.endOffset,
+    damagedOn: plan.unusable.map((member) => member.brokerId),
+  };
+}

@@ -1,0 +1,105 @@
+/** Asks all brokers what is left of groups without a leader, and appoints the chosen replicas. */
+import type { Membership } from '../../raft/core/types.ts';
+import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
+import type { BrokerId, GroupId, Term } from '../../std/brands.ts';
+import { groupBy } from '../../std/group-by.ts';
+import { decodeMessage, encodeMessage } from '../cluster/metadata-change.ts';
+import { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
+import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
+
+const SURVEY = 'recovery.survey';
+const APPOINT = 'recovery.appoint';
+const TIMEOUT_MS = 5_000;
+
+export type SurveyedReplica = ReplicaReport & {
+  readonly groupId: GroupId;
+  readonly endOffset: number | null;
+  readonly lastWriteMs: number | null;
+};
+
+export interface Survey {
+  /** The stores that answered. */
+  readonly storeIds: ReadonlySet<string>;
+  readonly replicas: ReadonlyMap<GroupId, readonly SurveyedReplica[]>;
+}
+
+export interface LeaderAppointment {
+  readonly groupId: GroupId;
+  readonly survivor: SeenSurvivor & { readonly brokerId: BrokerId };
+  readonly term: Term;
+  readonly membership: Membership;
+  /** Applied before the new leader decides anything. Base64. */
+  readonly commands: readonly string[];
+}
+
+interface SurveyAnswer {
+  readonly storeId: string;
+  readonly replicas: readonly SurveyedReplica[];
+}
+
+type Groups = RecoverableGroups & Pick<RaftGroups, 'get' | 'request' | 'serve'>;
+
+export class ReplicaSurvey {
+  readonly #groups: Groups;
+
+  constructor(groups: Groups) {
+    this.#groups = groups;
+    groups.serve(SURVEY, async (_, payload) =>
+      encodeMessage(this.#answer(decodeMessage<{ groupIds: GroupId[] }>(payload).groupIds)),
+    );
+    groups.serve(APPOINT, async (_, payload) => {
+      await Promise.all(decodeMessage<LeaderAppointment[]>(payload).map((each) => this.#appointHere(each)));
+      return encodeMessage({});
+    });
+  }
+
+  /** A broker of an older version does not answer. */
+  async take(groupIds: readonly GroupId[]): Promise<Survey> {
+    const asked = await Promise.allSettled(
+      this.#groups
+        .linkedBrokers()
+        .map((broker) => this.#groups.request(broker, SURVEY, encodeMessage({ groupIds }), TIMEOUT_MS)),
+    );
+    const answers = asked.flatMap((each) =>
+      each.status === 'fulfilled' ? decodeMessage<SurveyAnswer>(each.value) : [],
+    );
+    answers.push(this.#answer(groupIds));
+    return {
+      storeIds: new Set(answers.map(({ storeId }) => storeId)),
+      replicas: groupBy(
+        answers.flatMap(({ replicas }) => replicas),
+        ({ groupId }) => groupId,
+      ),
+    };
+  }
+
+  /** The next survey shows which appointments took effect. */
+  async appoint(appointments: readonly LeaderAppointment[]): Promise<void> {
+    const byBroker = groupBy(appointments, ({ survivor }): BrokerId => survivor.brokerId);
+    await Promise.allSettled(
+      Array.from(byBroker, ([broker, own]) => this.#groups.request(broker, APPOINT, encodeMessage(own), TIMEOUT_MS)),
+    );
+  }
+
+  #answer(groupIds: readonly GroupId[]): SurveyAnswer {
+    const replicas = groupIds.flatMap((groupId): SurveyedReplica[] => {
+      const report = this.#groups.reportReplica(groupId);
+      return report === undefined ? [] : [{ ...report, groupId, ...this.#extentOf(groupId, report) }];
+    });
+    return { storeId: this.#groups.storeId, replicas };
+  }
+
+  #extentOf(groupId: GroupId, { kind }: ReplicaReport): Pick<SurveyedReplica, 'endOffset' | 'lastWriteMs'> {
+    const machine = kind === 'survivor' ? this.#groups.get(groupId)?.stateMachine : undefined;
+    if (machine instanceof PartitionStateMachine) {
+      return { endOffset: machine.log.endOffset, lastWriteMs: machine.timeMs > 0 ? machine.timeMs : null };
+    }
+    const timeMs = machine instanceof MetadataStateMachine ? machine.image.clusterTimeMs : undefined;
+    return { endOffset: null, lastWriteMs: timeMs ?? null };
+  }
+
+  #appointHere({ groupId, survivor, term, membership, commands }: LeaderAppointment): Promise<boolean> {
+    const payloads = commands.map((command) => Buffer.from(command, 'base64'));
+    return this.#groups.appointLeader(groupId, survivor, { term, membership, commands: payloads });
+  }
+}

@@ -1,0 +1,167 @@
+/** `flotilla recover`: says what a lost majority means for each partition, and puts the survivors back into service. */
+import type { Command } from 'commander';
+import { askRecovery } from '../client/ask-recovery.ts';
+import type { KafkaClient } from '../client/kafka-client.ts';
+import { type RewoundGroup, rewindGroups } from '../client/rewind-groups.ts';
+import { byName, nameOf } from '../client/topic-partition.ts';
+import type {
+  EndedTransactions,
+  GroupRecovery,
+  PartitionRecovery,
+  RecoveryPlan,
+} from '../kafka-protocol/messages/recovery.ts';
+import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
+import { brokerList } from './option-values.ts';
+import { brokers, type Column, capital, counted, print, printable, progress, table } from './terminal.ts';
+
+interface RecoverOptions extends ConnectionOptions {
+  readonly lost?: readonly number[];
+  readonly execute?: boolean;
+  readonly json?: boolean;
+}
+
+interface Outcome extends RecoveryPlan {
+  readonly clusterId: string | null;
+  readonly isDone: boolean;
+  readonly endedTransactions: number;
+  readonly groups: readonly RewoundGroup[];
+}
+
+export function addRecoverCommand(program: Command): void {
+  const command = program
+    .command('recover')
+    .description('brings back what lost its majority for good; a dry run without --execute')
+    .option('--lost <BROKER,...>', 'brokers that are down and whose data is gone for good', brokerList)
+    .option('--execute', 'do it')
+    .option('--json', 'as JSON');
+  addConnectionOptions(command).action((options: RecoverOptions) =>
+    withClient(options, (client) => recover(client, options)),
+  );
+}
+
+async function recover(client: KafkaClient, { lost = [], execute, json }: RecoverOptions): Promise<void> {
+  const { clusterId } = await client.metadata([]);
+  const plan = await askRecovery<RecoveryPlan>(client, 'plan', { brokers: lost });
+  const planned: Outcome = { ...plan, clusterId, isDone: false, endedTransactions: 0, groups: [] };
+  const outcome = execute ? await carryOut(client, planned) : planned;
+  if (json) print(JSON.stringify(outcome));
+  else print(paragraphs(outcome, lost).join('\n\n'));
+  if (execute && !outcome.isDone) process.exitCode = 1;
+}
+
+async function carryOut(client: KafkaClient, planned: Outcome): Promise<Outcome> {
+  const directoryIds = planned.lost.map(({ directoryId }) => directoryId);
+  const recovered = new Map<string, PartitionRecovery>();
+  let { metadata } = planned;
+  let last: RecoveryPlan = planned;
+  let left = Number.POSITIVE_INFINITY;
+  let progressMs = client.clock.monotonicMs();
+  try {
+    // Nothing else can be recovered before the metadata is.
+    while (last.metadata === null || (last.metadata.action !== 'blocked' && last.metadata.action !== 'empty')) {
+      last = await askRecovery<RecoveryPlan>(client, 'step', { directoryIds });
+      if (last.metadata?.action === 'continue') metadata = last.metadata;
+      for (const each of last.partitions) if (isRecovery(each)) recovered.set(nameOf(each), each);
+      const pending = last.lost.length + [last.metadata, ...last.partitions].filter(isPending).length;
+      if (pending === 0) break;
+      if (pending < left) [left, progressMs] = [pending, client.clock.monotonicMs()];
+      if (client.clock.monotonicMs() - progressMs > client.timeoutMs) break;
+      progress(`Recovering ${counted(last.partitions.length, 'partition')}`);
+      await client.pause();
+    }
+  } finally {
+    progress('');
+  }
+  const unfinished = new Set(last.partitions.map(nameOf));
+  const done = [...recovered.values()].filter((each) => !unfinished.has(nameOf(each)));
+  const outcome = { ...planned, metadata: last.metadata ?? metadata, partitions: [...done, ...last.partitions] };
+  if (last.metadata !== null) return { ...outcome, partitions: last.partitions };
+  const groups = await rewindGroups(
+    client,
+    done.filter(({ isComplete }) => !isComplete),
+  );
+  const ended = await endTransactions(client);
+  const isDone = last.lost.length === 0 && unfinished.size === 0 && ended !== null;
+  return { ...outcome, groups, endedTransactions: ended ?? 0, isDone };
+}
+
+async function endTransactions(client: KafkaClient): Promise<number | null> {
+  const untilMs = client.clock.monotonicMs() + client.timeoutMs;
+  for (;;) {
+    const { ended } = await askRecovery<EndedTransactions>(client, 'endTransactions', {});
+    if (ended !== null || client.clock.monotonicMs() >= untilMs) return ended;
+    await client.pause();
+  }
+}
+
+function isRecovery({ action }: GroupRecovery): boolean {
+  return action === 'continue' || action === 'empty';
+}
+
+function isPending(group: GroupRecovery | null): boolean {
+  return group !== null && group.action !== 'blocked';
+}
+
+function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
+  const { clusterId, metadata, partitions, lost, raisesLevelTo } = outcome;
+  const rows: Row[] = [
+    ...(metadata === null ? [] : [{ ...metadata, name: '(cluster metadata)', endOffset: null, damagedOn: [] }]),
+    ...partitions.toSorted(byName).map((each) => ({ ...each, name: nameOf(each) })),
+  ];
+  if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
+    return [`Nothing to recover: the metadata and all partitions of cluster ${clusterId} have a leader.`];
+  }
+  const waitsFor = [...new Set(rows.flatMap((row) => row.waitsFor))].sort((a, b) => a - b);
+  const allLost = [...new Set([...named, ...waitsFor])].sort((a, b) => a - b);
+  const fenced = lost.map(({ broker }) => broker);
+  const notes = [
+    fenced.length > 0 && `Lost for good: the data of ${brokers(fenced)}. It is refused if it ever comes back.`,
+    raisesLevelTo !== null && `The cluster moves to feature level ${raisesLevelTo}, which older versions cannot run.`,
+    metadata?.action === 'empty' && 'No replica of the metadata is left. Only a backup helps: flotilla restore',
+    waitsFor.length > 0 &&
+      `${capital(brokers(waitsFor))} may have more. Start ${waitsFor.length === 1 ? 'it' : 'them'} or, if the data is gone for good: flotilla recover --lost ${allLost.join(',')}`,
+    outcome.endedTransactions > 0 &&
+      `Ended ${counted(outcome.endedTransactions, 'open transaction')} that no coordinator knew any more.`,
+    ...outcome.groups.map(groupNote),
+  ].filter((note) => note !== false);
+  return [rows.length > 0 ? table(COLUMNS, rows) : '', notes.join('\n'), conclusion(outcome, rows)].filter(Boolean);
+}
+
+function conclusion({ clusterId, isDone, lost }: Outcome, rows: readonly Row[]): string {
+  if (isDone) return `Done: everything in cluster ${clusterId} has a leader.`;
+  if (lost.length === 0 && !rows.some(isRecovery)) return 'Nothing was changed.';
+  return `Not done yet for cluster ${clusterId}. This cannot be undone. To do it, run the command with --execute.`;
+}
+
+function groupNote({ group, partitions, isRewound }: RewoundGroup): string {
+  const where = partitions.map(nameOf).join(', ');
+  return isRewound
+    ? `Group ${printable(group)} had read lost records of ${where}. It resumes at the first new record.`
+    : `Group ${printable(group)} had read lost records of ${where} and has members. Check that they skip nothing: flotilla groups describe`;
+}
+
+type Row = GroupRecovery & Pick<PartitionRecovery, 'endOffset' | 'damagedOn'> & { readonly name: string };
+
+function planOf({ action, broker, waitsFor }: Row): string {
+  if (action === 'continue') return `continues from broker ${broker}`;
+  if (action === 'empty') return 'starts empty';
+  return action === 'blocked' ? `waits for ${brokers(waitsFor)}` : 'elects a leader';
+}
+
+function lossOf({ action, isComplete, endOffset, lastWriteMs, damagedOn }: Row): string {
+  if (action === 'empty') {
+    return damagedOn.length === 0 ? 'everything' : `everything, and the damaged files on ${brokers(damagedOn)}`;
+  }
+  if (action !== 'continue') return '-';
+  if (isComplete) return 'nothing';
+  const since = lastWriteMs === null ? '' : ` after ${new Date(lastWriteMs).toISOString().slice(0, 19)}Z`;
+  return endOffset === null || endOffset === 0
+    ? `what was written${since}`
+    : `offsets from ${endOffset}, written${since}`;
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  { title: 'PARTITION', text: ({ name }) => name },
+  { title: 'RECOVERY', text: planOf },
+  { title: 'MAY BE LOST', text: lossOf, format: (row) => (isRecovery(row) && !row.isComplete ? 'yellow' : undefined) },
+];

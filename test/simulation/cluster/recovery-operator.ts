@@ -1,0 +1,53 @@
+/** Does what `flotilla doctor` and `flotilla recover --execute` do, on a simulated cluster. */
+import type { CommandApi } from '../../../src/kafka-protocol/command-api.ts';
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { doctorApi } from '../../../src/kafka-protocol/messages/doctor.ts';
+import {
+  type EndedTransactions,
+  type RecoveryPlan,
+  recoveryApi,
+} from '../../../src/kafka-protocol/messages/recovery.ts';
+import type { Finding } from '../../../src/std/finding.ts';
+import { Violation } from '../raft-oracle.ts';
+import type { VirtualClient } from './virtual-client.ts';
+
+const ANSWER_MS = 20_000;
+const PAUSE_MS = 100;
+
+export function planRecovery(client: VirtualClient, brokers: readonly number[]): Promise<RecoveryPlan> {
+  return ask(client, recoveryApi, 'plan', { brokers });
+}
+
+/** Resolves when everything has a leader, with the number of orphaned transactions. */
+export async function recover(client: VirtualClient, brokers: readonly number[]): Promise<number> {
+  const directoryIds = (await planRecovery(client, brokers)).lost.map(({ directoryId }) => directoryId);
+  for (;;) {
+    const { lost, metadata, partitions } = await ask<RecoveryPlan>(client, recoveryApi, 'step', { directoryIds });
+    const isLed = lost.length === 0 && metadata === null && partitions.length === 0;
+    const { ended } = isLed
+      ? await ask<EndedTransactions>(client, recoveryApi, 'endTransactions', {})
+      : { ended: null };
+    if (ended !== null) return ended;
+    await client.sleep(PAUSE_MS);
+  }
+}
+
+/** What one broker says is wrong; nothing if it does not answer. */
+export async function findingsOf(client: VirtualClient, port: number): Promise<readonly Finding[]> {
+  const connection = await client.connect(port);
+  const request = { command: 'problems', options: Buffer.from('{}') };
+  const answer = await connection?.request(doctorApi, 0, request, ANSWER_MS).catch(() => undefined);
+  connection?.close();
+  if (answer?.errorCode !== ErrorCode.NONE) return [];
+  return (JSON.parse(Buffer.from(answer.result).toString()) as { problems: Finding[] }).problems;
+}
+
+async function ask<Result>(client: VirtualClient, api: CommandApi, command: string, options: object): Promise<Result> {
+  for (;;) {
+    const answer = await client.ask(api, 0, { command, options: Buffer.from(JSON.stringify(options)) }, ANSWER_MS);
+    if (answer?.errorCode === ErrorCode.NONE) return JSON.parse(Buffer.from(answer.result).toString()) as Result;
+    if (answer?.errorCode === ErrorCode.INVALID_REQUEST) throw new Violation(`${command}: ${answer.errorMessage}`);
+    client.switchBroker();
+    await client.sleep(PAUSE_MS);
+  }
+}
