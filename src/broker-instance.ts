@@ -24,7 +24,7 @@ import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { hasLake } from './broker/config/lake-properties.ts';
 import { HTTP_LISTENER } from './broker/config/listener.ts';
 import { openListeners } from './broker/config/open-listeners.ts';
-import { replicationFactor } from './broker/config/replication-factor.ts';
+import { type ReplicationFactorName, replicationFactor } from './broker/config/replication-factor.ts';
 import type { DescriptorShares } from './broker/descriptor-shares.ts';
 import { ClusterObserver } from './broker/events/cluster-observer.ts';
 import { EventLog } from './broker/events/event-log.ts';
@@ -60,7 +60,7 @@ import { registeredBrokers } from './broker/registered-brokers.ts';
 import { type Authorizer, NO_AUTHORIZER } from './broker/security/authorizer.ts';
 import { ClientQuotas } from './broker/security/client-quotas.ts';
 import { SpaceWatcher } from './broker/space-watcher.ts';
-import type { TransactionCoordinator } from './broker/transactions/transaction-coordinator.ts';
+import { TRANSACTION_STATE_TOPIC, type TransactionCoordinator } from './broker/transactions/transaction-coordinator.ts';
 import { ClientFront } from './client-front.ts';
 import { groupTopic } from './group-topic.ts';
 import type { Lake } from './lake/lake.ts';
@@ -103,6 +103,10 @@ const WAL_POSITION_INTERVAL_MS = 10_000;
 const OFFSETS_TOPIC_TIMEOUT_MS = 10_000;
 /** After a start; until then nobody is missed. */
 const LINKS_EXPECTED_MS = 2_000;
+const INTERNAL_REPLICATION_FACTORS: ReadonlyMap<string, ReplicationFactorName> = new Map([
+  [CONSUMER_OFFSETS_TOPIC, 'offsets.topic.replication.factor'],
+  [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],
+]);
 const METADATA_ATTEMPTS_UNSAID = 3;
 const LEVEL_REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_REFRESH_TIMEOUT_MS = 2_000;
@@ -527,6 +531,10 @@ export class BrokerInstance {
       founders: formed.initialVoters.length,
       replaceAfterMs: config['auto.replace.after.ms'],
       rebalances: config['auto.rebalance.enable'],
+      replicasWanted: (topic) => {
+        const property = INTERNAL_REPLICATION_FACTORS.get(topic);
+        return property && replicationFactor(config, property, stateMachine.image.brokers.size);
+      },
       isDiskFull: (broker) => isDiskFull(driver, broker),
       damagedReplicas: () => driver.damagedReplicas(),
       fail: this.#onFailure,

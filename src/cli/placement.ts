@@ -2,8 +2,9 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { askController } from '../client/ask-controller.ts';
 import { alterConfigs } from '../client/configs.ts';
+import { problemsOf } from '../client/examine-cluster.ts';
 import { isRefusal, type KafkaClient } from '../client/kafka-client.ts';
-import { movePartitions } from '../client/move-partitions.ts';
+import { areMoving, startMoves } from '../client/move-partitions.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { type BrokerPlacement, type PlacementStatus, placementApi } from '../kafka-protocol/messages/placement.ts';
 import { nodeTimers } from '../node/node-time.ts';
@@ -13,6 +14,7 @@ import { brokers, capital, counted, print, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
 
 const LOOK_MS = 500;
+const SPACE_CHECK_MS = 2_000;
 
 export function addPlacementCommands(program: Command, cluster: Command): void {
   for (const parent of [program, cluster]) addBrokerCommands(parent);
@@ -132,17 +134,29 @@ function waitForBroker(
 /** An obstacle ends the wait only when it has lasted for `--timeout`: the restart of a broker looks like one. */
 async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefined>): Promise<void> {
   let unhinderedMs = client.clock.monotonicMs();
+  let spaceCheckedMs = unhinderedMs;
+  let lackOfSpace: string | undefined;
   try {
     for (let pending = await look(); pending !== undefined; pending = await look()) {
       const nowMs = client.clock.monotonicMs();
-      if (pending.obstacle === undefined) unhinderedMs = nowMs;
-      else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(pending.obstacle);
+      if (nowMs - spaceCheckedMs >= SPACE_CHECK_MS)
+        [lackOfSpace, spaceCheckedMs] = [await findLackOfSpace(client), nowMs];
+      const obstacle = pending.obstacle ?? lackOfSpace;
+      if (obstacle === undefined) unhinderedMs = nowMs;
+      else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(obstacle);
       progress(pending.waitsFor);
       await new Promise<void>((resolve) => nodeTimers.after(LOOK_MS, resolve));
     }
   } finally {
     progress('');
   }
+}
+
+async function findLackOfSpace(client: KafkaClient): Promise<string | undefined> {
+  const listed = (await client.metadata([])).brokers;
+  const problems = await Promise.all(listed.map(({ nodeId }) => problemsOf(client, nodeId).catch(() => [])));
+  const found = problems.flat().find(({ code }) => code === 'replica-lacks-space');
+  return found && `${found.problem}. ${found.remedy}`;
 }
 
 function rateOrOff(text: string): number | 'off' {
@@ -162,8 +176,13 @@ async function throttle(client: KafkaClient, rate: number | 'off'): Promise<void
 }
 
 async function move(client: KafkaClient, topic: string, partition: number, replicas: readonly number[]): Promise<void> {
-  progress(`Partition ${partition} of ${topic} is on its way`);
-  await movePartitions(client, topic, [{ partitionIndex: partition, replicas }]).finally(() => progress(''));
+  const targets = [{ partitionIndex: partition, replicas }];
+  await startMoves(client, topic, targets);
+  await waitFor(client, async () =>
+    (await areMoving(client, topic, targets))
+      ? { waitsFor: `Partition ${partition} of ${topic} is on its way` }
+      : undefined,
+  );
   const { topics } = await client.askController({
     api: metadataApi,
     body: { topics: [{ name: topic }], allowAutoTopicCreation: false },

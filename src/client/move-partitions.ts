@@ -17,17 +17,30 @@ export async function movePartitions(
   name: string,
   partitions: readonly PartitionTarget[],
 ): Promise<void> {
+  await startMoves(client, name, partitions);
+  while (await areMoving(client, name, partitions)) await client.pause();
+}
+
+export async function startMoves(
+  client: KafkaClient,
+  name: string,
+  partitions: readonly PartitionTarget[],
+): Promise<void> {
   const body = { topics: [{ name, partitions }] };
   const answer = await client.askController({ api: alterPartitionReassignmentsApi, body, codeOf });
   expectNone('The move', answer.errorCode, answer.errorMessage);
   for (const { partitionIndex, errorCode, errorMessage } of answer.responses.flatMap((each) => each.partitions)) {
     expectNone(`Partition ${partitionIndex} of ${name}`, errorCode, errorMessage);
   }
-  const asked = { topics: [{ name, partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex) }] };
-  for (;;) {
-    const moving = await client.askController({ api: listPartitionReassignmentsApi, body: asked, codeOf });
-    expectNone('The move', moving.errorCode, moving.errorMessage);
-    if (moving.topics.length === 0) return;
-    await client.pause();
-  }
+}
+
+export async function areMoving(
+  client: KafkaClient,
+  name: string,
+  partitions: readonly PartitionTarget[],
+): Promise<boolean> {
+  const body = { topics: [{ name, partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex) }] };
+  const moving = await client.askController({ api: listPartitionReassignmentsApi, body, codeOf });
+  expectNone('The move', moving.errorCode, moving.errorMessage);
+  return moving.topics.length > 0;
 }

@@ -52,6 +52,12 @@ export async function listTransactions(client: KafkaClient, all: boolean): Promi
 export async function describeTransaction(client: KafkaClient, transactionalId: string): Promise<Transaction> {
   const [found] = await askCoordinators(client, () => Promise.resolve([transactionalId]));
   if (found !== undefined) return found;
+  const { topics } = await client.metadata(['__transaction_state']);
+  if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
+    throw new Error(
+      `The coordinator of ${transactionalId} may be offline: a partition of __transaction_state has no leader, and flotilla doctor says why`,
+    );
+  }
   throw new Error(
     `No coordinator knows the transactional id ${transactionalId}: flotilla transactions list --all shows which there are`,
   );

@@ -63,6 +63,8 @@ export interface ClusterServicesOptions {
   readonly replaceAfterMs: number;
   /** auto.rebalance.enable */
   readonly rebalances: boolean;
+  /** The replication factor that an internal topic would get if it were created now. */
+  replicasWanted?(topic: string): number | undefined;
   isDiskFull(broker: BrokerId): boolean;
   /** Whether anything in the image is deleted by time. */
   needsClusterTime(image: MetadataImage): boolean;
@@ -133,6 +135,7 @@ export class ClusterServices {
       timers,
       log: options.log,
       rebalances: options.rebalances,
+      replicasWanted: (topic) => options.replicasWanted?.(topic.name),
       fail,
     });
     const balancer = new LeaderBalancer({ brokerId, groups, registry, stateMachine, clock, timers, fail });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../std/brands.ts';
 import type { PartitionPlacement, TopicImage } from './metadata-image.ts';
-import { type BrokerStanding, type NextMoves, nextMoves } from './next-moves.ts';
+import { type BrokerStanding, type MovesOptions, type NextMoves, nextMoves } from './next-moves.ts';
 import { loadOf } from './placement.ts';
 
 type Topics = ReadonlyMap<string, TopicImage>;
@@ -34,11 +34,7 @@ const standing = (id: number, state: BrokerStanding['state'] = 'active', rack: s
   isLive: true,
 });
 
-function plan(
-  topics: Topics,
-  brokers: readonly BrokerStanding[],
-  options: { isSpreading?: boolean; movingMax?: number } = {},
-) {
+function plan(topics: Topics, brokers: readonly BrokerStanding[], options: Partial<MovesOptions> = {}) {
   return nextMoves({ topics, brokers, hasLeader: () => true, isSpreading: false, movingMax: 1_000, ...options });
 }
 
@@ -69,6 +65,32 @@ const brokersOf = (topics: Topics): BrokerId[][] =>
   );
 
 describe('nextMoves()', () => {
+  test('gives an internal topic three replicas once three brokers can take them', () => {
+    const topics = topicsOf({ internal: [[1], [1, 2]], orders: [[1]] });
+    const replicasWanted = ({ name }: TopicImage) => (name === 'internal' ? 3 : undefined);
+    const grown = (third: BrokerStanding['state']) =>
+      brokersOf(moved(topics, plan(topics, [standing(1), standing(2), standing(3, third)], { replicasWanted })));
+    expect(grown('busy')).toEqual(brokersOf(topics));
+    expect(grown('active').map((brokers) => brokers.toSorted())).toEqual([[1, 2, 3], [1, 2, 3], [1]]);
+  });
+
+  test('spreads replicas over all racks again when a rack is back', () => {
+    const brokers = [1, 2, 3, 4, 5, 6].map((id) => standing(id, 'active', `rack-${Math.ceil(id / 2)}`));
+    const topics = topicsOf({
+      // The load is even already.
+      orders: [
+        [1, 2, 3],
+        [4, 5, 6],
+      ],
+    });
+    expect(plan(topics, brokers).moves).toEqual([]);
+    const racks = brokersOf(settled(topics, brokers, true)).map((ids) => ids.map((id) => Math.ceil(id / 2)).sort());
+    expect(racks).toEqual([
+      [1, 2, 3],
+      [1, 2, 3],
+    ]);
+  });
+
   test('empties a broker that leaves, onto other racks first, and keeps leaders that stay', () => {
     const topics = topicsOf({
       orders: [

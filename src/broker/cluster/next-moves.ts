@@ -1,8 +1,10 @@
 /**
- * Which partitions should change their brokers next: those with a replica on a broker that shall hold none, then those that even out what brokers hold. Replicas stay on as many racks as they are on, and
- * only one replica of a partition moves to make brokers even. Pure: whoever leads the metadata comes to the same.
+ * Which partitions should change their brokers next, in this order: those on a broker that is leaving, internal ones
+ * that the cluster has outgrown, those that crowd a rack, and those that even out the brokers' load. The last kind
+ * moves one replica and keeps the number of racks. Pure, so every controller comes to the same result.
  */
 import type { BrokerId } from '../../std/brands.ts';
+import { betterRacks } from './better-racks.ts';
 import { isMoving } from './is-moving.ts';
 import type { PartitionPlacement, TopicImage } from './metadata-image.ts';
 import { loadOf, loadOfTopic, type PlacementLoad } from './placement.ts';
@@ -30,6 +32,8 @@ export interface MovesOptions {
   hasLeader(partition: PartitionPlacement): boolean;
   /** Also makes brokers even that may get more. */
   readonly isSpreading: boolean;
+  /** How many replicas a topic should grow to by itself; undefined for all but internal topics. */
+  replicasWanted?(topic: TopicImage): number | undefined;
   /** Partitions on their way at a time. */
   readonly movingMax: number;
 }
@@ -44,6 +48,7 @@ export interface NextMoves {
 
 /** Brokers count as even when they differ by no more than this share of the mean. */
 const UNEVEN_SHARE = 0.1;
+const GROWN_REPLICAS_MIN = 3;
 
 export function nextMoves(options: MovesOptions): NextMoves {
   return new Planner(options).plan();
@@ -82,7 +87,13 @@ class Planner {
     }
     this.#moving = moving.length;
     for (const [topic, partition] of [...resting, ...moving]) this.#evacuate(topic, partition);
-    if (this.#options.isSpreading && this.#stuck.length === 0 && this.#moves.length === 0) this.#spread(resting);
+    // One kind of move at a time, so that no partition gets two.
+    const isFree = (): boolean => this.#moves.length === 0;
+    if (isFree()) for (const [topic, partition] of resting) this.#grow(topic, partition);
+    if (this.#options.isSpreading && this.#stuck.length === 0) {
+      if (isFree()) for (const [topic, partition] of resting) this.#spreadOverRacks(topic, partition);
+      if (isFree()) this.#spread(resting);
+    }
     return { moves: this.#moves, moving: this.#moving, stuck: this.#stuck };
   }
 
@@ -104,6 +115,33 @@ class Planner {
     if (after.length < before.length) this.#stuck.push(partition);
     // One that is on its way to a broker that is lost has its turn already, and would never give it up.
     else if (!this.#isFull || isMoving(partition)) this.#move(topic, partition, this.#withLeader(after, before[0]!));
+  }
+
+  /** All at once or not at all: with two replicas, either broker's restart would stop the partition. */
+  #grow(topic: TopicImage, partition: PartitionPlacement): void {
+    const wanted = this.#options.replicasWanted?.(topic) ?? 0;
+    if (wanted < GROWN_REPLICAS_MIN || partition.replicas.length >= wanted || this.#isFull) return;
+    const after = partition.replicas.map(({ brokerId }) => brokerId);
+    while (after.length < wanted) {
+      const next = this.#best(after, this.#loadOf(topic), partition);
+      if (next === undefined) return;
+      after.push(next);
+    }
+    this.#move(topic, partition, after);
+  }
+
+  #spreadOverRacks(topic: TopicImage, partition: PartitionPlacement): void {
+    const better = this.#isFull ? undefined : betterRacks(partition, this.#active, this.#racks);
+    if (better === undefined) return;
+    const held = (id: BrokerId): number => this.#load.replicas.get(id) ?? 0;
+    const before = partition.replicas.map(({ brokerId }) => brokerId);
+    const from = least(better.from, (id) => [Number(id === before[0]), -held(id), id]);
+    const to = least(better.to, (id) => [held(id), id])!;
+    this.#move(
+      topic,
+      partition,
+      before.map((id) => (id === from ? to : id)),
+    );
   }
 
   /** Who takes a replica beside `others`: on another rack, still having one, with little of the topic or at all. */

@@ -10,7 +10,9 @@ import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import { BackgroundTask } from './background-task.ts';
+import { betterRacks } from './better-racks.ts';
 import type { ChangeClient } from './change-client.ts';
+import type { TopicImage } from './metadata-image.ts';
 import { desiredMembership, type MembershipFacts } from './metadata-membership.ts';
 import { MOVES_FEATURE_LEVEL, movesLevelRefusal } from './moves-level.ts';
 import { type BrokerStanding, type MovesOptions, nextMoves } from './next-moves.ts';
@@ -31,6 +33,7 @@ export interface ReplicaMoverOptions extends MembershipFacts {
   readonly log: Log;
   /** auto.rebalance.enable */
   readonly rebalances: boolean;
+  readonly replicasWanted: NonNullable<MovesOptions['replicasWanted']>;
   fail(error: unknown): void;
 }
 
@@ -38,7 +41,7 @@ export class ReplicaMover {
   readonly task: BackgroundTask;
   readonly #options: ReplicaMoverOptions;
   #active: ReadonlySet<BrokerId> = new Set();
-  /** Brokers that arrived with less than half of their share. Every broker keeps track, since any may lead next. */
+  /** Brokers that arrived with less than half of their share, or on a rack that partitions lack. Every broker keeps track, since any may lead next. */
   readonly #newcomers = new Set<BrokerId>();
   #isAskedToSpread = false;
 
@@ -89,7 +92,11 @@ export class ReplicaMover {
     const situation = this.#situation();
     this.#noteNewcomers(situation.brokers);
     const isEvacuating = this.#isLeader && situation.brokers.some(({ state }) => state === 'leaving');
-    if (!situation.isSpreading && !isEvacuating) return;
+    const isOutgrown = (topic: TopicImage): boolean =>
+      topic.isInternal &&
+      topic.partitions.some(({ replicas }) => replicas.length < (this.#options.replicasWanted(topic) ?? 0));
+    const isGrowing = this.#isLeader && [...situation.topics.values()].some(isOutgrown);
+    if (!situation.isSpreading && !isEvacuating && !isGrowing) return;
     const { moves, moving } = nextMoves(situation);
     if (situation.isSpreading && moves.length === 0 && moving === 0) {
       this.#isAskedToSpread = false;
@@ -107,6 +114,7 @@ export class ReplicaMover {
       brokers: standings.all(),
       hasLeader: ({ groupId }) => groups.leaderOf(groupId) !== undefined,
       isSpreading: this.#isAskedToSpread || [...this.#newcomers].some((id) => standings.settledMs(id) >= SETTLED_MS),
+      replicasWanted: this.#options.replicasWanted,
       movingMax: MOVING_MAX,
     };
   }
@@ -119,7 +127,11 @@ export class ReplicaMover {
     if (!this.#options.rebalances || arrived.length === 0) return;
     const { replicas } = loadOf(this.#options.stateMachine.image);
     const mean = active.reduce((sum, id) => sum + (replicas.get(id) ?? 0), 0) / active.length;
-    for (const id of arrived) if ((replicas.get(id) ?? 0) < mean / 2) this.#newcomers.add(id);
+    const racks = new Map(brokers.map((broker) => [broker.brokerId, broker.rack]));
+    const placements = [...this.#options.stateMachine.image.topics.values()].flatMap(({ partitions }) => partitions);
+    const relievesRack = (id: BrokerId): boolean =>
+      racks.get(id) !== null && placements.some((each) => betterRacks(each, [id], racks) !== undefined);
+    for (const id of arrived) if ((replicas.get(id) ?? 0) < mean / 2 || relievesRack(id)) this.#newcomers.add(id);
   }
 }
 

@@ -11,6 +11,6 @@ export const PLACEMENT_PROPERTIES = {
   'auto.rebalance.enable': boolean({
     default: true,
     documentation:
-      'A broker that has been there for a minute and holds less than half of its share gets it from the others. If false, `flotilla rebalance` does that.',
+      'A broker that has been there for a minute and holds less than half of its share, or is on a rack that partitions lack, gets replicas from the others. If false, `flotilla rebalance` does that.',
   }),
 };

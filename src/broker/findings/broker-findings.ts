@@ -1,6 +1,7 @@
 /** What is wrong with this broker's machine, or with how it is set up. */
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { counted, type Finding } from './finding.ts';
+import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<
   MetricSources,
@@ -26,7 +27,6 @@ export function* brokerFindings(sources: Sources): Generator<Finding> {
 function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Finding> {
   const { freeBytes, totalBytes, refusesProduce } = disk();
   const free = `${megabytes(freeBytes)} of ${megabytes(totalBytes)} are free`;
-  const remedy = `Keep less (flotilla topics alter ${largestTopic(cluster) ?? 'TOPIC'} retention.bytes=BYTES), move partitions away (flotilla drain ${cluster.brokerId}), or give it a larger disk`;
   if (refusesProduce) {
     yield {
       code: 'disk-full',
@@ -34,7 +34,7 @@ function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Fi
       problem: `The disk of ${broker.toLowerCase()} is full`,
       cause: `${free}, less than disk.free.min.bytes`,
       consequence: 'It leads nothing that others can lead. When a second disk is full, producers are refused',
-      remedy,
+      remedy: waysToSpace(cluster),
     };
   } else if (totalBytes > 0 && freeBytes < DISK_SHARE_MIN * totalBytes) {
     yield {
@@ -43,17 +43,29 @@ function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Fi
       problem: `The disk of ${broker.toLowerCase()} is nearly full`,
       cause: free,
       consequence: 'When it is full, this broker stops leading partitions',
-      remedy,
+      remedy: waysToSpace(cluster),
     };
   }
 }
 
-function largestTopic(cluster: Sources['cluster']): string | undefined {
+/** Only ways that work here: retention does nothing to a compacted topic, and a move needs a broker without the partition. */
+function waysToSpace(cluster: Sources['cluster']): string {
+  const { image, brokerId } = cluster;
+  const own = [...cluster.partitions()].filter(({ topic }) => image.topics.get(topic)?.isInternal === false);
   const sizes = new Map<string, number>();
-  for (const { topic, sizeBytes } of cluster.partitions()) {
-    if (cluster.image.topics.get(topic)?.isInternal === false) sizes.set(topic, (sizes.get(topic) ?? 0) + sizeBytes);
+  for (const { topic, sizeBytes, hasRetention } of own) {
+    if (hasRetention !== false) sizes.set(topic, (sizes.get(topic) ?? 0) + sizeBytes);
   }
-  return [...sizes].sort(([, some], [, other]) => other - some)[0]?.[0];
+  const [largest] = [...sizes].sort(([, some], [, other]) => other - some)[0] ?? [];
+  const others = cluster.liveBrokers().filter((id) => id !== brokerId && !image.drained.has(id)).length;
+  const canMove = partitionsOn(image, brokerId, ({ replicas }) => replicas.length <= others).length > 0;
+  const ways = [
+    'Give it a larger disk',
+    largest !== undefined && `keep less (flotilla topics alter ${largest} retention.bytes=BYTES)`,
+    canMove ? `move partitions away (flotilla drain ${brokerId})` : 'add a broker',
+    'or delete a topic',
+  ];
+  return ways.filter(Boolean).join(', ');
 }
 
 function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Generator<Finding> {

@@ -95,7 +95,8 @@ describe('findProblems()', () => {
     const problem = findProblems(sources).find(({ code }) => code === 'no-leader');
     expect(problem).toMatchObject({
       severity: 'critical',
-      remedy: 'Start brokers 2, 3, which do not run or cannot be reached',
+      remedy:
+        'Start brokers 2, 3, which do not run or cannot be reached. If their data is lost for good: flotilla recover --lost 2,3',
     });
     expect(problem!.problem).toBe('2 partitions without a leader: orders-0, orders-1');
   });

@@ -1,5 +1,6 @@
 /** What keeps partitions and votes from being where they should be. */
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { betterRacks } from '../cluster/better-racks.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { counted, type Finding, named } from './finding.ts';
@@ -15,6 +16,42 @@ export function* placementFindings(sources: Sources): Generator<Finding> {
     if (image.drained.has(id)) yield* stuckDrain(sources, id);
   }
   yield* singleVoter(sources);
+  yield* unfitCopies(sources);
+  yield* crowdedRacks(sources);
+}
+
+function* unfitCopies({ cluster }: Sources): Generator<Finding> {
+  const unfit = [...cluster.partitions()].filter(({ unfitCopyBytes }) => unfitCopyBytes !== undefined);
+  const [first] = unfit;
+  if (first === undefined) return;
+  yield {
+    code: 'replica-lacks-space',
+    severity: 'warning',
+    problem: `Broker ${cluster.brokerId} has no room for ${named(unfit.map(({ topic, partition }) => `${topic}-${partition}`))}`,
+    cause: `The copy of ${first.topic}-${first.partition} reached disk.free.min.bytes after ${Math.ceil(first.unfitCopyBytes! / 2 ** 20)} MB and was discarded`,
+    consequence: 'These replicas are not filled, and reassignments to this broker do not end',
+    remedy: `Give it a larger disk, or choose other brokers: flotilla partitions move ${first.topic} ${first.partition} --to BROKER,...`,
+  };
+}
+
+function* crowdedRacks({ cluster: { image, brokerId, controllerId }, groups }: Sources): Generator<Finding> {
+  const racks = new Map([...image.brokers.values()].map((broker) => [broker.brokerId, broker.rack]));
+  if (controllerId !== brokerId || [...racks.values()].every((rack) => rack === null)) return;
+  const active = [...racks.keys()].filter((id) => groups.isBrokerLive(id) && !image.drained.has(id));
+  const names = [...image.topics.values()].flatMap(({ name, partitions }) =>
+    partitions
+      .filter((each) => !isMoving(each) && betterRacks(each, active, racks) !== undefined)
+      .map(({ partition }) => `${name}-${partition}`),
+  );
+  if (names.length === 0) return;
+  yield {
+    code: 'racks-uneven',
+    severity: 'warning',
+    problem: `${counted(names.length, 'partition')} could be spread over more racks: ${named(names.sort())}`,
+    cause: 'Their replicas were placed while a rack was offline, or by hand',
+    consequence: 'The loss of one rack takes more of their replicas than it has to, and can stop them',
+    remedy: 'flotilla rebalance',
+  };
 }
 
 function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {

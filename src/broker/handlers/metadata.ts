@@ -14,7 +14,7 @@ import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type MetadataRequest, type MetadataResponse, metadataApi } from '../../kafka-protocol/messages/metadata.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { MetadataImage, PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import { topicNameProblem } from '../cluster/topic-name.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { CLUSTER, TOPIC } from '../security/rights.ts';
@@ -194,16 +194,28 @@ function topicDescriber(
   });
 }
 
+/** For a partition without a leader. A broker whose data directory was lost has none of its records. */
+function presumedInSync(
+  { retiredStores }: MetadataImage,
+  { replicas, removing }: PartitionPlacement,
+  live: ReadonlySet<number>,
+): number[] {
+  const lost = [...replicas, ...removing].filter(({ storeId }) => retiredStores.has(storeId));
+  const holders = replicas
+    .map(({ brokerId }) => brokerId)
+    .filter((id) => lost.every(({ brokerId }) => brokerId !== id));
+  return holders.some((id) => live.has(id)) ? holders.filter((id) => live.has(id)) : holders;
+}
+
 function describePartition(
-  { groups }: HandlerServices,
+  { groups, cluster }: HandlerServices,
   placement: PartitionPlacement,
   live: ReadonlySet<number>,
 ): PartitionResponse {
   const announcement = groups.leaderOf(placement.groupId);
   const leader = announcement !== undefined && live.has(announcement.leader) ? announcement : undefined;
   const replicaNodes = placement.replicas.map((replica) => replica.brokerId);
-  const liveReplicas = replicaNodes.filter((replica) => live.has(replica));
-  const isrNodes = leader?.inSync ?? (liveReplicas.length > 0 ? liveReplicas : replicaNodes);
+  const isrNodes = leader?.inSync ?? presumedInSync(cluster.image, placement, live);
   return {
     errorCode: leader === undefined ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE,
     partitionIndex: placement.partition,

@@ -7,11 +7,14 @@
 import { CatchUpDataError } from '../../raft/catch-up-data-error.ts';
 import type { CatchUpStream } from '../../raft/state-machine.ts';
 import { type CatchUpPiece, type CatchUpState, decodeCatchUpPiece } from './catch-up-codec.ts';
-import { IncomingBatches } from './log/incoming-batches.ts';
+import { IncomingBatches, NoRoomError } from './log/incoming-batches.ts';
 import type { LogSegment } from './log/log-segment.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import type { SegmentedLog } from './log/segmented-log.ts';
 import { decodePartitionState } from './partition-checkpoint.ts';
+
+/** Then a copy that did not fit is tried again, because compaction may have made it smaller. */
+const REFUSALS_MAX = 200;
 
 export interface ReceivedCatchUp {
   readonly state: CatchUpState;
@@ -28,8 +31,11 @@ export async function receiveCatchUp(
   const receiver = new Receiver(resources, log);
   try {
     for await (const piece of stream.pieces()) await receiver.take(decoded(() => decodeCatchUpPiece(piece)));
-    return await receiver.finish();
+    const received = await receiver.finish();
+    log.unfitCopy = undefined;
+    return received;
   } catch (error) {
+    if (error instanceof NoRoomError) receiver.noteUnfit();
     await receiver.discard();
     throw error;
   } finally {
@@ -44,6 +50,7 @@ class Receiver {
   #batches: IncomingBatches | undefined;
   /** The own log is history: the leader's begins behind its end. */
   #isReplacing = false;
+  #fromOffset = 0;
   #stateBytes = 0;
   readonly #statePieces: Uint8Array[] = [];
   #stateReceived = 0;
@@ -56,6 +63,8 @@ class Receiver {
   async take(piece: CatchUpPiece): Promise<void> {
     if (piece.kind === 'begin') {
       if (this.#batches !== undefined) throw new CatchUpDataError('A catch-up begins twice');
+      await this.#refuseUnfit(piece.fromOffset);
+      this.#fromOffset = piece.fromOffset;
       this.#isReplacing = piece.fromOffset > this.#log.endOffset;
       this.#batches = new IncomingBatches(this.#resources, this.#log, {
         fromOffset: piece.fromOffset,
@@ -92,6 +101,19 @@ class Receiver {
     for (const segment of segments.slice(0, -1)) segment.seal();
     for (const segment of batches.segments) segment.createdTimeMs = state.timeMs;
     return { state, segments };
+  }
+
+  noteUnfit(): void {
+    if (this.#batches === undefined) return;
+    this.#log.unfitCopy = { fromOffset: this.#fromOffset, sizeBytes: this.#log.incomingBytes, refusals: 0 };
+  }
+
+  /** Otherwise every attempt would fill the disk again, only to be thrown away. */
+  async #refuseUnfit(fromOffset: number): Promise<void> {
+    const { unfitCopy } = this.#log;
+    if (unfitCopy?.fromOffset !== fromOffset || ++unfitCopy.refusals > REFUSALS_MAX) return;
+    const { freeBytes } = await this.#resources.disk.space();
+    if (freeBytes < this.#resources.catchUpFreeBytesMin + unfitCopy.sizeBytes) throw new NoRoomError(freeBytes);
   }
 
   async discard(): Promise<void> {

@@ -138,6 +138,10 @@ export interface PartitionLog {
 
   /** Producers as they are remembered, by id. */
   describeProducers(): readonly ProducerDescription[];
+  /** False with `cleanup.policy=compact`. */
+  readonly hasRetention?: boolean;
+  /** Set while this replica cannot be filled for lack of disk space: the copy is larger than this. */
+  readonly unfitCopyBytes?: number | undefined;
 
   /** Records below are in the lake; undefined if none ever was. */
   readonly exportedOffset: number | undefined;

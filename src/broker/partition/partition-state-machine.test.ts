@@ -538,6 +538,13 @@ describe('catch-up', () => {
     follower.platter.capacityBytes = 5_000_000;
     await expect(catchUp(leader, follower)).rejects.toThrow('finds no room');
     expect([follower.platter.paths(), follower.failures]).toEqual([[], []]);
+    let writes = 0;
+    follower.platter.onOperation = ({ kind }) => {
+      if (kind === 'write') writes++;
+      return undefined;
+    };
+    await expect(catchUp(leader, follower)).rejects.toThrow('finds no room');
+    expect(writes, 'writes of an attempt that cannot fit').toBe(0);
     follower.platter.capacityBytes = 20_000_000;
     await catchUp(leader, follower);
     expectSameBatches(await follower.readAll(), await leader.readAll());

@@ -274,6 +274,14 @@ export class Partition implements PartitionLog {
     return Math.max(this.#askedInSync(), this.#majority());
   }
 
+  get hasRetention(): boolean {
+    return this.#settings().cleanupPolicy !== 'compact';
+  }
+
+  get unfitCopyBytes(): number | undefined {
+    return this.#machine.log.unfitCopy?.sizeBytes;
+  }
+
   get segmentCount(): number {
     return this.#machine.log.segments.length;
   }

@@ -27,6 +27,12 @@ export interface IncomingBatchesOptions {
   knownTo?(): number;
 }
 
+export class NoRoomError extends CatchUpDataError {
+  constructor(freeBytes: number) {
+    super(`A catch-up finds no room: ${freeBytes} bytes are free`);
+  }
+}
+
 export class IncomingBatches {
   readonly segments: LogSegment[] = [];
   readonly #resources: PartitionResources;
@@ -147,7 +153,6 @@ export class IncomingBatches {
     const { disk, catchUpFreeBytesMin } = this.#resources;
     if (catchUpFreeBytesMin === 0) return;
     const { freeBytes } = await disk.space();
-    if (freeBytes < catchUpFreeBytesMin + this.#unwrittenBytes)
-      throw new CatchUpDataError(`A catch-up finds no room: ${freeBytes} bytes are free`);
+    if (freeBytes < catchUpFreeBytesMin + this.#unwrittenBytes) throw new NoRoomError(freeBytes);
   }
 }

@@ -80,6 +80,8 @@ export class SegmentedLog implements TailOwner {
   #isClosed = false;
   /** Of a catch-up that is under way: received, and not part of this log yet. */
   incomingBytes = 0;
+  /** The last catch-up found no room after `sizeBytes`. */
+  unfitCopy: { readonly fromOffset: number; readonly sizeBytes: number; refusals: number } | undefined;
   epochs = new EpochTable();
   /** Up to here batches that come from elsewhere may lack what compaction removed. */
   gapsTo = 0;
