@@ -96,6 +96,7 @@ const STALE_CREDENTIALS = [
 /** Each store has its own, with statuses that mean something else otherwise. */
 const FULL_CODES = ['QuotaExceeded', 'XMinioAdminBucketQuotaExceeded', 'XMinioStorageFull'];
 const TEXT_MAX = 300;
+const COMPLETED = /<\/CompleteMultipartUploadResult\s*>|<CompleteMultipartUploadResult[^>]*\/>/;
 /** Statuses of errors that come in the body of an answer with status 200. */
 const STATUS_OF_CODE: Record<string, number> = {
   PreconditionFailed: 412,
@@ -175,9 +176,7 @@ export class S3Client {
         },
         call.attempt === 1 ? request.memory : undefined,
       );
-      // The completion of a long upload begins its answer before it knows the end.
-      const isError = method === 'POST' && answer.status === 200 && textOf(textIn(answer), 'Error') !== undefined;
-      return isError ? { ...answer, status: STATUS_OF_CODE[readProblem(answer).code] ?? 500 } : answer;
+      return method === 'POST' && answer.status === 200 ? outcomeOfPost(request, answer) : answer;
     } catch (error) {
       if (error instanceof ObjectStoreError) throw error;
       return { status: 0, code: '', message: error instanceof Error ? error.message : String(error) };
@@ -234,6 +233,16 @@ export class S3Client {
     const kind = isDenied ? 'denied' : isTransient ? 'unavailable' : 'refused';
     return new S3Error(isFull(problem) ? 'unavailable' : kind, text, problem);
   }
+}
+
+/** S3 sends status 200, and then white space, before it knows whether it can complete an upload: only the body says how that ended. */
+function outcomeOfPost({ query }: S3Request, answer: HttpAnswer): HttpAnswer | Problem {
+  const text = Buffer.from(answer.body).toString();
+  if (textOf(text, 'Error') !== undefined) {
+    return { ...answer, status: STATUS_OF_CODE[textOf(text, 'Code') ?? ''] ?? 500 };
+  }
+  if (query?.uploadId === undefined || COMPLETED.test(text)) return answer;
+  return { status: 0, code: '', message: 'the answer ended without the result of the upload' };
 }
 
 function isFull({ status, code }: Pick<Problem, 'status' | 'code'>): boolean {

@@ -74,6 +74,18 @@ describe('S3ObjectStore', () => {
       expect(methods().replace('DELETE ', '')).toBe('POST PUT PUT PUT POST POST HEAD POST PUT PUT PUT POST');
     });
 
+    it.each(['<?xml version="1.0"?>\n   ', '<CompleteMultipartUploadResult><Key>lar', '<html>Welcome</html>'])(
+      'does not count a completion as done that ends with %j',
+      async (body) => {
+        const store = openStore(limits);
+        fail('POST', undefined, { status: 200, body });
+        expect(await store.create('large', large)).toBe('created');
+        expect(server.objects.get('large')?.content).toHaveLength(20);
+        fail('POST', undefined, ...Array<FakeS3Fault>(6).fill({ status: 200, body }));
+        await expect(store.create('never', large)).rejects.toEqual(failure('unavailable', /without the result/));
+      },
+    );
+
     it('removes the parts of an upload that failed', async () => {
       const store = openStore(limits);
       fail('PUT', undefined, { status: 403, code: 'AccessDenied' });
