@@ -50,6 +50,8 @@ export class FakeS3 {
   onRequest: (request: FakeS3Request) => FakeS3Fault | undefined = () => undefined;
   refusesChecksums = false;
   ignoresConditions = false;
+  /** A policy without s3:DeleteObject. */
+  forbidsDeletes = false;
   connections = 0;
   readonly #server: Server;
 
@@ -143,6 +145,7 @@ export class FakeS3 {
     if (!headers.authorization?.includes(`Credential=${FAKE_KEYS.accessKeyId}/`)) {
       return failure(403, 'InvalidAccessKeyId');
     }
+    if (this.forbidsDeletes && method === 'DELETE' && !query.has('uploadId')) return failure(403, 'AccessDenied');
     const hash = createHash('sha256').update(body).digest('hex');
     if (headers['x-amz-content-sha256'] !== hash) return failure(400, 'XAmzContentSHA256Mismatch');
     if (this.refusesChecksums && Object.keys(headers).some((name) => name.startsWith('x-amz-checksum'))) {

@@ -256,8 +256,23 @@ describe('probeObjectStore', () => {
     expect(server.objects.size).toBe(0);
   });
 
-  it('shows missing rights', async () => {
-    server.onRequest = ({ method }) => (method === 'DELETE' ? { status: 403, code: 'AccessDenied' } : undefined);
-    await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('denied', /^DELETE/));
+  it('refuses a web server that answers 200 to everything', async () => {
+    server.onRequest = () => ({ status: 200, body: '<html>Welcome</html>' });
+    await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('refused', /does not keep them/));
+  });
+
+  it.each(['PUT', 'HEAD', 'GET'])(
+    'shows that the right to %s is missing, also without the right to delete',
+    async (denied) => {
+      server.forbidsDeletes = true;
+      server.onRequest = ({ method }) => (method === denied ? { status: 403, code: 'AccessDenied' } : undefined);
+      await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('denied', new RegExp(`^${denied}`)));
+    },
+  );
+
+  it('passes without the right to delete', async () => {
+    server.forbidsDeletes = true;
+    await probeObjectStore(openStore(), options);
+    expect(server.objects.size).toBe(1);
   });
 });
