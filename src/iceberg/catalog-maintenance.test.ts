@@ -77,7 +77,7 @@ class Lake {
 
   async file(rows: readonly number[], day = 0): Promise<DataFile> {
     const path = `${this.table.location}/data/${rows.join('-')}.parquet`;
-    await this.table.files.create(path, [new Uint8Array(8)]);
+    await this.table.files.create(path, [new Uint8Array(1000 * rows.length)]);
     const recordCount = rows.length;
     return {
       path,

@@ -67,7 +67,7 @@ function through(cable: { isCut: boolean }, store: ObjectStore): ObjectStore {
 function file(name: string): DataFile {
   const key = `lake/kafka/events/data/${name}.parquet`;
   const path = `${bucket.location}/${key}`;
-  bucket.change(key, new Uint8Array(1));
+  bucket.change(key, new Uint8Array(500));
   const bound = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
   const column = { sizeBytes: 80, valueCount: 10, nullCount: 0, lowerBound: bound, upperBound: bound };
   return {
@@ -130,6 +130,12 @@ describe('openExportTable()', () => {
       uuids.add((await load()).metadata['table-uuid']);
     }
     expect(uuids.size).toBe(1);
+  });
+
+  it('does not commit a file that the store did not keep as it was written', async () => {
+    const table = await open();
+    await expect(append(table, 10, [{ ...file('cut'), sizeBytes: 900 }])).rejects.toThrow('500 bytes, but 900 were');
+    expect((await open()).watermark).toBeUndefined();
   });
 
   it('says why a table of somebody else can not take the records', async () => {

@@ -208,7 +208,7 @@ export class CatalogTable implements ExportTable {
     await this.#checkFitness(attempts);
     if (attempted.ids.size === 0) {
       // who removes orphaned files also takes those that waited for days because the catalog was away
-      const missing = await this.#table.files.findMissing(files.map(({ path }) => path));
+      const missing = await this.#table.files.findMissing(files);
       if (missing !== undefined) return 'overtaken';
     }
 

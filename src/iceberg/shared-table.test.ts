@@ -116,8 +116,8 @@ class SharedTable {
 
   async #upload(table: CatalogTable, rows: readonly number[]): Promise<DataFile> {
     const path = `${table.location}/data/${rows.join('-')}_${this.#random.uint32()}.parquet`;
-    await this.#insist(() => table.files.create(path, [new Uint8Array(1)]));
     const recordCount = rows.length;
+    await this.#insist(() => table.files.create(path, [new Uint8Array(100 * recordCount)]));
     return { path, sizeBytes: 100 * recordCount, recordCount, partition: [], columns: new Map(), splitOffsets: [4] };
   }
 

@@ -1,5 +1,6 @@
 /** Files by their full addresses, as a table's metadata names them, in the object store that holds the table. */
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
+import type { DataFile } from './data-file.ts';
 import { TableError, type TableErrorKind } from './export-table.ts';
 
 const KINDS: Readonly<Record<ObjectStoreError['kind'], TableErrorKind>> = {
@@ -35,13 +36,17 @@ export class TableFiles {
     return callStore(() => this.#store.sizeOf(key));
   }
 
-  /** The first of `addresses` where there is no file. */
-  async findMissing(addresses: readonly string[]): Promise<string | undefined> {
-    for (let i = 0; i < addresses.length; i += LOOKS_AT_ONCE) {
-      const some = addresses.slice(i, i + LOOKS_AT_ONCE);
-      const sizes = await callStore(() => Promise.all(some.map((address) => this.#store.sizeOf(this.#keyOf(address)))));
-      const missing = sizes.indexOf(undefined);
-      if (missing >= 0) return some[missing];
+  /** The path of the first file that is not there. Rejects if one has another size than was written. */
+  async findMissing(files: readonly Pick<DataFile, 'path' | 'sizeBytes'>[]): Promise<string | undefined> {
+    for (let i = 0; i < files.length; i += LOOKS_AT_ONCE) {
+      const some = files.slice(i, i + LOOKS_AT_ONCE);
+      const sizes = await Promise.all(some.map(({ path }) => this.sizeOf(path)));
+      for (const [at, { path, sizeBytes }] of some.entries()) {
+        if (sizes[at] === undefined) return path;
+        if (sizes[at] === sizeBytes) continue;
+        const problem = `${path} has ${sizes[at]} bytes, but ${sizeBytes} were written. Is s3.endpoint an S3 server?`;
+        throw new TableError('unsupported', problem);
+      }
     }
     return undefined;
   }

@@ -950,6 +950,15 @@ export const CANARIES: readonly Canary[] = [
     replace: 'lastLsn === 0 || lastLsn >= this.#flushedLsn',
   },
   {
+    name: 'upload-not-confirmed',
+    bug: 'Segments of a tiered topic are deleted because the store answered their upload with success, although it has no object',
+    harness: 'story',
+    story: 'swallowedUploads',
+    file: 'src/broker/partition/tier/tier-uploads.ts',
+    find: 'await this.#confirm(key, records.sizeBytes);',
+    replace: '',
+  },
+  {
     name: 'cut-extent-dropped',
     bug: 'An object in which the log begins now is removed with those before it, and so are the records behind the log start',
     harness: 'story',

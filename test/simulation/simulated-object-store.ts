@@ -70,6 +70,8 @@ export class SimulatedBucket {
   calls = 0;
   /** Called for each call before it takes effect. */
   onCall: (operation: Operation, key: string) => void = () => undefined;
+  /** Whether the creation of a key is answered with success although nothing is stored. */
+  swallows: (key: string) => boolean = () => false;
   /** Called for each object that is there, or another one, from now on. */
   onStored: (key: string, content: Uint8Array) => void = () => undefined;
   readonly #time: SimulatedTime;
@@ -223,7 +225,7 @@ class SimulatedObjectStore implements ObjectStore {
     const content = new Uint8Array(Buffer.concat(pieces));
     const written = this.#bucket.run(this.#machine, { operation, key, content }, (objects) => {
       if (operation === 'create' && objects.has(key)) return 'exists';
-      this.#bucket.store(key, content);
+      if (!this.#bucket.swallows(key)) this.#bucket.store(key, content);
       return 'created';
     });
     return written.finally(() => {

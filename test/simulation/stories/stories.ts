@@ -37,6 +37,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { supersededRows } from './superseded-rows.ts';
+import { swallowedUploads } from './swallowed-uploads.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
@@ -80,6 +81,7 @@ export const STORIES = {
   slowEndings,
   staleCoordinator,
   supersededRows,
+  swallowedUploads,
   takenOver,
   transactionSteps,
   trimmedTieredTopic,

@@ -12,7 +12,10 @@ export const ANSWER_MS = 10_000;
 export const RECORDS = 100;
 const RECORD_BYTES = 2_000;
 
-export async function writeTieredTopic(seed: number): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
+export async function writeTieredTopic(
+  seed: number,
+  prepare: (backup: SimulatedBackup) => void = () => undefined,
+): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
   const time = new SimulatedTime();
   const backup = new SimulatedBackup(time, {
     seed,
@@ -27,6 +30,7 @@ export async function writeTieredTopic(seed: number): Promise<{ cluster: StoryCl
     faultEveryMs: undefined,
     excludedTopic: undefined,
   });
+  prepare(backup);
   const cluster = new StoryCluster(seed, [1, 1, 1], {}, { time, backup });
   const { random } = cluster;
   await cluster.form();

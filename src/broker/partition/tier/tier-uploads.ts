@@ -2,7 +2,7 @@
  * Copies records of the partitions that this broker leads into the bucket: closed segments, and of those that are written to as much as fills an object. So the backup needs copies of its own of the
  * newest records alone, however large segments are. One object after the other of each partition, several partitions at a time.
  *
- * First the object, then the command that makes the partition count on it. Whatever breaks in between leaves an object that nobody needs, and never a gap: what the partition does not name is copied
+ * First the object, then a look at it, then the command that makes the partition count on it. Whatever breaks in between leaves an object that nobody needs, and never a gap: what the partition does not name is copied
  * again, by whoever leads it then.
  */
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
@@ -10,11 +10,12 @@ import { toHex } from '../../../std/hex.ts';
 import type { Log } from '../../../std/log.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
+import { probeObjectStore } from '../../../std/probe-object-store.ts';
 import type { BucketProblems } from './bucket-problems.ts';
 import { readExtent } from './read-extent.ts';
 import type { TierRules } from './tier-rules.ts';
 import type { TierablePartition } from './tierable-partition.ts';
-import { type TieredExtent, tieredKey } from './tiered-extent.ts';
+import { tieredKey } from './tiered-extent.ts';
 
 export interface TierUploadsOptions {
   readonly store: ObjectStore;
@@ -41,9 +42,10 @@ const FAILED_MAX = 10_000;
 
 /** Its object may be there, now or soon, and nobody needs it. */
 interface FailedUpload {
-  readonly partition: TierablePartition;
-  readonly extent: TieredExtent;
+  readonly key: string;
   readonly atMs: number;
+  /** The partition may have come to count on it after all. */
+  isNamed(): boolean;
 }
 
 export class TierUploads {
@@ -53,6 +55,7 @@ export class TierUploads {
   #failed: FailedUpload[] = [];
   /** Of {@link #findsEarlier}. */
   readonly #findings = new WeakMap<TierablePartition, { readonly term: number; readonly isThere: boolean }>();
+  #probe: Promise<void> | undefined;
   #usedBytes = 0;
   #pauseMs = 0;
   #isPaused = false;
@@ -85,14 +88,12 @@ export class TierUploads {
 
   /** Keys of what failed uploads left; each is given once. */
   takeRemains(): string[] {
-    const { environment, rules, prefix } = this.#options;
+    const { environment, rules } = this.#options;
     const untilMs = environment.clock.monotonicMs() - rules.failedUploadsMs;
     const isOver = ({ atMs }: FailedUpload): boolean => atMs <= untilMs;
     const remains = this.#failed.filter(isOver);
     if (remains.length > 0) this.#failed = this.#failed.filter((upload) => !isOver(upload));
-    return remains
-      .filter(({ partition, extent }) => partition.extents.every(({ nonce }) => nonce !== extent.nonce))
-      .map(({ partition, extent }) => prefix + tieredKey(partition, extent));
+    return remains.filter(({ isNamed }) => !isNamed()).map(({ key }) => key);
   }
 
   #look(): void {
@@ -134,6 +135,7 @@ export class TierUploads {
     const { ledTerm: term } = partition;
     const untiered = partition.untiered(rules.objectBytes);
     if (term === undefined || untiered === undefined) return false;
+    await this.#probeStore();
     if (!(await this.#findsEarlier(partition, term))) return false;
     const records = await readExtent(partition, untiered, rules);
     if (records === undefined) return partition.untiered(rules.objectBytes)?.from !== untiered.from;
@@ -141,19 +143,41 @@ export class TierUploads {
     if (partition.ledTerm !== term) return false;
     const extent = { ...records.extent, term, nonce: toHex(environment.random.bytes(NONCE_BYTES)) };
     const key = prefix + tieredKey(partition, extent);
+    const isNamed = (): boolean => partition.extents.some(({ nonce }) => nonce === extent.nonce);
     try {
       // A name that nobody else has: if it exists, an attempt without an answer made it. The store repeats what is worth it.
       await store.create(key, records.content);
+      await this.#confirm(key, records.sizeBytes);
     } catch (error) {
-      this.#leave(partition, extent);
+      this.#leave(key, isNamed);
       throw error;
     }
     this.#pauseMs = 0;
     problems.wentWell('copy');
     // Where that is not known, the object may be needed: whoever leads in another term sees it.
     const isNeeded = await partition.addExtent(extent);
-    if (!isNeeded) this.#leave(partition, extent);
+    if (!isNeeded) this.#leave(key, isNamed);
     return isNeeded;
+  }
+
+  /** Passes once; after a failure the next copy probes again. */
+  #probeStore(): Promise<void> {
+    const { store, prefix, environment } = this.#options;
+    const onLeft = (key: string): void => this.#leave(key, () => false);
+    this.#probe ??= probeObjectStore(store, { prefix, random: environment.random, onLeft }).catch((error: unknown) => {
+      this.#probe = undefined;
+      throw error;
+    });
+    return this.#probe;
+  }
+
+  /** The object may become the only copy of its records, so the store's answer to the upload is not enough. */
+  async #confirm(key: string, sizeBytes: number): Promise<void> {
+    const { store } = this.#options;
+    const found = await store.sizeOf(key);
+    if (found === sizeBytes) return;
+    const has = found === undefined ? 'does not have it' : `has ${found} of its ${sizeBytes} bytes`;
+    throw new ObjectStoreError('refused', `The store accepted ${store.location}/${key}, but ${has}`);
   }
 
   /** Whether what leaders before uploaded is here, too. A broker whose properties name another place must not go on there: the log would be spread over both, and nobody could read all of it. */
@@ -174,9 +198,9 @@ export class TierUploads {
     return isThere;
   }
 
-  #leave(partition: TierablePartition, extent: TieredExtent): void {
+  #leave(key: string, isNamed: () => boolean): void {
     if (this.#failed.length >= FAILED_MAX) return;
-    this.#failed.push({ partition, extent, atMs: this.#options.environment.clock.monotonicMs() });
+    this.#failed.push({ key, isNamed, atMs: this.#options.environment.clock.monotonicMs() });
   }
 
   #copyFailed({ topic, partition }: TierablePartition, error: unknown): void {

@@ -198,6 +198,36 @@ describe('Tier', () => {
     for (const log of partitions) await fixture.expectWhole(log);
   });
 
+  it.each([
+    ['everything', () => true],
+    ['objects with records', (key: string) => key.includes(TIER)],
+  ])('does not count on a bucket that accepts %s without keeping it', async (_, swallows) => {
+    const fixture = new Fixture();
+    const { time, bucket, lines, tier } = fixture;
+    const log = fixture.partitions[0]!;
+    fixture.fill(log);
+    bucket.swallows = swallows;
+    fixture.start();
+    await time.runFor(300_000);
+    expect(log.extents).toEqual([]);
+    expect(lines).toEqual([expect.stringContaining('They stay on the disks of the brokers')]);
+    expect(tier.copyStalledMs).toBeGreaterThan(200_000);
+    bucket.swallows = () => false;
+    await time.runFor(120_000);
+    expect(log.untiered()).toBeUndefined();
+    await fixture.expectWhole(log);
+  });
+
+  it('copies nothing before the bucket has passed the probe', async () => {
+    const fixture = new Fixture();
+    const { time, bucket } = fixture;
+    fixture.fill(fixture.partitions[0]!);
+    bucket.swallows = (key) => key.includes('probe');
+    fixture.start();
+    await time.runFor(300_000);
+    expect(bucket.keys()).toEqual([]);
+  });
+
   it('says once of an object that it is missing or damaged, and counts the reads that suffer from it', async () => {
     const { tier, lines, time } = new Fixture();
     const gone = new PartitionDamageError('tier/a/0/1', 'the object is gone');
