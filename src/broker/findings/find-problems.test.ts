@@ -128,6 +128,10 @@ describe('findProblems()', () => {
     ['backup-old', { backup: { isTakenOver: false, recoveryPointAgeMs: () => 600_000 } as never }],
     ['bucket-full', { tier: { isBucketFull: true, copyStalledMs: 0 } as never }],
     ['bucket-away', { tier: { isBucketFull: false, copyStalledMs: 90_000 } as never }],
+    [
+      'export-failing',
+      { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } }] } as never },
+    ],
     ['tables-late', { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 3_600_000 } }] } as never }],
   ])('finds %s', (code, change) => {
     const problems = findProblems({ ...healthy().sources, ...change });

@@ -1,6 +1,6 @@
 /** What is wrong with everything that leaves the brokers: backup, tiered topics, tables. */
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { counted, type Finding } from './finding.ts';
+import { counted, type Finding, named } from './finding.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'backup' | 'tier' | 'lake'>;
 
@@ -43,7 +43,20 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
         : 'Look at remote.storage.url, the credentials (s3.*) and the store itself',
     };
   }
-  const late = [...(lake?.exports() ?? [])].filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);
+  const exports = [...(lake?.exports() ?? [])];
+  const failing = exports.filter(({ status }) => status.problem !== undefined);
+  if (failing.length > 0) {
+    const { table, status } = failing[0]!;
+    yield {
+      code: 'export-failing',
+      severity: 'warning',
+      problem: `The export to ${counted(failing.length, 'table')} fails: ${named(failing.map((each) => each.table))}`,
+      cause: `${table}: ${status.problem}`,
+      consequence: 'The tables get no new rows. Retention and compaction wait for the export, so disks fill up',
+      remedy: 'flotilla lake status gives the reason for each table. The export resumes by itself once that is fixed',
+    };
+  }
+  const late = exports.filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);
   if (late.length > 0) {
     yield {
       code: 'tables-late',

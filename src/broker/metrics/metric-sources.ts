@@ -91,6 +91,8 @@ export interface TableExport {
   /** NAMESPACE.TOPIC */
   readonly table: string;
   readonly status: {
+    /** Why the last attempt failed; undefined if it did not. */
+    readonly problem?: string | undefined;
     readonly lagMs: number;
     readonly lagRecords: number;
     readonly completeUntilMs: number | undefined;
