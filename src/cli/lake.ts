@@ -16,6 +16,8 @@ interface Verified {
   readonly rows: number;
   readonly rejects: number;
   readonly lost: number;
+  /** Older brokers do not send it. */
+  readonly empty?: number;
   readonly deleted: number;
   readonly earlier: number;
   readonly duplicates: number;
@@ -159,8 +161,8 @@ async function rewind(
 }
 
 const VERIFIED: readonly Column<Verified>[] = [
-  ...(['partition', 'first', 'next', 'rows', 'rejects', 'lost', 'deleted', 'earlier'] as const).map(
-    (name): Column<Verified> => ({ title: name.toUpperCase(), align: 'right', text: (row) => `${row[name]}` }),
+  ...(['partition', 'first', 'next', 'rows', 'rejects', 'lost', 'empty', 'deleted', 'earlier'] as const).map(
+    (name): Column<Verified> => ({ title: name.toUpperCase(), align: 'right', text: (row) => `${row[name] ?? '-'}` }),
   ),
   ...(['duplicates', 'missing'] as const).map(
     (name): Column<Verified> => ({

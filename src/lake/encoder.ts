@@ -15,6 +15,8 @@ export interface RecordSlice {
   readonly partition: number;
   readonly from: number;
   readonly to: number;
+  /** Compaction removed offsets between the batches. Without this, an offset that no batch covers is an error. */
+  readonly hasGaps?: boolean;
   /**
    * Whole record batches back to back, as the log has them, in pieces of any size; may begin before `from` and end behind `to`. They are
    * only read, so that the same task can be given again. Pieces on a `SharedArrayBuffer` are not copied on their way to another thread.
@@ -92,7 +94,7 @@ export interface PickedRows {
 export interface Encoder {
   /**
    * Rejects with a `TableError` of kind `unsupported` if records can not be written to such a table, and with another error if bytes of
-   * the log are damaged or offsets are missing. Each offset of the slices is in a file, a reject, `skipped`, or was rejected before; a
+   * the log are damaged or offsets are missing. Each offset of the slices is in a file, a reject, `skipped`, compacted, or was rejected before; a
    * batch that its producer wrote unreadably is one reject, at its first offset.
    */
   encode(task: EncodeTask): Promise<EncodeResult>;

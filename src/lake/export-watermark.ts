@@ -10,7 +10,7 @@
  *     replayed       a file of rejects whose records are in the table now, and files with those that still do not fit, as JSON: they are to
  *                    take its place
  *     lost-offsets   PARTITION:FROM-TO,… : offsets (TO is exclusive) that were deleted before they were exported, the last ranges
- *     offsets-without-rows PARTITION:COUNT,… : how many offsets below the next one have no row, because their transaction was aborted, or because they say how one ended
+ *     offsets-without-rows PARTITION:COUNT,… : how many offsets below the next one have no row, because they are transaction markers, aborted records, or were compacted before the export
  *     earlier-rows   PARTITION:FROM-TO,… : offsets whose rows are of topics that had the same name before, the last ranges
  *     earlier-rejects PARTITION:FROM-TO,… : offsets of which such a topic may have left a reject besides, the last ranges
  */

@@ -1,14 +1,15 @@
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type SimulatedMachineTime, SimulatedTime } from '../../test/simulation/simulated-clock.ts';
 import { SimulatedBucket } from '../../test/simulation/simulated-object-store.ts';
 import { OtherEngine } from '../../test/support/other-engine.ts';
 import { ownFiles } from '../../test/support/own-files.ts';
+import { filterBatch } from '../broker/partition/compaction/filter-batch.ts';
 import type { TableIdentifier } from '../iceberg/catalog.ts';
 import { CatalogMaintenance } from '../iceberg/catalog-maintenance.ts';
 import { openExportTable } from '../iceberg/catalog-table.ts';
 import { FolderCatalog } from '../iceberg/folder-catalog.ts';
 import { currentSchema } from '../iceberg/table-metadata.ts';
-import { writeBatchHeader } from '../kafka-protocol/record-batch.ts';
+import { RecordBatch, writeBatchHeader } from '../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../kafka-protocol/records.ts';
 import type { Row } from '../parquet/parquet-reader.ts';
 import { SILENT_LOG } from '../std/log.ts';
@@ -19,7 +20,7 @@ import { WATERMARK_PREFIX } from './export-watermark.ts';
 import { countTableRows, liveFiles } from './live-files.ts';
 import { TableExporter } from './table-exporter.ts';
 import { TaskGate } from './task-gate.ts';
-import type { PartitionPosition, RecordSource } from './topic-cursor.ts';
+import { type PartitionPosition, type RecordSource, TopicCursor } from './topic-cursor.ts';
 import type { ExportSettings, TableKind, TableOwnership } from './topic-tables.ts';
 
 const DAY_MS = 86_400_000;
@@ -60,11 +61,19 @@ class Topic implements RecordSource {
     const values = Array.from({ length: records }, (_, index) => this.valueAt(partition, log.end + index));
     const headers = [{ key: 'trace', value: Buffer.from(`${partition}`) }];
     const bytes = encodeRecordBatch(
-      values.map((value) => ({ timestamp: timestampMs, value: Buffer.from(value), headers })),
+      values.map((value) => ({ timestamp: timestampMs, key: Buffer.from('key'), value: Buffer.from(value), headers })),
     );
     new DataView(bytes.buffer, bytes.byteOffset).setBigInt64(0, BigInt(log.end));
     log.batches.push({ base: log.end, bytes });
     log.end += records;
+  }
+
+  /** As compaction does it. */
+  async remove(partition: number, offsets: readonly number[]): Promise<void> {
+    const log = this.partitions[partition]!;
+    const keeps = (_: Uint8Array, offset: number): boolean => !offsets.includes(offset);
+    const kept = await Promise.all(log.batches.map(({ bytes }) => filterBatch(bytes, 0, keeps, () => undefined)));
+    log.batches = log.batches.flatMap(({ base }, at) => (kept[at] === undefined ? [] : [{ base, bytes: kept[at] }]));
   }
 
   async exists(): Promise<boolean> {
@@ -90,7 +99,7 @@ class Topic implements RecordSource {
 
   async read(partition: number, from: number): Promise<Uint8Array | undefined> {
     const { start, batches } = this.partitions[partition]!;
-    const batch = from < start ? undefined : batches.findLast(({ base }) => base <= from);
+    const batch = from < start ? undefined : batches.find(({ bytes }) => RecordBatch.at(bytes, 0)!.lastOffset >= from);
     return batch?.bytes;
   }
 
@@ -305,9 +314,57 @@ describe('TableExporter', () => {
     }
     expect(await offsets()).toEqual([[0, 1, 3, 4, 7, 8], [], []]);
     const [verified] = await time.settle(exporter.verify());
-    expect(verified).toMatchObject({ next: 12, rows: 6, missing: 0, deleted: 0, duplicates: 0, gaps: [] });
+    expect(verified).toMatchObject({ next: 12, rows: 6, empty: 6, missing: 0, deleted: 0, duplicates: 0, gaps: [] });
     await time.runFor(2 * 3_600_000);
     expect(exporter.counters).toMatchObject({ duplicates: 0, missing: 0 });
+  });
+
+  it.each([0, 4, 5, 6])('exports what compaction has left of a topic that starts at offset %i', async (from) => {
+    for (const records of [2, 1, 6, 2, 1]) topic.write(0, records);
+    await topic.remove(0, [0, 2, 3, 5, 8, 9, 10]);
+    topic.partitions[0]!.start = from;
+    const exporter = start();
+    await time.runFor(2 * 3_600_000);
+    const left = [1, 4, 6, 7, 11].filter((offset) => offset >= from);
+    expect(await offsets()).toEqual([left, [], []]);
+    const [verified] = await time.settle(exporter.verify());
+    const empty = 12 - from - left.length;
+    expect(verified).toMatchObject({ rows: left.length, rejects: 0, empty, missing: 0, deleted: 0, duplicates: 0 });
+    expect(exporter.counters).toMatchObject({ cyclesFailed: 0, duplicates: 0, missing: 0 });
+  });
+
+  it('exports a topic again that was compacted since, and counts only what is there twice', async () => {
+    for (const records of [3, 1, 1]) topic.write(0, records);
+    const exporter = start();
+    await time.runFor(12_000);
+    await topic.remove(0, [1, 3]);
+    await time.settle(exporter.rewind('earliest', true));
+    await time.runFor(3_700_000);
+    expect(await offsets()).toEqual([[0, 0, 1, 2, 2, 3, 4, 4], [], []]);
+    expect(exporter.counters).toMatchObject({ duplicates: 3, missing: 0 });
+    expect((await time.settle(exporter.verify()))[0]).toMatchObject({ rows: 8, empty: 0, duplicates: 3, missing: 0 });
+  });
+
+  it('replays a compacted batch that an older version rejected as a whole', async () => {
+    topic.write(0, 5);
+    await topic.remove(0, [1, 2]);
+    const { bytes: value } = topic.partitions[0]!.batches[0]!;
+    const reject = { partition: 0, offset: 0, timestampMs: 0, reason: 'Unreadable', key: null, headers: null, value };
+    const { take } = TopicCursor.prototype;
+    vi.spyOn(TopicCursor.prototype, 'take').mockImplementation(function (this: TopicCursor, ...given) {
+      return take.apply(this, given).finally(() => this.withoutRows.clear());
+    });
+    vi.spyOn(InlineEncoder.prototype, 'encode').mockResolvedValue({
+      kind: 'files',
+      files: [],
+      rejects: [reject],
+      skipped: 0,
+    });
+    const exporter = start();
+    await time.runFor(12_000);
+    vi.restoreAllMocks();
+    expect(await time.settle(exporter.replay())).toEqual({ replayed: 3, rejects: 0 });
+    expect((await time.settle(exporter.verify()))[0]).toMatchObject({ rows: 3, rejects: 0, empty: 2, missing: 0 });
   });
 
   it('has each record once, whatever becomes of answers and exporters', async () => {
@@ -584,6 +641,7 @@ describe('TableExporter', () => {
       rows: 6,
       rejects: 0,
       lost: 3,
+      empty: 0,
       deleted: 0,
       earlier: 0,
       duplicates: 0,

@@ -1,11 +1,13 @@
 /** What operators do with an exported topic beside exporting it: compare it with its table, set it back, take in what was rejected. */
 import type { DataFile } from '../iceberg/data-file.ts';
+import { RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { assert } from '../std/assert.ts';
 import type { RecordSlice } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 import { encodeWatermark } from './export-watermark.ts';
 import { exportedRows, lengthOf } from './exported-rows.ts';
 import type { LiveFile } from './live-files.ts';
+import { offsetsWithoutRecords } from './offsets-without-records.ts';
 import { offsetsOf, planRewind, type Rewind, type RewindTarget } from './plan-rewind.ts';
 import { slicesOfRejects } from './replay-rejects.ts';
 import { TableAppender } from './table-appender.ts';
@@ -71,8 +73,9 @@ export class TableRepairs {
     const [records, rejects] = [await countRows('records'), await countRows('rejects')];
     const withoutRows = [...(watermark.withoutRows?.values() ?? [])].reduce((sum, count) => sum + count, 0);
     const excess = records.rows + rejects.rows + withoutRows - lengthOf(exportedRows(watermark));
-    // Somebody may have deleted what was there twice, or it is of an earlier topic: only the rows themselves tell.
-    const isClear = !records.hasDeletes && !rejects.hasDeletes && watermark.earlierRejects.length === 0;
+    // Only the rows themselves tell whether duplicates were deleted since, are of an earlier topic, or have offsets that a rewind found compacted.
+    const isClear =
+      !records.hasDeletes && !rejects.hasDeletes && watermark.earlierRejects.length === 0 && withoutRows === 0;
     if (excess > 0 && !isClear) return mismatchOf(await this.verify());
     return { duplicates: Math.max(0, excess), missing: Math.max(0, -excess - records.removed - rejects.removed) };
   }
@@ -152,18 +155,32 @@ export class TableRepairs {
     const next = {
       ...current,
       ...identity,
+      withoutRows: withCompacted(current.withoutRows, records),
       replayed: { file: path, records: replayed, rest: written.rejects.map(factsOf) },
     };
     const outcome = await appender.append({ files: written.files, watermark: encodeWatermark(next) });
     if (outcome === 'overtaken') throw overtaken();
     await tables.finishReplay(next.replayed);
-    return { replayed, rejects: records.length - replayed };
+    return { replayed, rejects: written.rejects.reduce((sum, { recordCount }) => sum + recordCount, 0) };
   }
 
   async #find(path: string): Promise<LiveFile | undefined> {
     for await (const file of this.#options.readFiles('rejects')) if (file.path === path) return file;
     return undefined;
   }
+}
+
+/** Older versions rejected a batch that compaction had thinned as a whole, without counting the offsets that it lacks. */
+function withCompacted(
+  withoutRows: ReadonlyMap<number, number> | undefined,
+  replayed: readonly RecordSlice[],
+): ReadonlyMap<number, number> {
+  const counts = new Map(withoutRows);
+  for (const { partition, from, batches } of replayed) {
+    const count = offsetsWithoutRecords(RecordBatch.at(batches[0]!, 0)!, from);
+    if (count > 0) counts.set(partition, (counts.get(partition) ?? 0) + count);
+  }
+  return counts;
 }
 
 function overtaken(): ExportError {

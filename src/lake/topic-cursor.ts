@@ -7,6 +7,7 @@ import { assert } from '../std/assert.ts';
 import type { OffsetRange, RecordSlice } from './encoder.ts';
 import type { ExportWatermark, NextOffset, PartitionRange } from './export-watermark.ts';
 import { lengthOf, without } from './exported-rows.ts';
+import { offsetsWithoutRecords } from './offsets-without-records.ts';
 
 export interface PartitionPosition {
   readonly partition: number;
@@ -27,7 +28,7 @@ export interface RecordSource {
   positions(): Promise<readonly PartitionPosition[]>;
   /** Of a restored cluster: from which offset on each partition has records that the lost one did not write. */
   ownSince(): Promise<ReadonlyMap<number, number>>;
-  /** Whole batches back to back, the first one holds `from`; undefined if nobody can tell them now. */
+  /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
   read(partition: number, from: number, maxBytes: number): Promise<Uint8Array | undefined>;
   /** Records below the offsets are in the lake. */
   noteExported(next: ReadonlyMap<number, number>): Promise<void>;
@@ -110,11 +111,12 @@ export class TopicCursor {
         const batches = await source.read(partition, from, Math.min(TURN_BYTES, leftBytes));
         // Away, or deleted meanwhile: the next positions tell.
         if (batches === undefined) continue;
-        const { next, withoutRows } = passed(batches, from);
+        const { next, withoutRows, hasGaps } = passed(batches, from);
         leftBytes -= batches.length;
         const slice = slices.get(partition);
         const pieces = slice === undefined ? [batches] : [...slice.batches, batches];
-        slices.set(partition, { partition, from: slice?.from ?? from, to: next.offset, batches: pieces });
+        const range = { from: slice?.from ?? from, to: next.offset, hasGaps: hasGaps || slice?.hasGaps === true };
+        slices.set(partition, { partition, ...range, batches: pieces });
         this.next.set(partition, next);
         if (withoutRows > 0) this.withoutRows.set(partition, (this.withoutRows.get(partition) ?? 0) + withoutRows);
         if (next.offset < endOffset) still.push(position);
@@ -129,16 +131,20 @@ export class TopicCursor {
   }
 }
 
-function passed(batches: Uint8Array, from: number): { next: NextOffset; withoutRows: number } {
+/** A gap is the work of compaction: the log refuses to read across any other. */
+function passed(batches: Uint8Array, from: number): { next: NextOffset; withoutRows: number; hasGaps: boolean } {
   let next: NextOffset | undefined;
   let withoutRows = 0;
+  let hasGaps = false;
   for (let at = 0; at < batches.length; ) {
     const batch = RecordBatch.at(batches, at);
     assert(batch !== undefined, 'A topic is read in whole batches');
-    if (batch.isControl) withoutRows += batch.lastOffset + 1 - Math.max(from, batch.baseOffset);
+    const expected = next?.offset ?? from;
+    hasGaps ||= batch.baseOffset > expected;
+    withoutRows += offsetsWithoutRecords(batch, expected);
     next = { offset: batch.lastOffset + 1, epoch: batch.leaderEpoch };
     at += batch.sizeBytes;
   }
   assert(next !== undefined && next.offset > from, `Reading a topic at offset ${from} gives that offset`);
-  return { next, withoutRows };
+  return { next, withoutRows, hasGaps };
 }

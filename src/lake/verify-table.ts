@@ -1,6 +1,6 @@
 /**
  * Compares a table with what was exported: every offset between the first one and the watermark is there once, in the table or among its
- * rejects, or is known to be lost, or somebody else deleted its row. Rows of earlier topics of the same name are there besides.
+ * rejects, or is known to be lost or to have no record, or somebody else deleted its row. Rows of earlier topics of the same name are there besides.
  */
 import type { OffsetRange } from './encoder.ts';
 import type { ExportWatermark, PartitionRange } from './export-watermark.ts';
@@ -17,6 +17,8 @@ export interface VerifiedPartition {
   readonly rows: number;
   readonly rejects: number;
   readonly lost: number;
+  /** Offsets that had no record to export: transaction markers, aborted records, and what compaction had removed. */
+  readonly empty: number;
   /** Records whose rows or rejects were deleted by other engines. */
   readonly deleted: number;
   /** Of the rows, rejects and deleted ones, those of topics that had the same name before. */
@@ -63,15 +65,19 @@ export async function verifyTable(
       const known = of(partition, all);
       const rejects = of(partition, watermark.earlierRejects).flatMap((range) => inFiles.surplusIn(range, known));
       const expected = [...known, ...rejects];
+      const withoutRows = watermark.withoutRows?.get(partition) ?? 0;
+      const seen = visible.compare(expected, GAPS_MAX);
       return {
         partition,
+        // After a rewind, the table may still have rows of offsets that are compacted by now.
+        empty: Math.min(withoutRows, seen.missing),
         earlier: lengthOf(of(partition, watermark.earlier)) + lengthOf(rejects),
-        visible: lessMissing(visible.compare(expected, GAPS_MAX), watermark.withoutRows?.get(partition)),
-        inFiles: lessMissing(inFiles.compare(expected, GAPS_MAX), watermark.withoutRows?.get(partition)),
+        visible: lessMissing(seen, withoutRows),
+        inFiles: lessMissing(inFiles.compare(expected, GAPS_MAX), withoutRows),
       };
     });
   const isExplained = compared.reduce((sum, { inFiles }) => sum + inFiles.missing, 0) <= removed;
-  return compared.map(({ partition, earlier, visible, inFiles }) => {
+  return compared.map(({ partition, empty, earlier, visible, inFiles }) => {
     const missing = isExplained ? 0 : inFiles.missing;
     return {
       partition,
@@ -80,6 +86,7 @@ export async function verifyTable(
       rows: inTable.get(partition) ?? 0,
       rejects: inRejects.get(partition) ?? 0,
       lost: lengthOf(of(partition, watermark.lost)),
+      empty,
       deleted: visible.missing - missing,
       earlier,
       duplicates: visible.duplicates,
@@ -91,7 +98,7 @@ export async function verifyTable(
 }
 
 /** Some offsets never had a row. Which ones, nobody knows, so none is named if there are no others. */
-function lessMissing(compared: Comparison, withoutRows = 0): Comparison {
+function lessMissing(compared: Comparison, withoutRows: number): Comparison {
   const missing = Math.max(0, compared.missing - withoutRows);
   return { ...compared, missing, gaps: missing === 0 ? [] : compared.gaps };
 }

@@ -783,9 +783,9 @@ export const CANARIES: readonly Canary[] = [
     bug: 'What a follower has counts as all that there is up to the end that the leader named: the rest is missing',
     harness: 'lake',
     file: 'src/lake/topic-cursor.ts',
-    find: 'const { next, withoutRows } = passed(batches, from);',
+    find: 'const { next, withoutRows, hasGaps } = passed(batches, from);',
     replace:
-      'const { next: read, withoutRows } = passed(batches, from);\n        const next = { ...read, offset: endOffset };',
+      'const { next: read, withoutRows, hasGaps } = passed(batches, from);\n        const next = { ...read, offset: endOffset };',
   },
   {
     name: 'recreated-topic-goes-on',

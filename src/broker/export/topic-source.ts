@@ -1,6 +1,6 @@
 /**
  * A topic as its exporter reads it, wherever its partitions are: a replica on this broker is read as it is, what it does not
- * have comes from the leader. Only what is applied is read, up to the first open transaction; in the place of what was aborted are control batches, so that no offset is missing.
+ * have comes from the leader. Only what is applied is read, up to the first open transaction; in the place of what was aborted are control batches, so that only compaction leaves gaps.
  *
  * Questions between brokers, each with a version (int8, 0):
  *
@@ -84,7 +84,7 @@ export class TopicSource {
     );
   }
 
-  /** Whole batches back to back, the first one holds `from`; undefined if nobody can tell them now. */
+  /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
   async read(partition: number, from: number, maxBytes: number): Promise<Uint8Array | undefined> {
     const { cluster, groups, topic, topicId } = this.#options;
     const local = cluster.partition(topic, partition);

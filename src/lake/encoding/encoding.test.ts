@@ -187,6 +187,15 @@ describe('raw tables', () => {
     expect(keys.join()).toBe(headers.map(({ key }) => key).join());
   });
 
+  it('are written across gaps that compaction left, wherever a slice is cut', async () => {
+    const batches = [2, 8].map((baseOffset) => encodeRecordBatch(records(2), { baseOffset }));
+    for (let cut = 1; cut < 10; cut++) {
+      const halves = [slice(0, cut, ...batches), slice(cut, 10, ...batches)];
+      const { files } = await encode(halves.map((half) => ({ ...half, hasGaps: true })));
+      expect(files.flatMap(rowsOf).map(({ offset }) => Number(offset))).toEqual([2, 3, 8, 9]);
+    }
+  });
+
   it('are not written from damaged or missing bytes', async () => {
     const [first, second] = [encodeRecordBatch(records(3)), encodeRecordBatch(records(3), { baseOffset: 3 })];
     const damaged = Uint8Array.from(second);

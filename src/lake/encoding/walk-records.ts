@@ -2,7 +2,7 @@
  * Goes through the records of a task, ordered by partition and offset, without an object per record.
  *
  * Every offset of the slices is accounted for: it is a record that is visited, one that was rejected before, one of a control batch,
- * or part of a batch that nobody can read. Bytes that are damaged or missing are an error, so that they are read again
+ * one that compaction removed, or part of a batch that nobody can read. Bytes that are damaged or missing are an error, so that they are read again
  * instead of being left out.
  */
 import { canDecompress, decompress } from '../../kafka-protocol/compression.ts';
@@ -54,7 +54,11 @@ function walkSlice(slice: RecordSlice, rejected: readonly OffsetRange[], visitor
     if (next >= to) break;
     const end = batch.lastOffset + 1;
     if (end <= next) continue;
-    if (batch.baseOffset > next) throw new Error(`Offset ${next} of partition ${partition} is missing in its slice`);
+    if (batch.baseOffset > next) {
+      if (!slice.hasGaps) throw new Error(`Offset ${next} of partition ${partition} is missing in its slice`);
+      next = batch.baseOffset;
+      if (next >= to) break;
+    }
     if (!batch.isCrcValid()) {
       throw new Error(`The record batch at offset ${batch.baseOffset} of partition ${partition} is damaged`);
     }
@@ -125,12 +129,15 @@ export function rejectOf(
 /** Compressed batches are stored as they came. They are read to their end before the first record counts, so that a batch is taken whole or not at all. */
 function checkRecords(batch: RecordBatch, records: Uint8Array): void {
   const cursor = new RecordCursor(records, batch.recordCount);
+  // Compaction leaves deltas out. Where it has not, these checks allow only 0, 1, 2, …
+  let previous = -1;
   while (cursor.next()) {
-    if (cursor.offsetDelta !== cursor.index) {
+    if (cursor.offsetDelta <= previous || cursor.offsetDelta > batch.lastOffsetDelta) {
       throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
     }
+    previous = cursor.offsetDelta;
   }
-  if (batch.lastOffsetDelta !== batch.recordCount - 1) {
+  if (batch.lastOffsetDelta !== previous) {
     throw new ProtocolError(`${batch.recordCount} records with last offset delta ${batch.lastOffsetDelta}`);
   }
 }
