@@ -74,6 +74,18 @@ describe('S3ObjectStore', () => {
       expect(methods().replace('DELETE ', '')).toBe('POST PUT PUT PUT POST POST HEAD POST PUT PUT PUT POST');
     });
 
+    it.each(['<?xml version="1.0"?>\n   ', '<CompleteMultipartUploadResult><Key>lar', '<html>Welcome</html>'])(
+      'does not count a completion as done that ends with %j',
+      async (body) => {
+        const store = openStore(limits);
+        fail('POST', undefined, { status: 200, body });
+        expect(await store.create('large', large)).toBe('created');
+        expect(server.objects.get('large')?.content).toHaveLength(20);
+        fail('POST', undefined, ...Array<FakeS3Fault>(6).fill({ status: 200, body }));
+        await expect(store.create('never', large)).rejects.toEqual(failure('unavailable', /without the result/));
+      },
+    );
+
     it('removes the parts of an upload that failed', async () => {
       const store = openStore(limits);
       fail('PUT', undefined, { status: 403, code: 'AccessDenied' });
@@ -244,8 +256,23 @@ describe('probeObjectStore', () => {
     expect(server.objects.size).toBe(0);
   });
 
-  it('shows missing rights', async () => {
-    server.onRequest = ({ method }) => (method === 'DELETE' ? { status: 403, code: 'AccessDenied' } : undefined);
-    await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('denied', /^DELETE/));
+  it('refuses a web server that answers 200 to everything', async () => {
+    server.onRequest = () => ({ status: 200, body: '<html>Welcome</html>' });
+    await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('refused', /does not keep them/));
+  });
+
+  it.each(['PUT', 'HEAD', 'GET'])(
+    'shows that the right to %s is missing, also without the right to delete',
+    async (denied) => {
+      server.forbidsDeletes = true;
+      server.onRequest = ({ method }) => (method === denied ? { status: 403, code: 'AccessDenied' } : undefined);
+      await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('denied', new RegExp(`^${denied}`)));
+    },
+  );
+
+  it('passes without the right to delete', async () => {
+    server.forbidsDeletes = true;
+    await probeObjectStore(openStore(), options);
+    expect(server.objects.size).toBe(1);
   });
 });
