@@ -51,6 +51,7 @@ import { tieredTopics } from './broker/metrics/tiered-topics.ts';
 import type { ClientListener } from './broker/network/client-listener.ts';
 import type { MemoryBudget } from './broker/network/memory-budget.ts';
 import { firstUsersOf } from './broker/network/sasl-servers.ts';
+import { dropIndexes } from './broker/partition/log/drop-indexes.ts';
 import { RetentionHold } from './broker/partition/retention-hold.ts';
 import { PatientDisk } from './broker/patient-disk.ts';
 import { ownNamesOf, refuseHttpRequest } from './broker/refuse-http-request.ts';
@@ -264,8 +265,10 @@ export class BrokerInstance {
 
   /** Who this broker is. */
   async #openStore(): Promise<Identity> {
-    const { disk, random } = this.#machine;
+    const { disk, random, log } = this.#machine;
     const id = brokerId(this.#config['node.id']);
+    const files = await dropIndexes(disk);
+    if (files > 0) log.warn({ files }, 'Removed index files to start on a full disk; they are rebuilt when needed');
     const store = await Store.open(disk, random, id);
     return { id, store, sessions: await PeerSessionFile.open(disk) };
   }

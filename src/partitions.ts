@@ -180,7 +180,9 @@ export class Partitions {
       replicas: () => Array.from(this.#byStateMachine.values(), ({ groupId, machine }) => [groupId, machine] as const),
       replicaOf: (group) => [...this.#byStateMachine.values()].find(({ groupId }) => groupId === group)?.machine,
       nextTimeMs: () => time.next(),
+      freeMinBytes: config['disk.free.min.bytes'],
       isSpaceShort,
+      nameOf: (group) => this.#targets.get(group)?.name ?? `${group}`,
       checkpoint: (group) => groups.checkpointAgain(group),
       onDamage: (error, log) => this.#resources.onDamage(error, log.directory),
       fail: onFailure,
@@ -310,7 +312,8 @@ export class Partitions {
     this.#maintain(this.#newDeletionTime());
     this.#scrubber?.start();
     this.#cleaner?.start();
-    this.#tidyTimer = this.#options.machine.timers.after(TIDY_AFTER_MS, () => {
+    const isUrgent = this.#options.isSpaceShort();
+    this.#tidyTimer = this.#options.machine.timers.after(isUrgent ? 0 : TIDY_AFTER_MS, () => {
       this.#tidy().catch(this.#options.onFailure);
     });
   }
@@ -330,9 +333,11 @@ export class Partitions {
     });
   }
 
-  /** One after the other: there is no hurry, whoever writes to a partition tidies up before. */
+  /** A partition also tidies before its first write. On a full disk that write may wait for the leftovers of another partition, so none waits for its turn. */
   async #tidy(): Promise<void> {
-    for (const { machine } of this.#byStateMachine.values()) await machine.log.tidy();
+    const logs = Array.from(this.#byStateMachine.values(), ({ machine }) => machine.log);
+    if (this.#options.isSpaceShort()) await Promise.all(logs.map((log) => log.tidy()));
+    else for (const log of logs) await log.tidy();
   }
 
   /** Files of a replica whose removal was cut short by a crash. */

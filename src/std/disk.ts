@@ -66,3 +66,7 @@ export class DiskError extends Error {
     this.code = code;
   }
 }
+
+export function isNoSpace(error: unknown): error is DiskError {
+  return error instanceof DiskError && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+}

@@ -4,7 +4,7 @@
  * appends would otherwise stop, it grows the log: what may be appended is bounded by who appends. A full disk is survived
  * as long as segments come back.
  */
-import { DiskError, type DiskFile } from '../std/disk.ts';
+import { type DiskFile, isNoSpace } from '../std/disk.ts';
 import type { Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
 import type { SegmentFiles } from './segment-files.ts';
@@ -179,8 +179,4 @@ export class SegmentAllocator {
       return false;
     }
   }
-}
-
-function isNoSpace(error: unknown): error is DiskError {
-  return error instanceof DiskError && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }

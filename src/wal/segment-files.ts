@@ -3,7 +3,7 @@
  * life, and putting damaged ones aside. Never touches a file whose content is still needed: the caller hands files back.
  */
 import { assert } from '../std/assert.ts';
-import type { Disk, DiskFile } from '../std/disk.ts';
+import { type Disk, type DiskFile, isNoSpace } from '../std/disk.ts';
 import { BLOCK_BYTES } from './layout.ts';
 import { encodeSegmentHeader, type SegmentHeader } from './segment.ts';
 
@@ -103,8 +103,13 @@ export class SegmentFiles {
     const directory = `${this.#directory}/torn`;
     await this.#disk.makeDirectory(directory);
     const name = `${String(sequence).padStart(10, '0')}-${String(position).padStart(10, '0')}`;
-    const file = await this.#disk.openFile(`${directory}/${name}`, { create: true });
-    await file.write(0, [bytes]);
+    const file = await this.#disk.openFile(`${directory}/${name}`, { create: true, failsWithoutSpace: true });
+    try {
+      await file.write(0, [bytes]);
+    } catch (error) {
+      // Nothing in it was acknowledged, and a start must not wait for space.
+      if (!isNoSpace(error)) throw error;
+    }
     await file.close();
     await this.#forgetOld(directory);
   }

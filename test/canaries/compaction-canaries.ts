@@ -30,9 +30,10 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   {
     name: 'compacted-under-old-name',
     bug: 'A compacted file is written over the one that a crash falls back to',
-    ...CLEANING,
-    find: 'generation: 1 + Math.max(',
-    replace: 'generation: Math.max(',
+    ...STORY,
+    file: 'src/broker/partition/compaction/replacement-segments.ts',
+    find: 'log.nextGeneration(originals)',
+    replace: 'Math.max(...originals.map(({ generation }) => generation))',
   },
   {
     name: 'compacted-file-removed-early',
@@ -44,9 +45,9 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     also: [
       {
         file: 'src/broker/partition/log/segmented-log.ts',
-        find: 'this.#segments.splice(at, segments.length, compacted);',
+        find: 'this.#segments.splice(at, segments.length, ...compacted);',
         replace:
-          'this.#segments.splice(at, segments.length, compacted);\nqueueMicrotask(() => this.removeObsoleteSoon());',
+          'this.#segments.splice(at, segments.length, ...compacted);\nqueueMicrotask(() => this.removeObsoleteSoon());',
       },
     ],
   },
@@ -87,6 +88,24 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     file: 'src/broker/partition/log/segment-reader.ts',
     find: ' || (baseOffset > offset && baseOffset <= gapsTo)',
     replace: '',
+  },
+  {
+    name: 'compaction-fills-disk',
+    bug: 'Compaction writes its new files without checking the free space, on all brokers at once',
+    harness: 'story',
+    story: 'crowdedCompaction',
+    file: 'src/broker/partition/compaction/cleaning-room.ts',
+    find: 'if (unwrittenBytes === 0) return 0;',
+    replace: 'return 0;',
+  },
+  {
+    name: 'start-needs-free-space',
+    bug: 'A broker cannot start on a disk without a free byte',
+    harness: 'story',
+    story: 'startWithoutSpace',
+    file: 'src/raft/identity/properties-file.ts',
+    find: 'await setAside(',
+    replace: 'void (',
   },
   {
     name: 'last-batch-compacted',

@@ -2,7 +2,8 @@
  * A partition's state machine on a simulated disk, and entries for it. Shared by the tests of src/broker/partition.
  */
 
-import { cleanLog } from '../../src/broker/partition/compaction/clean-log.ts';
+import { type CleaningOutcome, cleanLog } from '../../src/broker/partition/compaction/clean-log.ts';
+import { cleaningRoom } from '../../src/broker/partition/compaction/cleaning-room.ts';
 import type { PartitionDamageError } from '../../src/broker/partition/log/partition-damage-error.ts';
 import {
   createPartitionResources,
@@ -100,9 +101,18 @@ export class PartitionFixture {
 
   /** Compacts the files as far as commands say; false if that has to begin anew. */
   async compact(tableBytes = 100_000): Promise<boolean> {
+    return (await this.tryToCompact({ tableBytes })).kind === 'done';
+  }
+
+  /** `checkpoint` is called when files were replaced. */
+  async tryToCompact({
+    tableBytes = 100_000,
+    freeMinBytes = 0,
+    checkpoint = (): void => {},
+  }): Promise<CleaningOutcome> {
     const { machine, time } = this;
     const task = machine.compactionTask();
-    if (task === undefined) return true;
+    if (task === undefined) return { kind: 'done' };
     let rounds = 0;
     const tools = {
       timers: time,
@@ -115,10 +125,12 @@ export class PartitionFixture {
         return new Uint8Array(16);
       },
       isStopped: () => false,
+      room: async () => cleaningRoom({ ...(await this.resources.disk.space()), freeMinBytes, isShort: false }),
+      checkpoint,
     };
-    const isDone = await time.settle(cleanLog(machine.log, task, tools));
-    if (isDone) machine.didCompact(task);
-    return isDone;
+    const outcome = await time.settle(cleanLog(machine.log, task, tools));
+    if (outcome.kind === 'done') machine.didCompact(task);
+    return outcome;
   }
 
   /** A new process on the disk as it is: restores `checkpoint`. */

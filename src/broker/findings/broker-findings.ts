@@ -1,6 +1,6 @@
 /** What is wrong with this broker's machine, or with how it is set up. */
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { counted, type Finding } from './finding.ts';
+import { counted, type Finding, named } from './finding.ts';
 
 type Sources = Pick<
   MetricSources,
@@ -167,7 +167,18 @@ function* processFindings({ process, cleaner }: Sources, broker: string): Genera
     };
   }
   const behindMs = cleaner()?.behindMs ?? 0;
-  if (behindMs > COMPACTION_MS_MAX) {
+  const waiting = cleaner()?.waitingForRoom ?? [];
+  if (waiting.length > 0) {
+    const missing = Math.max(2 ** 20, ...waiting.map(({ missingBytes }) => missingBytes));
+    yield {
+      code: 'compaction-lacks-space',
+      severity: 'warning',
+      problem: `${broker} cannot compact ${named(waiting.map(({ name }) => name))}`,
+      cause: `The new files do not fit beside the old ones: ${megabytes(missing)} more must be free`,
+      consequence: 'These partitions grow, and deleted keys stay on the disk',
+      remedy: 'Free that much space or enlarge the disk. Compaction then resumes by itself',
+    };
+  } else if (behindMs > COMPACTION_MS_MAX) {
     yield {
       code: 'compaction-behind',
       severity: 'warning',

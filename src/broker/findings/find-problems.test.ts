@@ -123,6 +123,7 @@ describe('findProblems()', () => {
     ['clock-off', { time: { disagreementMs: () => 0, ownOffsetMs: () => -20_000 } }],
     ['clocks-disagree', { time: { disagreementMs: () => 90_000, ownOffsetMs: () => undefined } }],
     ['descriptors', { process: () => ({ descriptorsMax: 100, openDescriptors: () => 90 }) as never }],
+    ['compaction-lacks-space', { cleaner: () => ({ waitingForRoom: [{ name: 'a-0', missingBytes: 1 }] }) as never }],
     ['compaction-behind', { cleaner: () => ({ behindMs: 5_000_000 }) as never }],
     ['taken-over', { backup: { isTakenOver: true, recoveryPointAgeMs: () => undefined } as never }],
     ['backup-old', { backup: { isTakenOver: false, recoveryPointAgeMs: () => 600_000 } as never }],

@@ -115,7 +115,7 @@ function setUp({ hasLake = true } = {}) {
     disk: () => disk,
     isReady: () => !disk.refusesProduce,
     isDiskFull: (broker) => broker === 2,
-    cleaner: () => ({ metrics: { runs: 2, readBytes: 90, removedBytes: 40 }, behindMs: 2_500 }),
+    cleaner: () => ({ metrics: { runs: 2, readBytes: 90, removedBytes: 40 }, behindMs: 2_500, waitingForRoom: [] }),
     scrub: () => ({
       metrics: {
         bytes: 7,

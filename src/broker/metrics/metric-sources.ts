@@ -8,7 +8,7 @@ import type { ListenerCertificate } from '../../std/network.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
-import type { CleanerMetrics } from '../partition/compaction/log-cleaner.ts';
+import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
@@ -67,6 +67,7 @@ export interface ScrubFacts {
 export interface CleanerFacts {
   readonly metrics: CleanerMetrics;
   readonly behindMs: number;
+  readonly waitingForRoom: readonly WaitingReplica[];
 }
 
 /** See ClusterTime. */

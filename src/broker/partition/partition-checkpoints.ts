@@ -33,7 +33,8 @@ export class PartitionCheckpoints {
   readonly #log: SegmentedLog;
   readonly #replicaId: number;
   #stateFile: StateFileReference | undefined;
-  #last: ({ readonly index: LogIndex; readonly number: number } & CheckpointedLog) | undefined;
+  /** Checkpoints of the newest index that are not durable yet, oldest first. Compaction makes several of one index. */
+  #pending: ({ readonly index: LogIndex; readonly number: number } & CheckpointedLog)[] = [];
   #durable: CheckpointedLog = { localStartOffset: 0, compacted: NOTHING_COMPACTED };
 
   constructor(log: SegmentedLog, replicaId: number) {
@@ -74,14 +75,16 @@ export class PartitionCheckpoints {
       term,
       state: reference === undefined ? { kind: 'inline', bytes } : { kind: 'file', ...reference },
     });
-    this.#last = { index, number, localStartOffset: cut.localStartOffset, compacted: state.compacted };
+    this.#pending = this.#pending.filter((earlier) => earlier.index === index);
+    this.#pending.push({ index, number, localStartOffset: cut.localStartOffset, compacted: state.compacted });
     return { index, term, payload };
   }
 
   didBecomeDurable(index: LogIndex): void {
-    if (this.#last?.index !== index) return;
-    this.#log.files.checkpointDurable(this.#last.number);
-    this.#durable = this.#last;
+    if (this.#pending[0]?.index !== index) return;
+    const durable = this.#pending.shift()!;
+    this.#log.files.checkpointDurable(durable.number);
+    this.#durable = durable;
     this.#log.removeObsoleteSoon();
   }
 

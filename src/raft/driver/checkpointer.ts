@@ -18,7 +18,7 @@ export class Checkpointer {
   readonly #context: DriverContext;
   readonly #queue = new Fifo<GroupReplica>();
   /** Replicas whose last checkpoint is to be replaced. */
-  readonly #again = new Set<GroupReplica>();
+  readonly #again = new WeakSet<GroupReplica>();
   #running = 0;
   #relievedMs = Number.NEGATIVE_INFINITY;
   /** At the last look, some group had applied entries that a checkpoint can take out of the WAL. */
@@ -34,7 +34,7 @@ export class Checkpointer {
     if (replica.appliedIndex > replica.checkpointIndex) this.#queueUp(replica);
   }
 
-  /** Asks for a checkpoint although the last one may be of the same index: its files are damaged. */
+  /** Asks for a checkpoint although the last one may be of the same index: its files are damaged, or were replaced. */
   again(replica: GroupReplica): void {
     if (replica.appliedIndex === 0 || replica.frozen) return;
     this.#again.add(replica);
@@ -100,8 +100,9 @@ export class Checkpointer {
   #start(replica: GroupReplica): void {
     replica.checkpointing = true;
     this.#running++;
+    const isAgain = this.#again.delete(replica);
     replica.stateMachine.checkpoint().then(
-      (checkpoint) => this.#context.enqueue(() => this.#made(replica, checkpoint)),
+      (checkpoint) => this.#context.enqueue(() => this.#made(replica, checkpoint, isAgain)),
       (error: unknown) => {
         if (!replica.removed) return this.#context.fail(error);
         this.#context.enqueue(() => this.#settled(replica));
@@ -109,16 +110,18 @@ export class Checkpointer {
     );
   }
 
-  #made(replica: GroupReplica, checkpoint: StateCheckpoint): void {
+  #made(replica: GroupReplica, checkpoint: StateCheckpoint, isAgain: boolean): void {
     const isNewer = checkpoint.index > replica.checkpointIndex;
-    const isAgain = this.#again.delete(replica) && checkpoint.index === replica.checkpointIndex;
-    if (!replica.removed && (isNewer || isAgain)) this.#write(replica, checkpoint);
+    const isReplacing = isAgain && checkpoint.index === replica.checkpointIndex;
+    if (!replica.removed && (isNewer || isReplacing)) this.#write(replica, checkpoint);
     this.#settled(replica);
   }
 
   #settled(replica: GroupReplica): void {
     this.#running--;
     replica.checkpointing = false;
+    // Files changed after this checkpoint began.
+    if (this.#again.has(replica)) this.#queueUp(replica);
     this.#startNext();
     const waiters = this.#idleWaiters;
     this.#idleWaiters = [];

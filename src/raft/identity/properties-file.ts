@@ -5,10 +5,11 @@
 import { parse, stringify } from 'dot-properties';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import type { Disk } from '../../std/disk.ts';
+import { type Disk, isNoSpace } from '../../std/disk.ts';
 import { IdentityError } from './identity-error.ts';
 
 const CHECKSUM = 'checksum';
+const BLOCK_BYTES = 4096;
 
 /** No such file of ours comes near it; a larger one is not ours. */
 const FILE_BYTES_MAX = 4 * 2 ** 20;
@@ -57,7 +58,11 @@ export function checksumOf(properties: ReadonlyMap<string, string>): string {
     .padStart(8, '0');
 }
 
-/** Resolves when the new content is durable under its name. `path` lies in the data directory itself. Calls for one path must not overlap. */
+/**
+ * Resolves when the new content is durable under its name. `path` lies in the data directory itself. Calls for one path must not overlap.
+ *
+ * The temporary file for the next call is made right away, so that a broker can start and link to its peers on a disk without a free byte.
+ */
 export async function writeProperties(
   disk: Disk,
   path: string,
@@ -69,13 +74,25 @@ export async function writeProperties(
   const bytes = new TextEncoder().encode(`${stringify(content, { lineWidth: null })}\n`);
   const file = await disk.openFile(temporary, { create: true });
   try {
-    // A longer one may be left over from a crash.
-    await file.truncate(0);
     await file.write(0, [bytes]);
+    await file.truncate(bytes.length);
     await file.sync();
   } finally {
     await file.close();
   }
   await disk.rename(temporary, path);
   await disk.syncDirectory('.');
+  await setAside(disk, temporary, Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES);
+}
+
+/** On a full disk it takes the space that the old content just gave back. */
+async function setAside(disk: Disk, path: string, sizeBytes: number): Promise<void> {
+  const file = await disk.openFile(path, { create: true, failsWithoutSpace: true });
+  try {
+    await file.write(0, [Buffer.alloc(sizeBytes, '\n')]);
+  } catch (error) {
+    if (!isNoSpace(error)) throw error;
+  } finally {
+    await file.close();
+  }
 }

@@ -5,6 +5,7 @@
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
+import { crowdedCompaction } from './crowded-compaction.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
@@ -36,6 +37,7 @@ import { restoredTransactions } from './restored-transactions.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
+import { startWithoutSpace } from './start-without-space.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
@@ -48,6 +50,7 @@ export const STORIES = {
   campaignBeforeCatchUp,
   compactedReplicas,
   cancelledMove,
+  crowdedCompaction,
   deletedUser,
   diskStaysFull,
   earlyCoordinator,
@@ -79,6 +82,7 @@ export const STORIES = {
   revokedMeanwhile,
   slowEndings,
   staleCoordinator,
+  startWithoutSpace,
   supersededRows,
   takenOver,
   transactionSteps,

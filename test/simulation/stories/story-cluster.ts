@@ -1,8 +1,10 @@
 /** Three whole brokers with a client on the wire and the oracle of the random clusters beside them: the stage of stories about what clients are told. Nothing happens by itself. */
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/broker/groups/group-coordinator.ts';
+import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { deleteTopicsApi } from '../../../src/kafka-protocol/messages/delete-topics.ts';
+import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
@@ -213,8 +215,11 @@ export class StoryCluster {
   }
 
   /** Appends a record to the one partition, with as many attempts as that takes. */
-  async append(topic: string, value: Uint8Array, limitMs: number, otherwise: string): Promise<void> {
-    const records = encodeRecordBatch([{ timestamp: this.time.wallMs(), value }]);
+  append(topic: string, value: Uint8Array, limitMs: number, otherwise: string): Promise<void> {
+    return this.appendBatch(topic, encodeRecordBatch([{ timestamp: this.time.wallMs(), value }]), limitMs, otherwise);
+  }
+
+  async appendBatch(topic: string, records: Uint8Array, limitMs: number, otherwise: string): Promise<void> {
     const body = {
       acks: -1,
       timeoutMs: REQUEST_TIMEOUT_MS,
@@ -232,6 +237,25 @@ export class StoryCluster {
       }
     };
     await this.retry(attempt, limitMs, otherwise);
+  }
+
+  async configure(topic: string, configs: Readonly<Record<string, string>>): Promise<void> {
+    const changes = Object.entries(configs).map(([name, value]) => ({ name, configOperation: 0, value }));
+    const body = { resources: [{ resourceType: 2, resourceName: topic, configs: changes }], validateOnly: false };
+    const alter = async (): Promise<true | undefined> => {
+      const answer = await this.client.ask(incrementalAlterConfigsApi, 1, body);
+      if (answer?.responses[0]?.errorCode === ErrorCode.NONE) return true;
+      this.client.switchBroker();
+      return undefined;
+    };
+    await this.retry(alter, FORM_MS, `The configs of ${topic} do not change`);
+  }
+
+  /** The replicas of the one partition, on the brokers that run. */
+  machinesOf(topic: string): PartitionStateMachine[] {
+    return this.nodes
+      .map((node) => this.replicaOf(node, topic)?.stateMachine)
+      .filter((machine) => machine instanceof PartitionStateMachine);
   }
 
   /** Asks one broker, and the next one the next time; true if the topic is gone. */

@@ -27,6 +27,16 @@ function randomBatch(random: SeededRandom, options: BatchOptions = {}): Uint8Arr
   return encodeRecordBatch(records, random.chance(0.3) ? { ...options, compression: GZIP } : options);
 }
 
+/** Its first record is replaced by the next batch. */
+function compressibleBatch(number: number): Uint8Array {
+  const records = ['again', `once-${number}`].map((key) => ({
+    timestamp: 1_000,
+    key: Buffer.from(key),
+    value: Buffer.alloc(30_000, 'x'),
+  }));
+  return encodeRecordBatch(records, { compression: GZIP });
+}
+
 const compact = (to: number, removeTo: number): Uint8Array =>
   encodeCompactionCommand({ kind: 'compact', timeMs: -1, to, removeTo });
 
@@ -247,6 +257,44 @@ describe('cleanLog()', () => {
     expect(attempts.at(-1)).toBe(true);
     expect(log.startOffset).toBe(start);
     expect(log.segments[0]!.baseOffset).toBeGreaterThanOrEqual(start);
+  });
+
+  it('keeps the old files until the checkpoint that drops them is durable, also if an earlier one has its index', async () => {
+    const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
+    await fixture.start();
+    const random = new SeededRandom(13);
+    for (let i = 0; i < 60; i++) fixture.apply(batchesCommand([randomBatch(random)]));
+    const all = recordsOf(await fixture.readAll());
+    fixture.apply(compact(fixture.machine.log.endOffset - 1, 0));
+    const earlier = await fixture.checkpoint();
+    await fixture.compact();
+    await fixture.checkpoint();
+    fixture.machine.checkpointDurable(earlier.index);
+    await fixture.time.settle(fixture.machine.log.exclusive(async () => {}));
+    fixture.platter.crash(random, 'keep');
+    await fixture.start(earlier);
+    expect(recordsOf(await fixture.readAll())).toEqual(all);
+  });
+
+  it('cuts files at segment.bytes when batches grow, and leaves no trace if they outgrow the disk', async () => {
+    const fixture = new PartitionFixture({ settings: { segmentBytes: 100_000 } });
+    const { platter } = fixture;
+    await fixture.start();
+    for (let i = 0; i < 40; i++) fixture.apply(batchesCommand([compressibleBatch(i)]));
+    const all = recordsOf(await fixture.readAll());
+    fixture.apply(compact(all.length - 1, 0));
+    await fixture.checkpoint();
+    const paths = platter.paths();
+    platter.capacityBytes = platter.usedBytes + 600_000;
+    const outcome = await fixture.tryToCompact({ freeMinBytes: 100_000 });
+    expect(outcome).toMatchObject({ kind: 'noRoom' });
+    expect(platter.paths()).toEqual(paths);
+    await fixture.checkpoint();
+    platter.capacityBytes += (outcome as { missingBytes: number }).missingBytes + 100_000;
+    expect(await fixture.tryToCompact({ freeMinBytes: 100_000 })).toEqual({ kind: 'done' });
+    await restart(fixture, await fixture.checkpoint());
+    expect(Math.max(...fixture.machine.log.segments.map(({ sizeBytes }) => sizeBytes))).toBeLessThanOrEqual(100_000);
+    expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 
   it('makes a damaged segment anew from a replica that is compacted as far, however that cuts its files', async () => {

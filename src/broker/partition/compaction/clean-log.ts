@@ -5,27 +5,34 @@
  * Of transactions only what was committed is left, without the records that end them: what was aborted covers nothing, and below the last stable offset all are decided.
  *
  * The result depends on the log and on `to` and `removeTo` alone. A table that is too small for all keys only makes for more rounds.
+ *
+ * Segments whose new files do not fit on the disk are skipped, so that the others still free their space. The task is then not done.
  */
 import { assert } from '../../../std/assert.ts';
 import type { Timers } from '../../../std/environment.ts';
 import type { Pace } from '../../../std/pace.ts';
-import { LogSegment } from '../log/log-segment.ts';
+import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import {
   storedBaseOffset,
   storedIsControl,
-  storedMaxTimestampMs,
   storedNextOffset,
+  storedRecordCount,
   storedSizeBytes,
 } from '../log/stored-batch.ts';
 import type { AbortedRecords } from '../transactions/aborted-records.ts';
 import type { AbortedTransactions } from '../transactions/aborted-transactions.ts';
+import { type CleaningRoom, missingBytes } from './cleaning-room.ts';
 import { eachKey, filterBatch, type Rest } from './filter-batch.ts';
 import { KeyTable } from './key-table.ts';
+import { ReplacementSegments } from './replacement-segments.ts';
 
 const READ_BYTES = 128 * 1024;
 /** Records looked at before others have their turn. In a new table each of them may cost a page fault. */
 const RECORDS_AT_A_TIME = 32;
+/** How long to wait for replaced files to be removed. A snapshot transfer may keep them for hours. */
+const REMOVAL_WAIT_MS = 5_000;
+const REMOVAL_CHECK_MS = 50;
 
 export interface CleaningTask {
   /** Below, only the last record of a key stays. */
@@ -54,19 +61,46 @@ export interface CleaningTools {
   /** For one table. */
   newSecret(): Uint8Array;
   isStopped(): boolean;
+  room(): Promise<CleaningRoom>;
+  /** Requests a checkpoint, after which replaced files are removed. */
+  checkpoint(): void;
 }
 
-/** False: the log was closed or changed, and it has to begin anew. Rejects with a PartitionDamageError. */
-export async function cleanLog(log: SegmentedLog, task: CleaningTask, tools: CleaningTools): Promise<boolean> {
+export type CleaningOutcome =
+  | { readonly kind: 'done' }
+  /** The log was closed or changed. */
+  | { readonly kind: 'interrupted' }
+  /** Another attempt is useless until {@link CleaningRoom.temporaryBytes} reaches `neededBytes`. */
+  | { readonly kind: 'noRoom'; readonly neededBytes: number; readonly missingBytes: number };
+
+const DONE: CleaningOutcome = { kind: 'done' };
+const INTERRUPTED: CleaningOutcome = { kind: 'interrupted' };
+
+/** Rejects with a PartitionDamageError. */
+export async function cleanLog(log: SegmentedLog, task: CleaningTask, tools: CleaningTools): Promise<CleaningOutcome> {
   log.sealBelow(task.to);
   await log.writeOutNow();
   const cleaner = new LogCleaning(log, task, tools);
   for (let from = task.doneTo; ; ) {
     const round = await cleaner.fill(from);
-    if (round === undefined || !(await cleaner.rewrite(round.table, round.to))) return false;
-    if (round.to >= task.to) return true;
+    if (round === undefined) return INTERRUPTED;
+    const outcome = await cleaner.rewrite(round);
+    if (outcome.kind !== 'done' || round.to >= task.to) return outcome;
     from = round.to;
   }
+}
+
+/** The table has the last offset below `to` of each key that is new in this round. */
+interface Round {
+  readonly table: KeyTable;
+  readonly to: number;
+}
+
+/** What a round leaves of some segments. */
+interface Filtered {
+  readonly sizeBytes: number;
+  readonly isChanged: boolean;
+  readonly isCommitted: boolean;
 }
 
 /** `aborted`: what is among the bytes. False: no more. */
@@ -85,7 +119,7 @@ class LogCleaning {
   }
 
   /** The last offsets of the keys from `from` on, up to where the table is full. */
-  async fill(from: number): Promise<{ table: KeyTable; to: number } | undefined> {
+  async fill(from: number): Promise<Round | undefined> {
     const { to } = this.#task;
     for (let bytes = this.#tools.tableBytes; ; bytes *= 2) {
       const table = new KeyTable(bytes, to - from, this.#tools.newSecret());
@@ -104,86 +138,108 @@ class LogCleaning {
   }
 
   /** Leaves out what the table says, and whatever `removeTo` lets go. */
-  async rewrite(table: KeyTable, to: number): Promise<boolean> {
-    for (const group of this.#groups(to)) if (!(await this.#rewriteGroup(group, table, to))) return false;
-    return true;
-  }
-
-  /** Neighbours that become one segment. */
-  #groups(to: number): LogSegment[][] {
-    const groups: LogSegment[][] = [];
-    let sizeBytes = Number.POSITIVE_INFINITY;
-    for (const segment of this.#log.segments) {
-      if (segment.baseOffset >= to) break;
-      sizeBytes += segment.sizeBytes;
-      const first = groups.at(-1)?.[0];
-      const isTooLong = first !== undefined && segment.nextOffset > first.offsetLimit;
-      if (sizeBytes > this.#log.settings.segmentBytes || isTooLong) {
-        groups.push([]);
-        sizeBytes = segment.sizeBytes;
+  async rewrite(round: Round): Promise<CleaningOutcome> {
+    let outcome = DONE;
+    const segments = this.#log.segments.filter(({ baseOffset }) => baseOffset < round.to);
+    while (segments.length > 0) {
+      const { segmentBytes } = this.#log.settings;
+      const room = await this.#roomFor(Math.min(segmentBytes, sizeOf(segments)));
+      const group = segments.splice(0, groupLength(segments, Math.min(segmentBytes, room.temporaryBytes)));
+      const result = await this.#rewriteGroup(group, round, room);
+      if (result.kind === 'interrupted') return result;
+      if (result.kind === 'noRoom' && (outcome.kind !== 'noRoom' || result.neededBytes < outcome.neededBytes)) {
+        outcome = result;
       }
-      groups.at(-1)!.push(segment);
     }
-    return groups;
+    return outcome;
   }
 
-  async #rewriteGroup(group: readonly LogSegment[], table: KeyTable, to: number): Promise<boolean> {
+  /** If the room is less than wanted, waits until the files that were replaced before are removed. */
+  async #roomFor(wantedBytes: number): Promise<CleaningRoom> {
     const log = this.#log;
+    const tools = this.#tools;
+    const room = await tools.room();
+    if (room.temporaryBytes >= wantedBytes) return room;
+    for (let ms = 0; ms < REMOVAL_WAIT_MS && log.files.hasDroppedSegments; ms += REMOVAL_CHECK_MS) {
+      if (tools.isStopped()) break;
+      await new Promise<void>((resolve) => tools.timers.after(REMOVAL_CHECK_MS, resolve));
+    }
+    return log.exclusive(() => tools.room());
+  }
+
+  async #rewriteGroup(group: readonly LogSegment[], round: Round, room: CleaningRoom): Promise<CleaningOutcome> {
+    assert(group.at(-1)!.isSealed, 'Only closed segments are compacted');
+    const oldBytes = sizeOf(group);
+    // Measuring first costs a second read, and saves writing a file that may not fit.
+    for (let isWritten = oldBytes <= room.temporaryBytes; ; isWritten = true) {
+      const filtered = await this.#filterGroup(group, round, isWritten);
+      if (filtered === undefined) return INTERRUPTED;
+      const { sizeBytes, isChanged, isCommitted } = filtered;
+      if (isCommitted) {
+        this.#tools.counters.removedBytes += Math.max(0, oldBytes - sizeBytes);
+        this.#tools.checkpoint();
+      }
+      if (isCommitted || !isChanged) return DONE;
+      const now = await this.#tools.room();
+      const missing = missingBytes(now, { oldBytes, newBytes: sizeBytes, unwrittenBytes: sizeBytes });
+      if (missing > 0) return { kind: 'noRoom', neededBytes: now.temporaryBytes + missing, missingBytes: missing };
+      if (isWritten) return INTERRUPTED;
+    }
+  }
+
+  /** When the room runs out, removes the new files at once and only measures the rest. Undefined: the log changed. */
+  async #filterGroup(group: readonly LogSegment[], round: Round, isWritten: boolean): Promise<Filtered | undefined> {
+    const oldBytes = sizeOf(group);
+    let output = isWritten ? new ReplacementSegments(this.#log, group, round.to) : undefined;
+    let sizeBytes = 0;
+    let isChanged = false;
+    let isInLog = true;
+    const write = async (): Promise<void> => {
+      if (output === undefined) return;
+      const rewrite = { oldBytes, newBytes: sizeBytes, unwrittenBytes: output.unwrittenBytes };
+      if (missingBytes(await this.#tools.room(), rewrite) === 0) isInLog = await output.write();
+      else {
+        await output.discard();
+        output = undefined;
+      }
+    };
+    const visit: Visit = async (bytes, at, aborted) => {
+      const kept = await this.#filter(bytes, at, aborted, round);
+      isChanged ||= kept === undefined || storedRecordCount(kept, 0) !== storedRecordCount(bytes, at);
+      if (kept === undefined) return true;
+      sizeBytes += kept.length;
+      output?.add(kept);
+      if ((output?.unwrittenBytes ?? 0) >= READ_BYTES) await write();
+      return isInLog;
+    };
+    try {
+      for (const segment of group) {
+        if (!(await this.#eachBatchOf(segment, segment.baseOffset, visit)) || !isInLog) return undefined;
+      }
+      if (!isChanged && group.length === 1) return { sizeBytes, isChanged, isCommitted: false };
+      await write();
+      if (output === undefined) return { sizeBytes, isChanged, isCommitted: false };
+      return (await output.commit()) ? { sizeBytes, isChanged, isCommitted: true } : undefined;
+    } finally {
+      await output?.discard();
+    }
+  }
+
+  /** Undefined: nothing of the batch stays. */
+  async #filter(
+    bytes: Uint8Array,
+    at: number,
+    aborted: AbortedRecords,
+    { table, to }: Round,
+  ): Promise<Uint8Array | undefined> {
+    if (storedBaseOffset(bytes, at) >= to) return bytes.subarray(at, at + storedSizeBytes(bytes, at));
     const { removeTo } = this.#task;
-    const first = group[0]!;
-    const last = group.at(-1)!;
-    assert(last.isSealed, 'Only closed segments are compacted');
-    const compacted = new LogSegment(log.directory, {
-      baseOffset: first.baseOffset,
-      createdTimeMs: last.createdTimeMs,
-      gapsTo: Math.max(Math.min(to, last.nextOffset), ...group.map(({ gapsTo }) => gapsTo)),
-      generation: 1 + Math.max(...group.map(({ generation }) => generation)),
-    });
-    let isLess = false;
     const keeps = (key: Uint8Array, offset: number, isTombstone: boolean): boolean => {
       if (offset >= to) return true;
       return !(isTombstone && offset < removeTo) && table.lastOffset(key) <= offset;
     };
-    let pieces: Uint8Array[] = [];
-    const write = (): Promise<boolean> =>
-      log.exclusive(async () => {
-        if (log.isClosed) return false;
-        await log.files.appendToSegment(compacted, pieces);
-        for (const { length } of pieces) compacted.writtenBytes += length;
-        pieces = [];
-        return true;
-      });
-    const filter = (bytes: Uint8Array, at: number, aborted: AbortedRecords) => {
-      if (storedBaseOffset(bytes, at) >= to) return bytes.subarray(at, at + storedSizeBytes(bytes, at));
-      const isWithdrawn = storedIsControl(bytes, at) || aborted.has(bytes, at);
-      return isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : filterBatch(bytes, at, keeps, this.#rest);
-    };
-    const visit: Visit = async (bytes, at, aborted) => {
-      const kept = await filter(bytes, at, aborted);
-      isLess ||= kept?.length !== storedSizeBytes(bytes, at);
-      if (kept === undefined) return true;
-      pieces.push(kept);
-      const nextOffset = storedNextOffset(kept, 0);
-      compacted.didAppend(kept.length, nextOffset, storedMaxTimestampMs(kept, 0), log.settings.indexIntervalBytes);
-      return true;
-    };
-    let isDone = false;
-    try {
-      // A segment of which nothing is left has a file, too.
-      if (!(await write())) return false;
-      for (const segment of group) {
-        if (!(await this.#eachBatchOf(segment, segment.baseOffset, visit, write))) return false;
-      }
-      if (!isLess && group.length === 1) return true;
-      compacted.nextOffset = last.nextOffset;
-      compacted.seal();
-      isDone = await log.exclusive(() => Promise.resolve(log.replace(group, compacted)));
-      const oldBytes = group.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-      if (isDone) this.#tools.counters.removedBytes += oldBytes - compacted.sizeBytes;
-      return isDone;
-    } finally {
-      if (!isDone && !log.isClosed) await log.exclusive(() => log.files.discard(compacted));
-    }
+    const isWithdrawn = storedIsControl(bytes, at) || aborted.has(bytes, at);
+    return isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : filterBatch(bytes, at, keeps, this.#rest);
   }
 
   /** Calls `visit` for the batches in [from, to) until it gives false. False: the log changed. */
@@ -206,12 +262,7 @@ class LogCleaning {
   }
 
   /** False: the segment left the log meanwhile. */
-  async #eachBatchOf(
-    segment: LogSegment,
-    from: number,
-    visit: Visit,
-    after: () => Promise<boolean> = () => Promise.resolve(true),
-  ): Promise<boolean> {
+  async #eachBatchOf(segment: LogSegment, from: number, visit: Visit): Promise<boolean> {
     const log = this.#log;
     for (let offset = from; offset < segment.nextOffset; ) {
       if (this.#tools.isStopped() || log.isClosed || segment.isDropped) return false;
@@ -224,7 +275,6 @@ class LogCleaning {
       for (let at = 0; at < bytes.length; at += storedSizeBytes(bytes, at)) {
         if (!(await visit(bytes, at, aborted))) return true;
       }
-      if (!(await after())) return false;
       offset = read.nextOffset;
     }
     return true;
@@ -237,4 +287,19 @@ class LogCleaning {
     await this.#tools.pace.take(RECORDS_AT_A_TIME * this.#tools.recordPriceBytes());
     await new Promise<void>((resolve) => this.#tools.timers.soon(resolve));
   }
+}
+
+function sizeOf(segments: readonly LogSegment[]): number {
+  return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+/** How many of the first segments are rewritten together: at least one. */
+function groupLength(segments: readonly LogSegment[], bytesMax: number): number {
+  const { offsetLimit } = segments[0]!;
+  let sizeBytes = 0;
+  const end = segments.findIndex((segment) => {
+    sizeBytes += segment.sizeBytes;
+    return sizeBytes > bytesMax || segment.nextOffset > offsetLimit;
+  });
+  return end === -1 ? segments.length : Math.max(1, end);
 }

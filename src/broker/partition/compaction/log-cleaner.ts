@@ -17,6 +17,7 @@ import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { otherBrokers } from '../scrub/partition-repair.ts';
 import { type CleaningCounters, type CleaningTask, cleanLog } from './clean-log.ts';
+import { type CleaningRoom, cleaningRoom } from './cleaning-room.ts';
 import type { CompactedReplica, PartitionCompaction } from './partition-compaction.ts';
 import { RecordPrice } from './record-price.ts';
 
@@ -54,7 +55,11 @@ export interface LogCleanerOptions {
   replicaOf(group: GroupId): CleanedReplica | undefined;
   /** A time on which the brokers agree; undefined: nothing is old enough. */
   nextTimeMs(): number | undefined;
+  /** disk.free.min.bytes */
+  readonly freeMinBytes: number;
   isSpaceShort(): boolean;
+  /** Topic and partition, for people. */
+  nameOf(group: GroupId): string;
   /** Makes what was done durable, although nothing was applied since. */
   checkpoint(group: GroupId): void;
   onDamage(error: PartitionDamageError, log: SegmentedLog): void;
@@ -67,11 +72,25 @@ export interface CleanerMetrics extends CleaningCounters {
   runs: number;
 }
 
+/** A replica whose new files do not fit on the disk. */
+export interface WaitingReplica {
+  readonly name: string;
+  readonly missingBytes: number;
+}
+
+interface Shortage extends WaitingReplica {
+  readonly task: CleaningTask;
+  readonly neededBytes: number;
+  /** When retention moves it, less may be needed. */
+  readonly startOffset: number;
+}
+
 export class LogCleaner {
   readonly metrics: CleanerMetrics = { runs: 0, readBytes: 0, removedBytes: 0 };
   readonly #options: LogCleanerOptions;
   readonly #pace: Pace;
   readonly #price: RecordPrice;
+  readonly #shortages = new Map<GroupId, Shortage>();
   #timer: TimerHandle | undefined;
   #isStopped = false;
   /** Since when some replica here has waited for its turn all the time; undefined: none does. */
@@ -103,6 +122,10 @@ export class LogCleaner {
     return this.#behindSinceMs === undefined ? 0 : this.#options.environment.clock.monotonicMs() - this.#behindSinceMs;
   }
 
+  get waitingForRoom(): readonly WaitingReplica[] {
+    return [...this.#shortages.values()];
+  }
+
   async #round(): Promise<void> {
     const nowMs = this.#options.nextTimeMs();
     const silent = new Set<BrokerId>();
@@ -111,22 +134,40 @@ export class LogCleaner {
     }
     const waiting = [...this.#options.replicas()].filter(([, replica]) => replica.compactionTask() !== undefined);
     if (waiting.length > 0) this.#behindSinceMs ??= this.#options.environment.clock.monotonicMs();
+    const groups = new Set(waiting.map(([group]) => group));
+    for (const group of this.#shortages.keys()) if (!groups.has(group)) this.#shortages.delete(group);
     let left = waiting.length;
     for (const [group, replica] of waiting) {
-      if (this.#isStopped || this.#options.isSpaceShort()) return;
+      if (this.#isStopped) return;
       const task = replica.compactionTask();
-      if (task !== undefined && !(await this.#clean(replica, task))) continue;
+      if (task !== undefined && !(await this.#clean(group, replica, task))) continue;
       left--;
       if (task !== undefined) this.#options.checkpoint(group);
     }
     if (left === 0) this.#behindSinceMs = undefined;
   }
 
-  async #clean(replica: CleanedReplica, task: CleaningTask): Promise<boolean> {
+  async #room(): Promise<CleaningRoom> {
+    const { environment, freeMinBytes, isSpaceShort } = this.#options;
+    const { freeBytes } = await environment.disk.space();
+    return cleaningRoom({ freeBytes, freeMinBytes, isShort: isSpaceShort() });
+  }
+
+  /** False while the last attempt would only fail again. */
+  async #isWorthTrying(group: GroupId, { log }: CleanedReplica, task: CleaningTask): Promise<boolean> {
+    const shortage = this.#shortages.get(group);
+    if (shortage?.task !== task || shortage.startOffset !== log.startOffset) return true;
+    const missingBytes = shortage.neededBytes - (await this.#room()).temporaryBytes;
+    if (missingBytes > 0) this.#shortages.set(group, { ...shortage, missingBytes });
+    return missingBytes <= 0;
+  }
+
+  async #clean(group: GroupId, replica: CleanedReplica, task: CleaningTask): Promise<boolean> {
     const { environment, tableBytes, log, onDamage } = this.#options;
     const { timers, random } = environment;
     try {
-      const isDone = await cleanLog(replica.log, task, {
+      if (!(await this.#isWorthTrying(group, replica, task))) return false;
+      const outcome = await cleanLog(replica.log, task, {
         timers,
         pace: this.#pace,
         recordPriceBytes: () => this.#price.bytes(this.behindMs),
@@ -134,12 +175,20 @@ export class LogCleaner {
         counters: this.metrics,
         newSecret: () => random.bytes(SECRET_BYTES),
         isStopped: () => this.#isStopped,
+        room: () => this.#room(),
+        checkpoint: () => this.#options.checkpoint(group),
       });
-      if (isDone) {
-        replica.didCompact(task);
-        this.metrics.runs++;
+      if (outcome.kind === 'noRoom') {
+        const name = this.#options.nameOf(group);
+        const { missingBytes } = outcome;
+        if (!this.#shortages.has(group)) log.warn({ partition: name, missingBytes }, 'Compaction waits for disk space');
+        this.#shortages.set(group, { ...outcome, name, task, startOffset: replica.log.startOffset });
       }
-      return isDone;
+      if (outcome.kind !== 'done') return false;
+      this.#shortages.delete(group);
+      replica.didCompact(task);
+      this.metrics.runs++;
+      return true;
     } catch (error) {
       if (error instanceof PartitionDamageError) onDamage(error, replica.log);
       else if (error instanceof DiskError && !replica.log.isClosed) throw error;

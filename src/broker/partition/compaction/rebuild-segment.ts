@@ -3,21 +3,16 @@
  *
  * The other replica must be compacted as far as this one: else it would bring back what this one has said to be gone.
  */
-import { LogSegment } from '../log/log-segment.ts';
+import type { LogSegment } from '../log/log-segment.ts';
 import { batchFlaw } from '../log/segment-reader.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
-import {
-  BATCH_HEADER_BYTES,
-  storedBaseOffset,
-  storedMaxTimestampMs,
-  storedNextOffset,
-  storedSizeBytes,
-} from '../log/stored-batch.ts';
+import { BATCH_HEADER_BYTES, storedBaseOffset, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
+import { ReplacementSegments } from './replacement-segments.ts';
 
-/** Whole batches from the first one that ends behind `offset` on; undefined: the other one can not help. */
+/** Whole batches from the first one that ends after `offset`. Undefined: the other replica cannot help, or there is no room for them. */
 export type ReadCompacted = (offset: number) => Promise<Uint8Array | undefined>;
 
-/** Gives the bytes of the new segment, undefined if there is none. */
+/** Gives the size of the new files; undefined if the segment was not rebuilt. */
 export async function rebuildSegment(
   log: SegmentedLog,
   damaged: LogSegment,
@@ -25,30 +20,18 @@ export async function rebuildSegment(
 ): Promise<number | undefined> {
   log.sealBelow(damaged.nextOffset);
   await log.writeOutNow();
-  const { baseOffset, nextOffset, createdTimeMs, generation } = damaged;
-  const gapsTo = Math.max(damaged.gapsTo, Math.min(log.gapsTo, nextOffset));
-  const rebuilt = new LogSegment(log.directory, { baseOffset, createdTimeMs, gapsTo, generation: generation + 1 });
-  let isDone = false;
+  const { baseOffset, nextOffset } = damaged;
+  const rebuilt = new ReplacementSegments(log, [damaged], log.gapsTo);
   try {
     for (let offset = baseOffset; offset < nextOffset; ) {
       const bytes = await read(offset);
-      const run = bytes && intactRun(bytes, { offset, nextOffset, log, rebuilt });
-      if (run === undefined) return undefined;
-      offset = run.next;
-      const isWritten = await log.exclusive(async () => {
-        if (log.isClosed || damaged.isDropped) return false;
-        await log.files.appendToSegment(rebuilt, [run.bytes]);
-        rebuilt.writtenBytes += run.bytes.length;
-        return true;
-      });
-      if (!isWritten) return undefined;
+      const next = bytes && addIntact(bytes, { offset, nextOffset, log, rebuilt });
+      if (next === undefined || !(await rebuilt.write())) return undefined;
+      offset = next;
     }
-    rebuilt.nextOffset = nextOffset;
-    rebuilt.seal();
-    isDone = await log.exclusive(() => Promise.resolve(log.replace([damaged], rebuilt)));
-    return isDone ? rebuilt.sizeBytes : undefined;
+    return (await rebuilt.commit()) ? rebuilt.sizeBytes : undefined;
   } finally {
-    if (!isDone && !log.isClosed) await log.exclusive(() => log.files.discard(rebuilt));
+    await rebuilt.discard();
   }
 }
 
@@ -56,24 +39,20 @@ interface Place {
   readonly offset: number;
   readonly nextOffset: number;
   readonly log: SegmentedLog;
-  readonly rebuilt: LogSegment;
+  readonly rebuilt: ReplacementSegments;
 }
 
-/** The batches of an answer that belong to the segment, which notes them. Undefined if it has a flaw, or nothing at all. */
-function intactRun(
-  bytes: Uint8Array,
-  { offset, nextOffset, log, rebuilt }: Place,
-): { bytes: Uint8Array; next: number } | undefined {
-  let end = 0;
+/** Adds the batches of a response that belong to the segment, and gives the next offset. Undefined if one has a flaw, or there is none. */
+function addIntact(bytes: Uint8Array, { offset, nextOffset, log, rebuilt }: Place): number | undefined {
+  let at = 0;
   let next = offset;
-  while (end + BATCH_HEADER_BYTES <= bytes.length && next < nextOffset) {
-    if (storedBaseOffset(bytes, end) >= nextOffset) return { bytes: bytes.subarray(0, end), next: nextOffset };
-    const expected = { offset: next, gapsTo: rebuilt.gapsTo };
-    if (batchFlaw(bytes, end, expected, log.epochs) !== undefined) return undefined;
-    const sizeBytes = storedSizeBytes(bytes, end);
-    next = storedNextOffset(bytes, end);
-    rebuilt.didAppend(sizeBytes, next, storedMaxTimestampMs(bytes, end), log.settings.indexIntervalBytes);
-    end += sizeBytes;
+  while (at + BATCH_HEADER_BYTES <= bytes.length && next < nextOffset) {
+    if (storedBaseOffset(bytes, at) >= nextOffset) return nextOffset;
+    if (batchFlaw(bytes, at, { offset: next, gapsTo: rebuilt.gapsTo }, log.epochs) !== undefined) return undefined;
+    const end = at + storedSizeBytes(bytes, at);
+    rebuilt.add(bytes.subarray(at, end));
+    next = storedNextOffset(bytes, at);
+    at = end;
   }
-  return end === 0 ? undefined : { bytes: bytes.subarray(0, end), next };
+  return at === 0 ? undefined : next;
 }

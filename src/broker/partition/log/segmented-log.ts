@@ -78,6 +78,7 @@ export class SegmentedLog implements TailOwner {
   #exclusiveEnd: Promise<unknown> = Promise.resolve();
   #runningCut: ReadonlySet<LogSegment> | undefined;
   #isClosed = false;
+  #generation = 0;
   /** Of a catch-up that is under way: received, and not part of this log yet. */
   incomingBytes = 0;
   epochs = new EpochTable();
@@ -169,12 +170,18 @@ export class SegmentedLog implements TailOwner {
     if (active !== undefined && active.baseOffset < offset) active.seal();
   }
 
-  /** Puts a compacted segment in the place of neighbours. False if they are not all here any more. */
-  replace(segments: readonly LogSegment[], compacted: LogSegment): boolean {
+  /** For files that are to replace `segments`. No two callers get the same one, so a repair and a compaction never share a file. */
+  nextGeneration(segments: readonly LogSegment[]): number {
+    this.#generation = 1 + Math.max(this.#generation, ...segments.map(({ generation }) => generation));
+    return this.#generation;
+  }
+
+  /** Puts compacted segments in the place of neighbours. False if they are not all here any more. */
+  replace(segments: readonly LogSegment[], compacted: readonly LogSegment[]): boolean {
     const at = this.#segments.indexOf(segments[0]!);
     const isHere = segments.every((segment, index) => this.#segments[at + index] === segment);
     if (this.#isClosed || at === -1 || !isHere) return false;
-    this.#segments.splice(at, segments.length, compacted);
+    this.#segments.splice(at, segments.length, ...compacted);
     for (const segment of segments) this.#drop(segment);
     // Who reads a value in memory would no more find its deletion in the file.
     const last = this.#chunks.findLastIndex(({ segment }) => segment.isDropped);

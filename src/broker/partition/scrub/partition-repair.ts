@@ -49,7 +49,7 @@ export interface RepairOptions {
   readonly brokerId: BrokerId;
   readonly groups: Pick<RaftGroups, 'isBrokerLive'>;
   readonly peers: ScrubPeers;
-  readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes'>;
+  readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes' | 'catchUpFreeBytesMin'>;
   readonly log: Log;
   readonly isStopped: () => boolean;
 }
@@ -245,11 +245,14 @@ export class PartitionRepair {
   /** Always 0: the segment has left the log, and a walk over it has nothing more to find. */
   async #rebuild(target: ScrubTarget, segment: LogSegment): Promise<0> {
     const { log, group } = target;
+    const { peers, resources } = this.#options;
     const compactedTo = target.compactedTo?.() ?? 0;
     for (const broker of this.#sources(target)) {
-      const sizeBytes = await rebuildSegment(log, segment, (offset) =>
-        this.#options.peers.readCompacted(broker, group.groupId, { offset, maxBytes: REPAIR_BYTES, compactedTo }),
-      );
+      const sizeBytes = await rebuildSegment(log, segment, async (offset) => {
+        const bytes = await peers.readCompacted(broker, group.groupId, { offset, maxBytes: REPAIR_BYTES, compactedTo });
+        const { freeBytes } = await resources.disk.space();
+        return freeBytes - (bytes?.length ?? 0) >= resources.catchUpFreeBytesMin ? bytes : undefined;
+      });
       if (sizeBytes === undefined) continue;
       this.metrics.bytesRepaired += sizeBytes;
       this.#tally(target).repaired++;
