@@ -99,6 +99,15 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     replace: 'return 0;',
   },
   {
+    name: 'compaction-unpacks-batches',
+    bug: 'A compressed batch that loses a record is stored uncompressed, and the partition outgrows the disk',
+    harness: 'story',
+    story: 'crowdedCompaction',
+    file: 'src/broker/partition/compaction/filter-batch.ts',
+    find: 'rules === 1 || batch.codec === Codec.none ? Codec.none : Codec.gzip',
+    replace: 'Codec.none',
+  },
+  {
     name: 'start-needs-free-space',
     bug: 'A broker cannot start on a disk without a free byte',
     harness: 'story',

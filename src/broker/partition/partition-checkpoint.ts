@@ -17,8 +17,8 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import {
-  COMPACTION_STATE_VERSION,
   type CompactionState,
+  isCompactionVersion,
   NOT_COMPACTED,
   readCompaction,
   writeCompaction,
@@ -198,7 +198,7 @@ export function decodePartitionState(bytes: Uint8Array): PartitionState {
   const exported = reader.remaining > 0 ? reader.int64() : NOT_EXPORTED;
   const exportedOffset = exported === NOT_EXPORTED ? undefined : exported;
   const nextVersion = (): number | undefined => bytes[bytes.length - reader.remaining];
-  const isCompacted = nextVersion() === COMPACTION_STATE_VERSION;
+  const isCompacted = isCompactionVersion(nextVersion());
   const { compaction, compacted } = isCompacted ? readCompacted(reader, segments) : NEVER_COMPACTED;
   const transactions = nextVersion() === TRANSACTIONS_VERSION ? readTransactions(reader) : NO_BYTES;
   const tier = reader.remaining > 0 ? TierState.decode(reader.view(reader.remaining)) : TierState.NONE;
@@ -246,7 +246,6 @@ function readCompacted(
   reader: ByteReader,
   segments: SegmentDescription[],
 ): Pick<PartitionState, 'compaction' | 'compacted'> {
-  reader.int8();
   const compaction = readCompaction(reader);
   const compacted = { to: reader.int64(), removeTo: reader.int64() };
   for (let left = reader.int32(); left > 0; left--) {

@@ -15,6 +15,7 @@
  *     removed body         = nonces of 8 bytes each; proposed from feature level 6 on
  *     compact body         = to int64 | removeTo int64; as the next one proposed from feature level 6 on
  *     compacted body       = to int64
+ *     kind 22              = compact under the second rules; proposed from feature level 10 on
  *     kinds 30 to 33       = see transactions/transaction-command.ts
  *     kind 40              = see digested-batches.ts
  *
@@ -24,6 +25,7 @@
 import { assert } from '../../std/assert.ts';
 import type { BatchContent } from './batch-content.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
+import type { CompactionRules } from './compaction/compaction-state.ts';
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './digested-batches.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './log/stored-batch.ts';
 import { EXTENT_ROW_BYTES, NONCE_BYTES, readExtent, readNonce, writeExtent, writeNonce } from './tier/extent-row.ts';
@@ -48,6 +50,7 @@ const KIND = {
   removed: 11,
   compact: 20,
   compacted: 21,
+  compactBySecondRules: 22,
 } as const;
 /** Bytes of a `batches` command before its first batch. */
 export const BATCHES_HEADER_BYTES = COMMON_BYTES + 4;
@@ -83,7 +86,13 @@ export type PartitionCommand =
 /** See compaction/compaction-state.ts. */
 export type CompactionCommand =
   /** Every replica leaves out what later records replace. */
-  | { readonly kind: 'compact'; readonly timeMs: number; readonly to: number; readonly removeTo: number }
+  | {
+      readonly kind: 'compact';
+      readonly timeMs: number;
+      readonly to: number;
+      readonly removeTo: number;
+      readonly rules?: CompactionRules;
+    }
   /** Every replica has done so for good. */
   | { readonly kind: 'compacted'; readonly timeMs: number; readonly to: number };
 
@@ -164,7 +173,8 @@ export function encodeTierCommand(command: TierCommand): Uint8Array {
 }
 
 export function encodeCompactionCommand(command: CompactionCommand): Uint8Array {
-  const bytes = commandHeader(KIND[command.kind], command.timeMs, command.kind === 'compact' ? 16 : 8);
+  const kind = command.kind === 'compact' && command.rules === 2 ? KIND.compactBySecondRules : KIND[command.kind];
+  const bytes = commandHeader(kind, command.timeMs, command.kind === 'compact' ? 16 : 8);
   writeInt64(bytes, COMMON_BYTES, command.to);
   if (command.kind === 'compact') writeInt64(bytes, COMMON_BYTES + 8, command.removeTo);
   return bytes;
@@ -247,12 +257,14 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
       assert(payload.length === COMMON_BYTES, 'An untiered command has the wrong length');
       return { kind: 'untiered', timeMs };
     case KIND.compact:
+    case KIND.compactBySecondRules:
       assert(payload.length === COMMON_BYTES + 16, 'A compact command has the wrong length');
       return {
         kind: 'compact',
         timeMs,
         to: readInt64(payload, COMMON_BYTES),
         removeTo: readInt64(payload, COMMON_BYTES + 8),
+        rules: kind === KIND.compact ? 1 : 2,
       };
     case KIND.compacted:
       assert(payload.length === COMMON_BYTES + 8, 'A compacted command has the wrong length');

@@ -167,14 +167,15 @@ export class PartitionStateMachine implements StateMachine {
 
   /** What is left to do of that here; undefined if nothing is. */
   compactionTask(): CleaningTask | undefined {
-    const { to, removeTo } = this.#compaction;
+    const { to, removeTo, rules } = this.#compaction;
     const isDone = to === this.#compacted.to && removeTo === this.#compacted.removeTo;
     // Restored records that come later would be taken for compacted ones.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
     if (isDone || !isWhole) return undefined;
     const known = this.#compacting;
-    if (known?.to !== to || known.removeTo !== removeTo || known.doneTo !== this.#compacted.to) {
-      this.#compacting = { to, removeTo, doneTo: this.#compacted.to, aborted: this.#transactions.aborted.view() };
+    const doneTo = this.#compacted.to;
+    if (known?.to !== to || known.removeTo !== removeTo || known.rules !== rules || known.doneTo !== doneTo) {
+      this.#compacting = { to, removeTo, rules, doneTo, aborted: this.#transactions.aborted.view() };
     }
     return this.#compacting;
   }

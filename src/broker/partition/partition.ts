@@ -169,6 +169,7 @@ export class Partition implements PartitionLog {
     this.compaction = new PartitionCompaction({
       group: options.group,
       replica: options.machine,
+      clock,
       settings: options.settings,
       featureLevel: this.#featureLevel,
       isReady: () => this.isReady,

@@ -93,6 +93,6 @@ export function restoredState(
     exportedOffset: undefined,
     tier: TierState.NONE,
     // The backup has what compaction removed since, and deletions of it may go only after all replicas here have dropped that again.
-    compaction: { to: state.compaction.to, removeTo: 0, dropped: undefined },
+    compaction: { ...state.compaction, removeTo: 0, dropped: undefined },
   });
 }

@@ -3,7 +3,10 @@
  * files, compact late with a tiny table, and lose power. Deletions are not kept for readers at all, so only the
  * agreement between the replicas protects them. Each replica must hold the last committed value of every key.
  */
-import { COMPACTION_FEATURE_LEVEL } from '../../../src/broker/partition/compaction/compaction-state.ts';
+import {
+  COMPACTION_FEATURE_LEVEL,
+  SECOND_RULES_FEATURE_LEVEL,
+} from '../../../src/broker/partition/compaction/compaction-state.ts';
 import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import {
@@ -141,6 +144,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
   for (const replica of replicas) await replica.start();
   const history = new History();
   const { entries } = history;
+  const raisedAt = random.below(STEPS);
   for (let step = 1; step <= STEPS; step++) {
     if (random.chance(0.1)) replicas = random.shuffle(replicas);
     const [leader, ...followers] = replicas as [Replica, ...Replica[]];
@@ -150,8 +154,9 @@ export async function compactedReplicas(seed: number): Promise<void> {
     const compaction = new PartitionCompaction({
       group: { currentTerm: term(1), propose: (pieces) => void entries.push(Buffer.concat(pieces)) },
       replica: leader.machine,
+      clock: time,
       settings: () => ({ cleanupPolicy: 'compact', compaction: EAGER, isExported: false }),
-      featureLevel: () => COMPACTION_FEATURE_LEVEL,
+      featureLevel: () => (step < raisedAt ? COMPACTION_FEATURE_LEVEL : SECOND_RULES_FEATURE_LEVEL),
       isReady: () => true,
       exportedOffset: () => undefined,
       nextTimeMs: () => step,

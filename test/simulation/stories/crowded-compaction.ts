@@ -1,7 +1,10 @@
 /**
  * Two topics become compacted on disks that have less free space than either of them takes. The one with small segments
- * is compacted piece by piece. The other one waits for space, and producers never notice.
+ * is compacted piece by piece. The other one waits for space, and producers never notice. A third one would fit only
+ * if its batches stay compressed.
  */
+import { gzipSync } from 'node:zlib';
+import { Codec } from '../../../src/kafka-protocol/compression.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';
@@ -26,12 +29,22 @@ export async function crowdedCompaction(seed: number): Promise<void> {
     }
     for (const { log } of cluster.machinesOf(topic)) await cluster.settle(log.writeOutNow(), STEP_MS, 'No write');
   }
+  await cluster.createTopic('packed');
+  for (let at = 0; at < 10; at++) {
+    const value = Buffer.alloc(5 * RECORD_BYTES);
+    const records = ['again', `${at}`].map((key) => ({ timestamp: time.wallMs(), key: Buffer.from(key), value }));
+    const batch = encodeRecordBatch(records, { compression: { codec: Codec.gzip, compress: gzipSync } });
+    await cluster.appendBatch('packed', batch, STEP_MS, 'A record is not acknowledged');
+  }
   await time.runFor(1_000);
   for (const { disk } of nodes) disk.capacityBytes = disk.usedBytes + FREE_BYTES;
   const isCompacted = (topic: string): boolean =>
     cluster.machinesOf(topic).every(({ durablyCompactedTo }) => durablyCompactedTo > 0);
   const isFull = (): boolean => nodes.some(({ driver }) => driver!.diskFull);
   const compact = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '100' };
+
+  await cluster.configure('packed', compact);
+  await cluster.until(() => isCompacted('packed'), STEP_MS, 'Compressed batches outgrow the disk');
 
   await cluster.configure('whole', compact);
   const endMs = time.now + 5_000;

@@ -13,6 +13,7 @@ import type { StateCheckpoint } from '../../../raft/state-machine.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { encodeCompactionCommand } from '../partition-command.ts';
 import { encodeEndTransactions, encodeTransactionalHeader } from '../transactions/transaction-command.ts';
+import type { CompactionRules } from './compaction-state.ts';
 import { rebuildSegment } from './rebuild-segment.ts';
 
 const GZIP = { codec: Codec.gzip, compress: (bytes: Uint8Array): Uint8Array => gzipSync(bytes) };
@@ -37,8 +38,8 @@ function compressibleBatch(number: number): Uint8Array {
   return encodeRecordBatch(records, { compression: GZIP });
 }
 
-const compact = (to: number, removeTo: number): Uint8Array =>
-  encodeCompactionCommand({ kind: 'compact', timeMs: -1, to, removeTo });
+const compact = (to: number, removeTo: number, rules: CompactionRules = 1): Uint8Array =>
+  encodeCompactionCommand({ kind: 'compact', timeMs: -1, to, removeTo, rules });
 
 interface Record {
   readonly offset: number;
@@ -89,7 +90,7 @@ describe('cleanLog()', () => {
         if (random.chance(0.08)) {
           to = Math.max(to, Math.floor((endOffset - 1) * random.next()));
           removeTo = Math.max(removeTo, Math.floor(to * random.next()));
-          for (const fixture of replicas) fixture.apply(compact(to, removeTo));
+          for (const fixture of replicas) fixture.apply(compact(to, removeTo, seed % 2 === 0 ? 1 : 2));
         }
         // The first one has room for few keys, the second one does everything at the end.
         if (random.chance(0.1)) expect(await replicas[0]!.compact(16 * 24)).toBe(true);
@@ -294,6 +295,18 @@ describe('cleanLog()', () => {
     expect(await fixture.tryToCompact({ freeMinBytes: 100_000 })).toEqual({ kind: 'done' });
     await restart(fixture, await fixture.checkpoint());
     expect(Math.max(...fixture.machine.log.segments.map(({ sizeBytes }) => sizeBytes))).toBeLessThanOrEqual(100_000);
+    expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
+  });
+
+  it('keeps compressed batches compressed under the second rules, also after a restart', async () => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    for (let i = 0; i < 10; i++) fixture.apply(batchesCommand([compressibleBatch(i)]));
+    const all = recordsOf(await fixture.readAll());
+    fixture.apply(compact(all.length - 1, 0, 2));
+    await restart(fixture, await fixture.checkpoint());
+    await fixture.compact();
+    expect(fixture.machine.log.sizeBytes).toBeLessThan(5_000);
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 

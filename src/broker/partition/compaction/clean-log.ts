@@ -4,7 +4,7 @@
  *
  * Of transactions only what was committed is left, without the records that end them: what was aborted covers nothing, and below the last stable offset all are decided.
  *
- * The result depends on the log and on `to` and `removeTo` alone. A table that is too small for all keys only makes for more rounds.
+ * The result depends on the log and on `to`, `removeTo` and `rules` alone. A table that is too small for all keys only makes for more rounds.
  *
  * Segments whose new files do not fit on the disk are skipped, so that the others still free their space. The task is then not done.
  */
@@ -23,6 +23,7 @@ import {
 import type { AbortedRecords } from '../transactions/aborted-records.ts';
 import type { AbortedTransactions } from '../transactions/aborted-transactions.ts';
 import { type CleaningRoom, missingBytes } from './cleaning-room.ts';
+import type { CompactionRules } from './compaction-state.ts';
 import { eachKey, filterBatch, type Rest } from './filter-batch.ts';
 import { KeyTable } from './key-table.ts';
 import { ReplacementSegments } from './replacement-segments.ts';
@@ -39,6 +40,7 @@ export interface CleaningTask {
   readonly to: number;
   /** Below, records without a value go, too. */
   readonly removeTo: number;
+  readonly rules: CompactionRules;
   /** Below, this replica has compacted already. */
   readonly doneTo: number;
   readonly aborted: Pick<AbortedTransactions, 'within'>;
@@ -233,13 +235,15 @@ class LogCleaning {
     { table, to }: Round,
   ): Promise<Uint8Array | undefined> {
     if (storedBaseOffset(bytes, at) >= to) return bytes.subarray(at, at + storedSizeBytes(bytes, at));
-    const { removeTo } = this.#task;
+    const { removeTo, rules } = this.#task;
     const keeps = (key: Uint8Array, offset: number, isTombstone: boolean): boolean => {
       if (offset >= to) return true;
       return !(isTombstone && offset < removeTo) && table.lastOffset(key) <= offset;
     };
     const isWithdrawn = storedIsControl(bytes, at) || aborted.has(bytes, at);
-    return isWithdrawn && storedNextOffset(bytes, at) <= to ? undefined : filterBatch(bytes, at, keeps, this.#rest);
+    return isWithdrawn && storedNextOffset(bytes, at) <= to
+      ? undefined
+      : filterBatch(bytes, at, keeps, this.#rest, rules);
   }
 
   /** Calls `visit` for the batches in [from, to) until it gives false. False: the log changed. */
@@ -280,11 +284,15 @@ class LogCleaning {
     return true;
   }
 
-  readonly #rest: Rest = () => (++this.#records < RECORDS_AT_A_TIME ? undefined : this.#pause());
+  readonly #rest: Rest = (records = 1) => {
+    this.#records += records;
+    return this.#records < RECORDS_AT_A_TIME ? undefined : this.#pause();
+  };
 
   async #pause(): Promise<void> {
+    const records = this.#records;
     this.#records = 0;
-    await this.#tools.pace.take(RECORDS_AT_A_TIME * this.#tools.recordPriceBytes());
+    await this.#tools.pace.take(records * this.#tools.recordPriceBytes());
     await new Promise<void>((resolve) => this.#tools.timers.soon(resolve));
   }
 }

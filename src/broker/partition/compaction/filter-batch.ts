@@ -1,8 +1,8 @@
 /**
  * What compaction leaves of one batch: the same bytes on every replica, from whichever state it starts.
  *
- * A batch that loses nothing stays as it is. Of another one the records that stay keep their bytes, their offsets and times; they are not compressed again, as no codec gives the same bytes for ever. It ends with its last record, because
- * some clients look for every offset up to the end that a batch names.
+ * A batch that loses nothing stays as it is. In any other one, the records that stay keep their bytes, offsets and times. It ends with its last record, because some clients look for every offset up to
+ * the end that a batch names. If it was compressed, it becomes gzip, which every client reads, or uncompressed under the first rules.
  */
 import { Codec, decompress } from '../../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
@@ -15,12 +15,17 @@ import {
 import { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
 import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../../kafka-protocol/records.ts';
 import { assert } from '../../../std/assert.ts';
+import type { CompactionRules } from './compaction-state.ts';
+import { repeatableGzip } from './repeatable-gzip.ts';
+
+/** Compressing so many bytes takes about as long as looking at one record. */
+const RECORD_WORTH_BYTES = 128;
 
 /** Whether a record with a key stays. */
 export type KeepsRecord = (key: Uint8Array, offset: number, isTombstone: boolean) => boolean;
 
 /** Called for each record, as one batch may have a hundred thousand. Gives a promise when others are to have a turn. */
-export type Rest = () => Promise<void> | undefined;
+export type Rest = (records?: number) => Promise<void> | undefined;
 
 /** A batch at `at` of `bytes`. Undefined: nothing of it stays. */
 export async function filterBatch(
@@ -28,6 +33,7 @@ export async function filterBatch(
   at: number,
   keeps: KeepsRecord,
   rest: Rest,
+  rules: CompactionRules,
 ): Promise<Uint8Array | undefined> {
   const batch = RecordBatch.at(bytes, at);
   assert(batch !== undefined, 'A read of the log gives whole batches');
@@ -52,11 +58,15 @@ export async function filterBatch(
   }
   if (isWhole) return batch.bytes;
   if (kept.length === 0) return undefined;
-  const filtered = Buffer.concat([batch.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES), ...kept]);
+  const codec = rules === 1 || batch.codec === Codec.none ? Codec.none : Codec.gzip;
+  const pause = (sizeBytes: number): ReturnType<Rest> => rest(Math.ceil(sizeBytes / RECORD_WORTH_BYTES));
+  const records = codec === Codec.none ? kept : [await repeatableGzip(Buffer.concat(kept), pause)];
+  const filtered = Buffer.concat([batch.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES), ...records]);
   const { producerId, producerEpoch, baseSequence } = batch;
   writeBatchHeader(filtered, {
     baseOffset,
     leaderEpoch,
+    codec,
     isLogAppendTime,
     isTransactional,
     lastOffsetDelta,
@@ -100,12 +110,19 @@ function openRecords(batch: RecordBatch): RecordCursor | undefined {
     const records = decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX_DEFAULT);
     const open = (): RecordCursor => new RecordCursor(records, batch.recordCount);
     // What was written without compression was walked before it was taken.
-    if (batch.codec !== Codec.none) {
-      for (const cursor = open(); cursor.next(); ) if (cursor.offsetDelta !== cursor.index) return undefined;
-    }
-    return open();
+    return batch.codec === Codec.none || hasOrderedOffsets(open(), batch) ? open() : undefined;
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;
     throw error;
   }
+}
+
+/** A batch that was compacted before has gaps. One from a producer has as many records as offsets, so it cannot have any. */
+function hasOrderedOffsets(cursor: RecordCursor, { lastOffsetDelta }: RecordBatch): boolean {
+  let previous = -1;
+  while (cursor.next()) {
+    if (cursor.offsetDelta <= previous) return false;
+    previous = cursor.offsetDelta;
+  }
+  return previous === lastOffsetDelta;
 }

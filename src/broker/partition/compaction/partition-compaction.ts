@@ -4,14 +4,25 @@
  * A record without a value says that its key is deleted. It goes only after every replica has left out for good what it covers, and after `delete.retention.ms` more, in which readers that began before can reach it.
  */
 import type { RaftGroup } from '../../../raft/raft-group.ts';
+import type { Clock } from '../../../std/environment.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { type CompactionCommand, encodeCompactionCommand } from '../partition-command.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
-import { COMPACTION_FEATURE_LEVEL, type CompactionState } from './compaction-state.ts';
+import {
+  COMPACTION_FEATURE_LEVEL,
+  type CompactionRules,
+  type CompactionState,
+  SECOND_RULES_FEATURE_LEVEL,
+} from './compaction-state.ts';
 
 /** An open segment with so many new bytes is compacted, too: else a small partition grows to `segment.bytes` first. */
 const OPEN_BYTES_MIN = 16 * 1024 * 1024;
+/** How long the second rules wait for replicas to finish under the first ones, whose uncompressed batches may never fit on a disk. */
+const RULES_WAIT_MS = 10 * 60_000;
+
+/** Up to where all other replicas are durably compacted; undefined if one does not respond. */
+type AskOthers = () => Promise<number | undefined>;
 
 export interface CompactedReplica {
   readonly log: SegmentedLog;
@@ -23,6 +34,7 @@ export interface CompactedReplica {
 export interface PartitionCompactionOptions {
   readonly group: Pick<RaftGroup, 'propose' | 'currentTerm'>;
   readonly replica: CompactedReplica;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly settings: () => Pick<TopicSettings, 'cleanupPolicy' | 'compaction' | 'isExported'>;
   readonly featureLevel: () => number;
   readonly isReady: () => boolean;
@@ -35,21 +47,27 @@ export interface PartitionCompactionOptions {
 export class PartitionCompaction {
   readonly #options: PartitionCompactionOptions;
   #isProposing = false;
+  #waitsForRulesSinceMs: number | undefined;
 
   constructor(options: PartitionCompactionOptions) {
     this.#options = options;
   }
 
-  /** To be called every `log.cleaner.backoff.ms`. `nowMs` undefined: nothing is old enough. `askOthers` gives up to where all other replicas are compacted for good; undefined if one does not answer. */
-  async maintain(nowMs: number | undefined, askOthers: () => Promise<number | undefined>): Promise<void> {
+  /** To be called every `log.cleaner.backoff.ms`. `nowMs` undefined: nothing is old enough. */
+  async maintain(nowMs: number | undefined, askOthers: AskOthers): Promise<void> {
     const { replica, settings, isReady, featureLevel, group } = this.#options;
     const { cleanupPolicy, compaction } = settings();
     if (!isReady() || cleanupPolicy === 'delete' || featureLevel() < COMPACTION_FEATURE_LEVEL) return;
     const { to, removeTo, dropped } = replica.compaction;
+    const { currentTerm } = group;
+    const rules = await this.#rules(askOthers);
+    if (group.currentTerm !== currentTerm || !isReady()) return;
+    if (rules > replica.compaction.rules && to > 0) {
+      return this.#propose({ kind: 'compact', timeMs: this.#options.nextTimeMs(), to, removeTo, rules });
+    }
     // One after the other: what is done here is a measure of what the others can do.
     if (replica.durablyCompactedTo < to) return;
     if (dropped === undefined && removeTo < to) {
-      const { currentTerm } = group;
       const others = await askOthers();
       if (others !== undefined && others >= to && group.currentTerm === currentTerm && isReady()) {
         this.#propose({ kind: 'compacted', timeMs: this.#options.nextTimeMs(), to });
@@ -60,7 +78,18 @@ export class PartitionCompaction {
     const next = this.#nextOffset(nowMs);
     if (next === undefined) return;
     const timeMs = this.#options.nextTimeMs();
-    this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo });
+    this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo, rules });
+  }
+
+  /** The rules change when every replica has finished its work, so that all store the same bytes. */
+  async #rules(askOthers: AskOthers): Promise<CompactionRules> {
+    const { replica, featureLevel, clock } = this.#options;
+    const { to, rules } = replica.compaction;
+    if (rules === 2 || featureLevel() < SECOND_RULES_FEATURE_LEVEL) return rules;
+    if (to === 0) return 2;
+    this.#waitsForRulesSinceMs ??= clock.monotonicMs();
+    if (clock.monotonicMs() - this.#waitsForRulesSinceMs >= RULES_WAIT_MS) return 2;
+    return replica.durablyCompactedTo >= to && ((await askOthers()) ?? 0) >= to ? 2 : 1;
   }
 
   /** Up to where to compact now; undefined if it is not worth it yet. */
