@@ -117,6 +117,13 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     replace: 'void (',
   },
   {
+    name: 'last-tombstone-leaves-gap',
+    bug: 'Nothing takes the offset of a tombstone at the end of a log, and readers wait for the end',
+    ...CLEANING,
+    find: '[kept, this.#fillerAfter(kept, bytes, at)]',
+    replace: '[kept]',
+  },
+  {
     name: 'last-batch-compacted',
     bug: 'The last batch of a log goes, and readers wait for the end (KAFKA-17076)',
     ...LEADER,

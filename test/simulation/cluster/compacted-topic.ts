@@ -223,7 +223,7 @@ export class CompactedTopic {
         continue;
       }
       for (const batch of iterateBatches(records ?? new Uint8Array(0))) {
-        for (const { offset, key, value } of readRecords(batch)) {
+        for (const { offset, key, value } of batch.isControl ? [] : readRecords(batch)) {
           if (offset < position) continue;
           this.counts.records++;
           const number = Number(Buffer.from(key!).toString());

@@ -51,7 +51,8 @@ interface Record {
 const textOf = (bytes: Uint8Array | null): string | null => (bytes === null ? null : Buffer.from(bytes).toString());
 const recordsOf = (batches: readonly StoredBatch[]): Record[] =>
   batches
-    .flatMap(({ bytes }) => readRecords(RecordBatch.at(bytes)!))
+    .map(({ bytes }) => RecordBatch.at(bytes)!)
+    .flatMap((batch) => (batch.isControl ? [] : readRecords(batch)))
     .map(({ offset, timestamp, key, value }) => ({ offset, timestamp, key: textOf(key), value: textOf(value) }));
 
 /** What must be left, by the rule alone. */

@@ -11,11 +11,13 @@
 import { assert } from '../../../std/assert.ts';
 import type { Timers } from '../../../std/environment.ts';
 import type { Pace } from '../../../std/pace.ts';
+import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import {
   storedBaseOffset,
   storedIsControl,
+  storedLeaderEpoch,
   storedNextOffset,
   storedRecordCount,
   storedSizeBytes,
@@ -172,8 +174,9 @@ class LogCleaning {
   async #rewriteGroup(group: readonly LogSegment[], round: Round, room: CleaningRoom): Promise<CleaningOutcome> {
     assert(group.at(-1)!.isSealed, 'Only closed segments are compacted');
     const oldBytes = sizeOf(group);
-    // Measuring first costs a second read, and saves writing a file that may not fit.
-    for (let isWritten = oldBytes <= room.temporaryBytes; ; isWritten = true) {
+    const isLikelySame = this.#task.doneTo === this.#task.to && group.length === 1;
+    // Measuring first costs a second read, and saves writing a file that may not fit or may not be needed.
+    for (let isWritten = oldBytes <= room.temporaryBytes && !isLikelySame; ; isWritten = true) {
       const filtered = await this.#filterGroup(group, round, isWritten);
       if (filtered === undefined) return INTERRUPTED;
       const { sizeBytes, isChanged, isCommitted } = filtered;
@@ -208,9 +211,11 @@ class LogCleaning {
     const visit: Visit = async (bytes, at, aborted) => {
       const kept = await this.#filter(bytes, at, aborted, round);
       isChanged ||= kept === undefined || storedRecordCount(kept, 0) !== storedRecordCount(bytes, at);
-      if (kept === undefined) return true;
-      sizeBytes += kept.length;
-      output?.add(kept);
+      for (const batch of [kept, this.#fillerAfter(kept, bytes, at)]) {
+        if (batch === undefined) continue;
+        sizeBytes += batch.length;
+        output?.add(batch);
+      }
       if ((output?.unwrittenBytes ?? 0) >= READ_BYTES) await write();
       return isInLog;
     };
@@ -240,10 +245,21 @@ class LogCleaning {
       if (offset >= to) return true;
       return !(isTombstone && offset < removeTo) && table.lastOffset(key) <= offset;
     };
-    const isWithdrawn = storedIsControl(bytes, at) || aborted.has(bytes, at);
+    const isWithdrawn = storedIsControl(bytes, at) ? !this.#holdsEnd(bytes, at) : aborted.has(bytes, at);
     return isWithdrawn && storedNextOffset(bytes, at) <= to
       ? undefined
       : filterBatch(bytes, at, keeps, this.#rest, rules);
+  }
+
+  /** Under the second rules `to` may be the end of the log, and consumers wait until a batch takes them there. */
+  #holdsEnd(bytes: Uint8Array, at: number): boolean {
+    return this.#task.rules === 2 && storedNextOffset(bytes, at) === this.#task.to;
+  }
+
+  #fillerAfter(kept: Uint8Array | undefined, bytes: Uint8Array, at: number): Uint8Array | undefined {
+    const { to } = this.#task;
+    if (!this.#holdsEnd(bytes, at) || (kept !== undefined && storedNextOffset(kept, 0) === to)) return undefined;
+    return fillerBatch(to - 1, to, storedLeaderEpoch(bytes, at));
   }
 
   /** Calls `visit` for the batches in [from, to) until it gives false. False: the log changed. */

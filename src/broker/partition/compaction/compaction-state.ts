@@ -10,7 +10,12 @@ import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 export const COMPACTION_FEATURE_LEVEL = 6;
 export const SECOND_RULES_FEATURE_LEVEL = 10;
 
-/** What compaction makes of batches. 1: a batch that loses records is stored uncompressed. 2: it is compressed again. */
+/**
+ * What compaction makes of batches.
+ *
+ * 1. A batch that loses records is stored uncompressed. The last record of the log is left alone.
+ * 2. Such a batch is compressed again. The last record counts, too: if it goes, a control batch keeps its offset.
+ */
 export type CompactionRules = 1 | 2;
 
 /** By rules. Whatever else can follow in a state begins with another number. */

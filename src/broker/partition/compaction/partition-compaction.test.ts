@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { batchesCommand, PartitionFixture } from '../../../../test/support/partition-fixture.ts';
-import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
+import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
+import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
 import { term } from '../../../std/brands.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { COMPACTION_FEATURE_LEVEL, SECOND_RULES_FEATURE_LEVEL } from './compaction-state.ts';
@@ -57,6 +58,55 @@ it.each(['finishes', 'is stuck'])('PartitionCompaction changes its rules after a
   expect(await rulesWhen(0)).toBe(1);
   if (follower === 'is stuck') await fixture.time.runFor(600_001);
   expect(await rulesWhen(follower === 'is stuck' ? 0 : 2)).toBe(2);
+});
+
+/** `key=value` for each record, and the end offset that a consumer reaches. */
+async function contentOf(fixture: PartitionFixture): Promise<string> {
+  const batches = (await fixture.readAll()).map(({ bytes }) => RecordBatch.at(bytes)!);
+  const records = batches.flatMap((batch) => (batch.isControl ? [] : readRecords(batch)));
+  const texts = records.map(({ key, value }) => `${Buffer.from(key!)}=${Buffer.from(value ?? [])}`);
+  return [...texts, batches.at(-1)!.lastOffset + 1].join(' ');
+}
+
+it('PartitionCompaction erases a key on a quiet topic whose last record is its tombstone', async () => {
+  const fixture = new PartitionFixture();
+  await fixture.start();
+  let nowMs = 0;
+  const settings = { dirtyShareMin: 0.5, lagMinMs: 0, lagMaxMs: 1_000, deleteRetentionMs: 5_000 };
+  const leader = leaderOf(
+    fixture,
+    settings,
+    () => SECOND_RULES_FEATURE_LEVEL,
+    () => nowMs,
+  );
+  const contentAt = async (timeMs: number): Promise<string> => {
+    nowMs = timeMs;
+    await leader.maintain(nowMs, async () => Number.POSITIVE_INFINITY);
+    await compactDurably(fixture);
+    return contentOf(fixture);
+  };
+  write(fixture, 'other', 'stays');
+  write(fixture, 'customer', 'address');
+  write(fixture, 'customer', null);
+  expect(await contentAt(1_000)).toBe('other=stays customer=address customer= 3');
+  expect(await contentAt(1_001)).toBe('other=stays customer= 3');
+  expect(await contentAt(2_000)).toBe('other=stays customer= 3');
+  expect(await contentAt(6_999)).toBe('other=stays customer= 3');
+  expect(await contentAt(7_000)).toBe('other=stays 3');
+  write(fixture, 'other', 'changed', 7_000);
+  expect(await contentAt(8_001)).toBe('other=changed 4');
+  expect(await fixture.readAll()).toHaveLength(1);
+});
+
+it('PartitionCompaction meets the maximum lag while new records stay below the minimum lag', async () => {
+  const fixture = new PartitionFixture();
+  const replica = await fixture.start();
+  const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 150, lagMaxMs: 500 }, () => SECOND_RULES_FEATURE_LEVEL);
+  for (let nowMs = 0; nowMs <= 800; nowMs += 100) {
+    write(fixture, 'key', `${nowMs}`, nowMs);
+    await leader.maintain(nowMs, async () => undefined);
+  }
+  expect(replica.compaction.to).toBe(7);
 });
 
 it('PartitionCompaction does not wait for a large segment to fill, unless its records are too young', async () => {

@@ -6,6 +6,7 @@
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
+import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { type CompactionCommand, encodeCompactionCommand } from '../partition-command.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
@@ -75,7 +76,8 @@ export class PartitionCompaction {
     }
     const isDue =
       dropped !== undefined && nowMs !== undefined && nowMs - dropped.timeMs >= compaction.deleteRetentionMs;
-    const next = this.#nextOffset(nowMs);
+    // Tombstones also go when nothing new is written. Under the first rules only `to` tells how far a replica is.
+    const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
     const timeMs = this.#options.nextTimeMs();
     this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo, rules });
@@ -93,25 +95,25 @@ export class PartitionCompaction {
   }
 
   /** Up to where to compact now; undefined if it is not worth it yet. */
-  #nextOffset(nowMs: number | undefined): number | undefined {
+  #nextOffset(nowMs: number | undefined, rules: CompactionRules): number | undefined {
     const { replica, settings } = this.#options;
     const { dirtyShareMin, lagMinMs, lagMaxMs } = settings().compaction;
     const { log, compaction } = replica;
     const isOldEnough = ({ maxTimestampMs }: { maxTimestampMs: number }): boolean =>
       lagMinMs === 0 || (nowMs !== undefined && nowMs - maxTimestampMs >= lagMinMs);
-    const oldest = log.segments.find(({ nextOffset }) => nextOffset > compaction.to);
-    const isOverdue =
-      nowMs !== undefined &&
-      oldest !== undefined &&
-      oldest.createdTimeMs >= 0 &&
-      nowMs - oldest.createdTimeMs > lagMaxMs;
+    // A segment that was begun while the time was unknown counts as very old.
+    const isLate = (segment: LogSegment | undefined): boolean =>
+      nowMs !== undefined && segment !== undefined && nowMs - segment.createdTimeMs > lagMaxMs;
+    const isOverdue = isLate(log.segments.find(({ nextOffset }) => nextOffset > compaction.to));
     const open = log.segments.at(-1);
+    // New records would keep it too young for ever.
+    if (isLate(open) && !isOldEnough(open!)) log.sealBelow(log.endOffset);
     const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= OPEN_BYTES_MIN;
     const candidates = isOverdue || isOpenLarge ? log.segments : log.segments.slice(0, -1);
     const young = candidates.findIndex((segment) => !isOldEnough(segment));
     const old = young === -1 ? candidates : candidates.slice(0, young);
-    // The last record always stays: some readers wait until they have it.
-    const end = Math.min(old.at(-1)?.nextOffset ?? 0, log.endOffset - 1, replica.lastStableOffset, this.#exportedTo());
+    const logEnd = rules === 1 ? log.endOffset - 1 : log.endOffset;
+    const end = Math.min(old.at(-1)?.nextOffset ?? 0, logEnd, replica.lastStableOffset, this.#exportedTo());
     if (end <= compaction.to) return undefined;
     let [allBytes, dirtyBytes] = [0, 0];
     for (const segment of old) {

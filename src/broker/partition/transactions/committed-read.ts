@@ -3,15 +3,11 @@
  *
  * Whole batches are left out by their headers, and pieces are split, never copied. Where no transaction was aborted, no byte is looked at.
  */
-import { NO_TIMESTAMP, writeBatchHeader } from '../../../kafka-protocol/record-batch.ts';
-import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
+import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogRead } from '../log/segmented-log.ts';
 import { storedBaseOffset, storedLeaderEpoch, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
 import type { AbortedRecords } from './aborted-records.ts';
 import type { AbortedTransactions } from './aborted-transactions.ts';
-
-const COMMIT_KEY = Uint8Array.of(0, 0, 0, 1);
-const NO_COORDINATOR = new Uint8Array(6);
 
 export interface CommittedRange {
   /** First offset that was asked for. */
@@ -69,7 +65,7 @@ class CommittedFilter {
 
   finish(): Pick<LogRead, 'pieces' | 'sizeBytes'> {
     const run = this.#leftOut;
-    if (run !== undefined) this.#add(filler(this.#hasNoGaps ? run.from : run.next - 1, run.next, run.epoch));
+    if (run !== undefined) this.#add(fillerBatch(this.#hasNoGaps ? run.from : run.next - 1, run.next, run.epoch));
     return { pieces: this.#pieces, sizeBytes: this.#sizeBytes };
   }
 
@@ -82,7 +78,7 @@ class CommittedFilter {
   #endRun(): void {
     const { from, next, epoch } = this.#leftOut!;
     this.#leftOut = undefined;
-    if (this.#hasNoGaps) this.#add(filler(from, next, epoch));
+    if (this.#hasNoGaps) this.#add(fillerBatch(from, next, epoch));
   }
 
   #add(piece: Uint8Array): void {
@@ -90,19 +86,4 @@ class CommittedFilter {
     this.#pieces.push(piece);
     this.#sizeBytes += piece.length;
   }
-}
-
-/** A control batch of no producer in the place of others, which every client skips. */
-function filler(baseOffset: number, nextOffset: number, leaderEpoch: number): Uint8Array {
-  const batch = encodeRecordBatch([{ timestamp: NO_TIMESTAMP, key: COMMIT_KEY, value: NO_COORDINATOR }]);
-  writeBatchHeader(batch, {
-    baseOffset,
-    leaderEpoch,
-    isControl: true,
-    lastOffsetDelta: nextOffset - 1 - baseOffset,
-    baseTimestamp: NO_TIMESTAMP,
-    maxTimestamp: NO_TIMESTAMP,
-    recordCount: 1,
-  });
-  return batch;
 }
