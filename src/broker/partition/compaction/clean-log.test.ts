@@ -13,6 +13,7 @@ import type { StateCheckpoint } from '../../../raft/state-machine.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
 import { encodeCompactionCommand } from '../partition-command.ts';
 import { encodeEndTransactions, encodeTransactionalHeader } from '../transactions/transaction-command.ts';
+import type { CompactionRules } from './compaction-state.ts';
 import { rebuildSegment } from './rebuild-segment.ts';
 
 const GZIP = { codec: Codec.gzip, compress: (bytes: Uint8Array): Uint8Array => gzipSync(bytes) };
@@ -27,8 +28,18 @@ function randomBatch(random: SeededRandom, options: BatchOptions = {}): Uint8Arr
   return encodeRecordBatch(records, random.chance(0.3) ? { ...options, compression: GZIP } : options);
 }
 
-const compact = (to: number, removeTo: number): Uint8Array =>
-  encodeCompactionCommand({ kind: 'compact', timeMs: -1, to, removeTo });
+/** Its first record is replaced by the next batch. */
+function compressibleBatch(number: number): Uint8Array {
+  const records = ['again', `once-${number}`].map((key) => ({
+    timestamp: 1_000,
+    key: Buffer.from(key),
+    value: Buffer.alloc(30_000, 'x'),
+  }));
+  return encodeRecordBatch(records, { compression: GZIP });
+}
+
+const compact = (to: number, removeTo: number, rules: CompactionRules = 1): Uint8Array =>
+  encodeCompactionCommand({ kind: 'compact', timeMs: -1, to, removeTo, rules });
 
 interface Record {
   readonly offset: number;
@@ -40,7 +51,8 @@ interface Record {
 const textOf = (bytes: Uint8Array | null): string | null => (bytes === null ? null : Buffer.from(bytes).toString());
 const recordsOf = (batches: readonly StoredBatch[]): Record[] =>
   batches
-    .flatMap(({ bytes }) => readRecords(RecordBatch.at(bytes)!))
+    .map(({ bytes }) => RecordBatch.at(bytes)!)
+    .flatMap((batch) => (batch.isControl ? [] : readRecords(batch)))
     .map(({ offset, timestamp, key, value }) => ({ offset, timestamp, key: textOf(key), value: textOf(value) }));
 
 /** What must be left, by the rule alone. */
@@ -79,7 +91,7 @@ describe('cleanLog()', () => {
         if (random.chance(0.08)) {
           to = Math.max(to, Math.floor((endOffset - 1) * random.next()));
           removeTo = Math.max(removeTo, Math.floor(to * random.next()));
-          for (const fixture of replicas) fixture.apply(compact(to, removeTo));
+          for (const fixture of replicas) fixture.apply(compact(to, removeTo, seed % 2 === 0 ? 1 : 2));
         }
         // The first one has room for few keys, the second one does everything at the end.
         if (random.chance(0.1)) expect(await replicas[0]!.compact(16 * 24)).toBe(true);
@@ -247,6 +259,56 @@ describe('cleanLog()', () => {
     expect(attempts.at(-1)).toBe(true);
     expect(log.startOffset).toBe(start);
     expect(log.segments[0]!.baseOffset).toBeGreaterThanOrEqual(start);
+  });
+
+  it('keeps the old files until the checkpoint that drops them is durable, also if an earlier one has its index', async () => {
+    const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
+    await fixture.start();
+    const random = new SeededRandom(13);
+    for (let i = 0; i < 60; i++) fixture.apply(batchesCommand([randomBatch(random)]));
+    const all = recordsOf(await fixture.readAll());
+    fixture.apply(compact(fixture.machine.log.endOffset - 1, 0));
+    const earlier = await fixture.checkpoint();
+    await fixture.compact();
+    await fixture.checkpoint();
+    fixture.machine.checkpointDurable(earlier.index);
+    await fixture.time.settle(fixture.machine.log.exclusive(async () => {}));
+    fixture.platter.crash(random, 'keep');
+    await fixture.start(earlier);
+    expect(recordsOf(await fixture.readAll())).toEqual(all);
+  });
+
+  it('cuts files at segment.bytes when batches grow, and leaves no trace if they outgrow the disk', async () => {
+    const fixture = new PartitionFixture({ settings: { segmentBytes: 100_000 } });
+    const { platter } = fixture;
+    await fixture.start();
+    for (let i = 0; i < 40; i++) fixture.apply(batchesCommand([compressibleBatch(i)]));
+    const all = recordsOf(await fixture.readAll());
+    fixture.apply(compact(all.length - 1, 0));
+    await fixture.checkpoint();
+    const paths = platter.paths();
+    platter.capacityBytes = platter.usedBytes + 600_000;
+    const outcome = await fixture.tryToCompact({ freeMinBytes: 100_000 });
+    expect(outcome).toMatchObject({ kind: 'noRoom' });
+    expect(platter.paths()).toEqual(paths);
+    await fixture.checkpoint();
+    platter.capacityBytes += (outcome as { missingBytes: number }).missingBytes + 100_000;
+    expect(await fixture.tryToCompact({ freeMinBytes: 100_000 })).toEqual({ kind: 'done' });
+    await restart(fixture, await fixture.checkpoint());
+    expect(Math.max(...fixture.machine.log.segments.map(({ sizeBytes }) => sizeBytes))).toBeLessThanOrEqual(100_000);
+    expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
+  });
+
+  it('keeps compressed batches compressed under the second rules, also after a restart', async () => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    for (let i = 0; i < 10; i++) fixture.apply(batchesCommand([compressibleBatch(i)]));
+    const all = recordsOf(await fixture.readAll());
+    fixture.apply(compact(all.length - 1, 0, 2));
+    await restart(fixture, await fixture.checkpoint());
+    await fixture.compact();
+    expect(fixture.machine.log.sizeBytes).toBeLessThan(5_000);
+    expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 
   it('makes a damaged segment anew from a replica that is compacted as far, however that cuts its files', async () => {

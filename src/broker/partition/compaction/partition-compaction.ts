@@ -4,14 +4,26 @@
  * A record without a value says that its key is deleted. It goes only after every replica has left out for good what it covers, and after `delete.retention.ms` more, in which readers that began before can reach it.
  */
 import type { RaftGroup } from '../../../raft/raft-group.ts';
+import type { Clock } from '../../../std/environment.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
+import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { type CompactionCommand, encodeCompactionCommand } from '../partition-command.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
-import { COMPACTION_FEATURE_LEVEL, type CompactionState } from './compaction-state.ts';
+import {
+  COMPACTION_FEATURE_LEVEL,
+  type CompactionRules,
+  type CompactionState,
+  SECOND_RULES_FEATURE_LEVEL,
+} from './compaction-state.ts';
 
 /** An open segment with so many new bytes is compacted, too: else a small partition grows to `segment.bytes` first. */
 const OPEN_BYTES_MIN = 16 * 1024 * 1024;
+/** How long the second rules wait for replicas to finish under the first ones, whose uncompressed batches may never fit on a disk. */
+const RULES_WAIT_MS = 10 * 60_000;
+
+/** Up to where all other replicas are durably compacted; undefined if one does not respond. */
+type AskOthers = () => Promise<number | undefined>;
 
 export interface CompactedReplica {
   readonly log: SegmentedLog;
@@ -23,6 +35,7 @@ export interface CompactedReplica {
 export interface PartitionCompactionOptions {
   readonly group: Pick<RaftGroup, 'propose' | 'currentTerm'>;
   readonly replica: CompactedReplica;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly settings: () => Pick<TopicSettings, 'cleanupPolicy' | 'compaction' | 'isExported'>;
   readonly featureLevel: () => number;
   readonly isReady: () => boolean;
@@ -35,21 +48,27 @@ export interface PartitionCompactionOptions {
 export class PartitionCompaction {
   readonly #options: PartitionCompactionOptions;
   #isProposing = false;
+  #waitsForRulesSinceMs: number | undefined;
 
   constructor(options: PartitionCompactionOptions) {
     this.#options = options;
   }
 
-  /** To be called every `log.cleaner.backoff.ms`. `nowMs` undefined: nothing is old enough. `askOthers` gives up to where all other replicas are compacted for good; undefined if one does not answer. */
-  async maintain(nowMs: number | undefined, askOthers: () => Promise<number | undefined>): Promise<void> {
+  /** To be called every `log.cleaner.backoff.ms`. `nowMs` undefined: nothing is old enough. */
+  async maintain(nowMs: number | undefined, askOthers: AskOthers): Promise<void> {
     const { replica, settings, isReady, featureLevel, group } = this.#options;
     const { cleanupPolicy, compaction } = settings();
     if (!isReady() || cleanupPolicy === 'delete' || featureLevel() < COMPACTION_FEATURE_LEVEL) return;
     const { to, removeTo, dropped } = replica.compaction;
+    const { currentTerm } = group;
+    const rules = await this.#rules(askOthers);
+    if (group.currentTerm !== currentTerm || !isReady()) return;
+    if (rules > replica.compaction.rules && to > 0) {
+      return this.#propose({ kind: 'compact', timeMs: this.#options.nextTimeMs(), to, removeTo, rules });
+    }
     // One after the other: what is done here is a measure of what the others can do.
     if (replica.durablyCompactedTo < to) return;
     if (dropped === undefined && removeTo < to) {
-      const { currentTerm } = group;
       const others = await askOthers();
       if (others !== undefined && others >= to && group.currentTerm === currentTerm && isReady()) {
         this.#propose({ kind: 'compacted', timeMs: this.#options.nextTimeMs(), to });
@@ -57,32 +76,44 @@ export class PartitionCompaction {
     }
     const isDue =
       dropped !== undefined && nowMs !== undefined && nowMs - dropped.timeMs >= compaction.deleteRetentionMs;
-    const next = this.#nextOffset(nowMs);
+    // Tombstones also go when nothing new is written. Under the first rules only `to` tells how far a replica is.
+    const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
     const timeMs = this.#options.nextTimeMs();
-    this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo });
+    this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo, rules });
+  }
+
+  /** The rules change when every replica has finished its work, so that all store the same bytes. */
+  async #rules(askOthers: AskOthers): Promise<CompactionRules> {
+    const { replica, featureLevel, clock } = this.#options;
+    const { to, rules } = replica.compaction;
+    if (rules === 2 || featureLevel() < SECOND_RULES_FEATURE_LEVEL) return rules;
+    if (to === 0) return 2;
+    this.#waitsForRulesSinceMs ??= clock.monotonicMs();
+    if (clock.monotonicMs() - this.#waitsForRulesSinceMs >= RULES_WAIT_MS) return 2;
+    return replica.durablyCompactedTo >= to && ((await askOthers()) ?? 0) >= to ? 2 : 1;
   }
 
   /** Up to where to compact now; undefined if it is not worth it yet. */
-  #nextOffset(nowMs: number | undefined): number | undefined {
+  #nextOffset(nowMs: number | undefined, rules: CompactionRules): number | undefined {
     const { replica, settings } = this.#options;
     const { dirtyShareMin, lagMinMs, lagMaxMs } = settings().compaction;
     const { log, compaction } = replica;
     const isOldEnough = ({ maxTimestampMs }: { maxTimestampMs: number }): boolean =>
       lagMinMs === 0 || (nowMs !== undefined && nowMs - maxTimestampMs >= lagMinMs);
-    const oldest = log.segments.find(({ nextOffset }) => nextOffset > compaction.to);
-    const isOverdue =
-      nowMs !== undefined &&
-      oldest !== undefined &&
-      oldest.createdTimeMs >= 0 &&
-      nowMs - oldest.createdTimeMs > lagMaxMs;
+    // A segment that was begun while the time was unknown counts as very old.
+    const isLate = (segment: LogSegment | undefined): boolean =>
+      nowMs !== undefined && segment !== undefined && nowMs - segment.createdTimeMs > lagMaxMs;
+    const isOverdue = isLate(log.segments.find(({ nextOffset }) => nextOffset > compaction.to));
     const open = log.segments.at(-1);
+    // New records would keep it too young for ever.
+    if (isLate(open) && !isOldEnough(open!)) log.sealBelow(log.endOffset);
     const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= OPEN_BYTES_MIN;
     const candidates = isOverdue || isOpenLarge ? log.segments : log.segments.slice(0, -1);
     const young = candidates.findIndex((segment) => !isOldEnough(segment));
     const old = young === -1 ? candidates : candidates.slice(0, young);
-    // The last record always stays: some readers wait until they have it.
-    const end = Math.min(old.at(-1)?.nextOffset ?? 0, log.endOffset - 1, replica.lastStableOffset, this.#exportedTo());
+    const logEnd = rules === 1 ? log.endOffset - 1 : log.endOffset;
+    const end = Math.min(old.at(-1)?.nextOffset ?? 0, logEnd, replica.lastStableOffset, this.#exportedTo());
     if (end <= compaction.to) return undefined;
     let [allBytes, dirtyBytes] = [0, 0];
     for (const segment of old) {
