@@ -146,7 +146,7 @@ async function run(path: string): Promise<void> {
       readKeySet,
       ...(remote === undefined ? {} : { createRemoteStorage: await remote.openRemoteStorage(config) }),
       network,
-      peers: new GrpcPeerNetwork(peers.security, environment.timers, peers.files),
+      peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),
       http,
       descriptors,
       log,

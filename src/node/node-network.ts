@@ -68,7 +68,10 @@ export function connectSocket(
       socket.destroy(new Error(`Connecting to ${host}:${port} took too long`));
     };
     socket.once('error', reject);
-    socket.setTimeout(timeoutMs, giveUp);
+    // With one name server down, the lookup alone takes seconds. The resolver has time limits of its own.
+    const startClock = (): void => void socket.setTimeout(timeoutMs, giveUp);
+    if (isIP(host) === 0) socket.once('lookup', startClock);
+    else startClock();
     socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
       socket.off('error', reject);
       socket.setTimeout(0, giveUp);

@@ -163,7 +163,7 @@ export class TestCluster {
         ...(config['remote.storage.url'] === undefined ? {} : { createRemoteStorage: await openRemoteStorage(config) }),
         readKeySet,
         network: new NodeNetwork(log),
-        peers: new GrpcPeerNetwork(peers.security, environment.timers, peers.files),
+        peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),
         http: new NodeHttpServer(undefined, log),
         log,
         processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),

@@ -19,6 +19,7 @@ import { SHARED_OPTIONS, unchanged } from './grpc-js-options.ts';
 import { WINDOW_BYTES } from './http2/frame.ts';
 import { type CallStatus, STATUS } from './http2/grpc-status.ts';
 import { PARTING_MS, type PeerCall } from './peer-call.ts';
+import type { PeerNames } from './peer-names.ts';
 import { certificateOf, dialsTls, type PeerSecurity, problemOf, startTls } from './peer-security.ts';
 import { authorityOf } from './peer-service.ts';
 import type { PeerSockets } from './peer-sockets.ts';
@@ -36,6 +37,7 @@ const OPTIONS: ChannelOptions = {
 export interface ClientContext {
   readonly security: PeerSecurity;
   readonly timers: Timers;
+  readonly names: PeerNames;
   readonly sockets: PeerSockets;
 }
 
@@ -111,9 +113,11 @@ class Connection extends ChannelCredentials {
     super();
     this.#context = context;
     this.#address = address;
-    const version = isIP(address.host);
+    const host = context.names.addressOf(address);
+    const version = isIP(host);
     const scheme = version === 0 ? 'dns' : `ipv${version}`;
-    this.client = new Client(`${scheme}:${authorityOf(address)}`, this, OPTIONS);
+    const options = { ...OPTIONS, 'grpc.default_authority': authorityOf(address) };
+    this.client = new Client(`${scheme}:${authorityOf({ host, port: address.port })}`, this, options);
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 /** {@link PeerNetwork} on the broker's Raft port. */
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { ClusterFormation, FormationNetwork, Presence } from '../identity/formation.ts';
 import type { PeerNetwork, PeerTransportOptions } from '../peer-network.ts';
@@ -8,6 +9,7 @@ import type { Transport } from '../transport.ts';
 import { GrpcTransport } from './grpc-transport.ts';
 import { answerHello, formationNetwork } from './hello-exchange.ts';
 import { PeerEndpoint } from './peer-endpoint.ts';
+import { PeerNames } from './peer-names.ts';
 import type { PeerSecurity } from './peer-security.ts';
 
 export class GrpcPeerNetwork implements PeerNetwork {
@@ -15,10 +17,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly certificate: ListenerCertificate | undefined;
   readonly #endpoint: PeerEndpoint;
 
-  constructor(security: PeerSecurity, timers: Timers, certificate?: ListenerCertificate) {
+  constructor(security: PeerSecurity, timers: Timers, log: Log, certificate?: ListenerCertificate) {
     this.certificate = certificate;
-    this.#endpoint = new PeerEndpoint(security, timers);
-    this.formation = formationNetwork(this.#endpoint, timers);
+    this.#endpoint = new PeerEndpoint(security, timers, new PeerNames(timers, log));
+    this.formation = formationNetwork(this.#endpoint);
   }
 
   answer(own: BrokerId, formation: ClusterFormation, onHello: (presence: Presence) => void): void {

@@ -25,6 +25,7 @@ import { GrpcTransport, type GrpcTransportOptions } from './grpc-transport.ts';
 import { encodeHandshake, type LocalPeer, PROTOCOL_VERSION } from './handshake.ts';
 import { ConfirmationSchema, HandshakeSchema } from './peer_pb.ts';
 import { PeerEndpoint } from './peer-endpoint.ts';
+import { type LookUp, PeerNames } from './peer-names.ts';
 import type { PeerSecurity, PeerTls } from './peer-security.ts';
 
 const timers: Timers = {
@@ -68,7 +69,11 @@ interface TestBroker extends ContractBroker {
   readonly fatal: unknown[];
 }
 
-type Changes = Partial<Omit<GrpcTransportOptions, 'local'>> & { local?: Partial<LocalPeer>; security?: PeerSecurity };
+type Changes = Partial<Omit<GrpcTransportOptions, 'local'>> & {
+  local?: Partial<LocalPeer>;
+  security?: PeerSecurity;
+  names?: PeerNames;
+};
 
 /** Brokers 1, 2, 3 on loopback ports of their own. */
 class GrpcWorld implements TransportWorld {
@@ -114,7 +119,9 @@ class GrpcWorld implements TransportWorld {
     const line = (_: object, message: string): void => void lines.push(message);
     const log: Log = { debug: () => {}, info: () => {}, warn: line, error: line };
     const endpoint =
-      id === this.#leanOnly ? new LeanOnlyEndpoint(timers) : new PeerEndpoint(changes.security ?? {}, timers);
+      id === this.#leanOnly
+        ? new LeanOnlyEndpoint(timers)
+        : new PeerEndpoint(changes.security ?? {}, timers, changes.names);
     await endpoint.listen({ host: '127.0.0.1', port: this.portOf(id) });
     const transport = new GrpcTransport({
       endpoint,
@@ -174,6 +181,58 @@ describe('GrpcTransport', () => {
   });
 
   const bothUp = (a: TestBroker, b: TestBroker): boolean => a.transport.isUp(b.id) && b.transport.isUp(a.id);
+
+  describe('with host names', () => {
+    const HOST = 'broker.invalid';
+    const FOUND = [{ address: '127.0.0.1', family: 4 }];
+    let lines: string[];
+
+    async function startPair(lookUp: LookUp): Promise<[TestBroker, TestBroker]> {
+      lines = [];
+      const log = { ...SILENT_LOG, warn: (_: object, message: string) => void lines.push(message) };
+      const dialer = await world.start(1, { names: new PeerNames(timers, log, lookUp) });
+      dialer.transport.setPeers([{ ...world.addressOf(2), host: HOST }]);
+      const acceptor = await world.start(2);
+      await until(() => bothUp(dialer, acceptor));
+      return [dialer, acceptor];
+    }
+
+    it('links although a lookup takes longer than a probe may, and says that DNS is slow', async () => {
+      await startPair(() => until(() => lines.length > 0).then(() => FOUND));
+      expect(lines).toEqual([expect.stringMatching(/^DNS takes more than 1000 ms to resolve broker.invalid/)]);
+    });
+
+    it.each([
+      ['never ends', () => new Promise<never>(() => {})],
+      ['fails', () => Promise.reject(Object.assign(new Error('No name server'), { code: 'EAI_AGAIN' }))],
+    ])('sees a peer die and return at its last address while the lookup %s', async (_, broken) => {
+      let lookUp: LookUp = () => Promise.resolve(FOUND);
+      const [dialer] = await startPair((host) => lookUp(host));
+      lookUp = broken;
+      await world.kill(2);
+      await until(() => linkHistory(dialer, 2).at(-1) === 'refused');
+      const back = await world.start(2);
+      await until(() => bothUp(dialer, back));
+    });
+
+    it('checks the certificate against the name, not against the address', async () => {
+      const validity = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
+      const issuer = issueCertificate({ subject: [['CN', 'CA']], ...validity });
+      const tlsFor = (host: string): Changes => {
+        const { certificate, key } = issueCertificate({ subject: [['CN', 'b']], hosts: [host], issuer, ...validity });
+        const [ca, cert] = [Buffer.from(issuer.certificate), Buffer.from(certificate)];
+        return { security: { tls: { ca, cert, key: Buffer.from(key) } } };
+      };
+      const names = new PeerNames(timers, SILENT_LOG, () => Promise.resolve(FOUND));
+      const dialer = await world.start(1, { ...tlsFor('127.0.0.1'), names });
+      dialer.transport.setPeers([{ ...world.addressOf(2), host: HOST }]);
+      await world.start(2, tlsFor('127.0.0.1'));
+      await until(() => dialer.lines.some((line) => line.includes('certificates is not accepted')));
+      await world.kill(2);
+      const acceptor = await world.start(2, tlsFor(HOST));
+      await until(() => bothUp(dialer, acceptor));
+    });
+  });
 
   describe('refuses a peer', () => {
     const cases: readonly { title: string; changes: Changes; reason: RegExp }[] = [

@@ -30,7 +30,7 @@ import { type DialOutcome, LinkDialer } from './link-dialer.ts';
 import type { StreamPair } from './link-streams.ts';
 import type { PeerEndpoint } from './peer-endpoint.ts';
 import { isForBroker, NOT_PROVED } from './peer-security.ts';
-import { type ProbeResult, probePort } from './probe.ts';
+import type { ProbeResult } from './probe.ts';
 
 export interface GrpcTransportOptions extends PeerTransportOptions {
   /** Listening already; closed with the transport. */
@@ -251,10 +251,9 @@ export class GrpcTransport implements Transport {
 
   /** One attempt, now; it arranges for the next one. */
   #connect(peer: Peer): void {
-    const { timers } = this.#options;
     this.#setActivity(
       peer,
-      probePort(placeOf(peer), timers, PROBE_TIMEOUT_MS, (result) => {
+      this.#options.endpoint.probe(placeOf(peer), PROBE_TIMEOUT_MS, (result) => {
         if (result === 'listening' && peer.reported === 'broken' && peer.checksLeft > 0) this.#check(peer);
         else this.#probed(peer, result);
       }),
@@ -275,6 +274,12 @@ export class GrpcTransport implements Transport {
 
   #probed(peer: Peer, result: ProbeResult): void {
     peer.refusals = result === 'refused' ? peer.refusals + 1 : 0;
+    if (result === 'unreachable' && peer.loggedReason === undefined) {
+      peer.loggedReason = result;
+      const { host, port } = placeOf(peer);
+      const message = 'No link to the peer: its address does not respond. Check its machine, DNS and firewalls';
+      this.#options.log.warn({ peer: peer.brokerId, host, port }, message);
+    }
     if (peer.refusals >= peer.places.length) this.#report(peer, 'refused');
     if (result === 'listening' && this.#dials(peer)) this.#dial(peer);
     else this.#retryLater(peer);

@@ -53,7 +53,7 @@ describe('formation over gRPC', () => {
     const formation = new ClusterFormation({
       store,
       voters,
-      network: formationNetwork(endpoint, timers),
+      network: formationNetwork(endpoint),
       judge,
       timers,
       log: SILENT_LOG,
@@ -81,7 +81,7 @@ describe('formation over gRPC', () => {
     const heard: unknown[] = [];
     answerHello(voter.endpoint, brokerId(1), formation, (presence) => heard.push(presence.address));
     const own = { host: 'joiner.example', port: joiner.port };
-    const options = { voters, network: formationNetwork(joiner.endpoint, timers), timers, log: SILENT_LOG };
+    const options = { voters, network: formationNetwork(joiner.endpoint), timers, log: SILENT_LOG };
     const joined = await new ClusterFormation({ ...options, store: new MemoryStore(4), address: own }).run();
     expect(joined.kind).toBe('joined');
     expect(heard).toContainEqual(own);
@@ -97,7 +97,7 @@ describe('formation over gRPC', () => {
       return { verdict: 'taken', ownerStoreId: 'ab'.repeat(16), address };
     });
     await formation.run();
-    const common = { voters, network: formationNetwork(copy.endpoint, timers), timers, log: SILENT_LOG };
+    const common = { voters, network: formationNetwork(copy.endpoint), timers, log: SILENT_LOG };
     const joining = new ClusterFormation({ ...common, store: new MemoryStore(4), replaces: 'cd'.repeat(16) }).run();
     await expect(joining).rejects.toThrow('node.id=4 is taken: broker 4 of this cluster runs at four.example:9192');
     expect(heard[0]).toMatchObject({ brokerId: 4, replaces: 'cd'.repeat(16) });
@@ -107,11 +107,11 @@ describe('formation over gRPC', () => {
     const [one, two] = [await listen(), await listen()];
     const voter = { brokerId: brokerId(2), host: '127.0.0.1', port: two.port };
     const formation = form(1, one.endpoint, [voter]);
-    await expect(formationNetwork(one.endpoint, timers).ask(voter, formation.presence())).rejects.toThrow(
+    await expect(formationNetwork(one.endpoint).ask(voter, formation.presence())).rejects.toThrow(
       'The broker is starting',
     );
     form(3, two.endpoint, [voter]);
-    await expect(formationNetwork(one.endpoint, timers).ask(voter, formation.presence())).rejects.toThrow(
+    await expect(formationNetwork(one.endpoint).ask(voter, formation.presence())).rejects.toThrow(
       'Broker 1 looks for broker 2 at an address where broker 3 is',
     );
   });
@@ -122,7 +122,7 @@ describe('formation over gRPC', () => {
     const other = await listen();
     const voter = { brokerId: brokerId(2), host: '127.0.0.1', port };
     const formation = form(1, other.endpoint, [voter]);
-    await expect(formationNetwork(other.endpoint, timers).ask(voter, formation.presence())).rejects.toThrow(
+    await expect(formationNetwork(other.endpoint).ask(voter, formation.presence())).rejects.toThrow(
       'The port of voter 2 is refused',
     );
   });

@@ -1,7 +1,6 @@
 /** Owns formation's questions and answers as gRPC calls: presence ↔ protobuf, wrong addresses, unknown versions. */
 import { create } from '@bufbuild/protobuf';
 import { type BrokerId, brokerId } from '../../std/brands.ts';
-import type { Timers } from '../../std/environment.ts';
 import { fromHex, toHex } from '../../std/hex.ts';
 import type { VoterAddress } from '../identity/cluster-identity.ts';
 import type { ClusterFormation, FormationNetwork, Presence } from '../identity/formation.ts';
@@ -19,7 +18,7 @@ import {
   VoterSchema,
 } from './peer_pb.ts';
 import type { PeerEndpoint } from './peer-endpoint.ts';
-import { type ProbeResult, probePort } from './probe.ts';
+import type { ProbeResult } from './probe.ts';
 
 const ASK_TIMEOUT_MS = 1_000;
 const STORE_ID_BYTES = 16;
@@ -27,11 +26,11 @@ const VOTERS_MAX = 64;
 const HOST_LENGTH_MAX = 255;
 
 /** Formation's network over the Raft port. */
-export function formationNetwork(endpoint: PeerEndpoint, timers: Timers): FormationNetwork {
+export function formationNetwork(endpoint: PeerEndpoint): FormationNetwork {
   return {
     async ask(voter: VoterAddress, presence: Presence): Promise<Presence> {
       // Costs a hundredth of what gRPC needs to find out the same, at a time when every broker is busy starting.
-      const result = await new Promise<ProbeResult>((resolve) => probePort(voter, timers, ASK_TIMEOUT_MS, resolve));
+      const result = await new Promise<ProbeResult>((resolve) => endpoint.probe(voter, ASK_TIMEOUT_MS, resolve));
       if (result !== 'listening') throw new Error(`The port of voter ${voter.brokerId} is ${result}`);
       const request = create(HelloRequestSchema, {
         presence: encodePresence(presence),

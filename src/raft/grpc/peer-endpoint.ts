@@ -17,6 +17,7 @@ import { STATUS } from './http2/grpc-status.ts';
 import { isControlStream } from './link-streams.ts';
 import type { HelloRequest, HelloResponse } from './peer_pb.ts';
 import type { PeerCall } from './peer-call.ts';
+import { PeerNames } from './peer-names.ts';
 import {
   connectToPeer,
   createPeerServer,
@@ -36,7 +37,7 @@ import {
   LINK_PATH,
 } from './peer-service.ts';
 import { PeerSockets } from './peer-sockets.ts';
-import type { ProbeResult } from './probe.ts';
+import { type ProbeResult, probePort } from './probe.ts';
 import { addReflection } from './reflection.ts';
 import { routeConnection } from './route-connection.ts';
 
@@ -58,10 +59,10 @@ export class PeerEndpoint {
   /** What the health service reports. */
   isReady: () => boolean = () => false;
 
-  constructor(security: PeerSecurity, timers: Timers) {
+  constructor(security: PeerSecurity, timers: Timers, names = new PeerNames(timers)) {
     this.security = security;
     this.#timers = timers;
-    this.#clients = { security, timers, sockets: this.#sockets };
+    this.#clients = { security, timers, names, sockets: this.#sockets };
     new HealthService(timers, () => this.isReady()).addTo(this.#grpcJs);
     addReflection(this.#grpcJs);
     this.#server = createPeerServer(security, timers, (socket, take) => this.#accept(socket, take));
@@ -86,7 +87,8 @@ export class PeerEndpoint {
   /** Opens the stream of a link with this number, on a connection of its own. Failures arrive as its end. */
   openStream(address: HostPort, number: number): ChannelStream {
     if (isControlStream(number)) return new ChannelStream(openGrpcJsStream(this.#clients, address, LINK_PATH));
-    const connect: TakeSocket = (onread) => this.#sockets.add(connectToPeer(address, this.security, onread));
+    const ip = this.#clients.names.addressOf(address);
+    const connect: TakeSocket = (onread) => this.#sockets.add(connectToPeer(address, this.security, onread, ip));
     const connection = new CallConnection(connect, this.#timers);
     const scheme = dialsTls(this.security) ? 'https' : 'http';
     connection.call({ path: LINK_PATH, scheme, authority: authorityOf(address) });
@@ -101,6 +103,11 @@ export class PeerEndpoint {
     );
     if (response !== undefined) return decodeHelloResponse(response);
     throw code === STATUS.failedPrecondition ? new HelloRefusedError(details) : new Error(details);
+  }
+
+  /** See {@link probePort}. Calls that follow it go to the IP address that it reached. */
+  probe(address: HostPort, timeoutMs: number, done: (result: ProbeResult) => void): TimerHandle {
+    return probePort(address, this.#clients, timeoutMs, done);
   }
 
   /** See {@link checkPeer}. */

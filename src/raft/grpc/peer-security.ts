@@ -132,9 +132,9 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
 }
 
 /** A socket that connects, and takes what is written to it already. With TLS it does not use `onread`. */
-export function connectToPeer({ host, port }: HostPort, security: PeerSecurity, onread: OnReadOpts): Socket {
-  if (!dialsTls(security)) return connect({ host, port, noDelay: true, onread });
-  return tlsConnect({ port, ...clientOptions(host, security) }).setNoDelay(true);
+export function connectToPeer({ host, port }: HostPort, security: PeerSecurity, onread: OnReadOpts, ip = host): Socket {
+  if (!dialsTls(security)) return connect({ host: ip, port, noDelay: true, onread });
+  return tlsConnect({ port, ...clientOptions(host, security), host: ip }).setNoDelay(true);
 }
 
 /** Starts TLS on a socket that is connected to `host`. Only where {@link dialsTls}. */

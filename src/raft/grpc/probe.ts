@@ -2,31 +2,47 @@
  * Owns the question "does anybody listen there?". A plain connection attempt answers it in well under a millisecond when the
  * peer's process is dead, which is what makes a dead broker known as dead at once.
  */
-import { connect } from 'node:net';
+import { connect, type LookupFunction, type Socket } from 'node:net';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import type { HostPort } from '../transport.ts';
+import type { PeerNames } from './peer-names.ts';
 
 /** unreachable: no answer in time, or an error that says nothing about the process. */
 export type ProbeResult = 'listening' | 'refused' | 'unreachable';
 
-/** Calls back once, never synchronously. The handle stops it: then it never calls back. */
+/**
+ * Calls back once, never synchronously. The handle stops it: then it never calls back. `timeoutMs` counts from when the
+ * name is resolved.
+ */
 export function probePort(
-  address: { readonly host: string; readonly port: number },
-  timers: Timers,
+  place: HostPort,
+  { names, timers }: { readonly names: PeerNames; readonly timers: Timers },
   timeoutMs: number,
   done: (result: ProbeResult) => void,
 ): TimerHandle {
-  const socket = connect({ host: address.host, port: address.port });
-  const timer = timers.after(timeoutMs, () => settle('unreachable'));
+  let socket: Socket | undefined;
+  let timer: TimerHandle | undefined;
   let settled = false;
   const settle = (result: ProbeResult | undefined): void => {
     if (settled) return;
     settled = true;
-    timer.cancel();
-    socket.destroy();
+    timer?.cancel();
+    socket?.destroy();
     if (result !== undefined) done(result);
   };
-  socket.on('connect', () => settle('listening'));
-  socket.on('error', (error: NodeJS.ErrnoException) => settle(isRefusal(error) ? 'refused' : 'unreachable'));
+  void names.resolve(place.host).then((addresses) => {
+    const [first] = addresses;
+    if (settled || first === undefined) return settle('unreachable');
+    timer = timers.after(timeoutMs, () => settle('unreachable'));
+    const lookup: LookupFunction = (_host, { all }, found) =>
+      process.nextTick(() => found(null, all ? [...addresses] : first.address, first.family));
+    socket = connect({ host: place.host, port: place.port, lookup });
+    socket.on('connect', () => {
+      names.noteReached(place, socket?.remoteAddress ?? first.address);
+      settle('listening');
+    });
+    socket.on('error', (error: NodeJS.ErrnoException) => settle(isRefusal(error) ? 'refused' : 'unreachable'));
+  });
   return { cancel: () => settle(undefined) };
 }
 

@@ -45,7 +45,7 @@ export interface Presence {
 }
 
 export interface FormationNetwork {
-  /** Tells `voter` the own presence and gets its. Rejects when it can not be reached or says why it does not answer; must end by itself within a second or so. */
+  /** Tells `voter` the own presence and gets its. Rejects when it can not be reached or says why it does not answer; must end by itself, a second or so after its name is resolved. */
   ask(voter: VoterAddress, presence: Presence): Promise<Presence>;
 }
 
