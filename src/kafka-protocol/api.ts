@@ -55,7 +55,7 @@ export function defineApi<const Request extends Fields, const Response extends F
     versions,
     advertised: definition.advertised === undefined ? versions : parseVersions(definition.advertised),
     isPrivate: definition.isPrivate ?? false,
-    request: new Message(`${name}Request`, versions, flexible, definition.request),
+    request: new Message(`${name}Request`, versions, flexible, definition.request, true),
     response: new Message(`${name}Response`, versions, flexible, definition.response),
   };
 }

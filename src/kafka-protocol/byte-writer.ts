@@ -4,6 +4,7 @@
  */
 import { assert } from '../std/assert.ts';
 import { STRING_BYTES_MAX } from './byte-reader.ts';
+import { ProtocolError } from './protocol-error.ts';
 
 const BUFFER_BYTES_FIRST = 512;
 const BUFFER_BYTES_MAX = 64 * 1024;
@@ -19,8 +20,11 @@ export class ByteWriter {
   /** First byte of the current buffer that is not yet in a chunk. */
   #start = 0;
   #position = 0;
+  #textBytesLeft: number;
 
-  constructor(sizeHintBytes = BUFFER_BYTES_FIRST) {
+  /** Writing more than `textBytesMax` in strings throws a {@link ProtocolError}. */
+  constructor(sizeHintBytes = BUFFER_BYTES_FIRST, textBytesMax = Number.POSITIVE_INFINITY) {
+    this.#textBytesLeft = textBytesMax;
     this.#buffer = Buffer.allocUnsafe(sizeHintBytes);
   }
 
@@ -122,6 +126,8 @@ export class ByteWriter {
   #stringBytes(value: string): number {
     const length = Buffer.byteLength(value);
     assert(length <= STRING_BYTES_MAX, `String of ${length} bytes is longer than ${STRING_BYTES_MAX}`);
+    this.#textBytesLeft -= length;
+    if (this.#textBytesLeft < 0) throw new ProtocolError('The message would be too large: ask for less at a time');
     return length;
   }
 

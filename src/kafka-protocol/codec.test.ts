@@ -119,6 +119,20 @@ describe('Message', () => {
     expect(short.decodeOwn(tooMany, 0).names.length).toBe(ELEMENTS_MAX + 1);
   });
 
+  it('counts numbers and very long strings towards the limit of a request', () => {
+    const fields = { numbers: array('0+', 'int32'), names: array('0+', 'string') };
+    const request = new Message('Request', parseVersions('0'), parseVersions('0+'), fields, true);
+    const decode = (numbers: number, names: number) => () => {
+      const body = {
+        numbers: new Array<number>(numbers).fill(0),
+        names: new Array<string>(names).fill('x'.repeat(20_000)),
+      };
+      request.decode(Buffer.concat(request.encode(body, 0)), 0);
+    };
+    for (const allowed of [decode(ELEMENTS_MAX, 0), decode(0, 255)]) expect(allowed).not.toThrow();
+    for (const refused of [decode(ELEMENTS_MAX + 1, 0), decode(0, 256)]) expect(refused).toThrow(ProtocolError);
+  });
+
   it('has no version outside of its range', () => {
     expect(() => sample.decode(from('00'), 4)).toThrow('Sample has no version 4');
   });

@@ -21,6 +21,9 @@ import {
 
 /** Of a text for people, in UTF-16 units: long enough for every sentence that we write and for what it quotes. */
 const TEXT_LENGTH_MAX = 1000;
+/** V8 hashes a longer string by its length alone, so a Map with thousands of them takes minutes to fill. */
+const HASHED_LENGTH_MAX = 16_383;
+const UNHASHED_STRING_ELEMENTS = 1024;
 
 type Read = (reader: ByteReader) => unknown;
 type Write = (writer: ByteWriter, value: unknown) => void;
@@ -35,6 +38,7 @@ interface Codec {
 interface Context {
   readonly version: number;
   readonly flexible: boolean;
+  readonly isRequest: boolean;
 }
 
 /** One message: all of its versions behind one pair of functions. */
@@ -46,8 +50,11 @@ export class Message<F extends Fields> {
   readonly flexible: VersionRange;
   /** Memo of what `compile` gives; filled on first use of a version. */
   readonly #codecs: Codec[] = [];
+  readonly #isRequest: boolean;
 
-  constructor(name: string, versions: VersionRange, flexible: VersionRange, fields: F) {
+  /** A request has stricter limits on its elements, as a broker does something for each of them. */
+  constructor(name: string, versions: VersionRange, flexible: VersionRange, fields: F, isRequest = false) {
+    this.#isRequest = isRequest;
     this.name = name;
     this.versions = versions;
     this.flexible = flexible;
@@ -88,7 +95,11 @@ export class Message<F extends Fields> {
     const known = this.#codecs[version];
     if (known !== undefined) return known;
     assert(includesVersion(this.versions, version), `${this.name} has no version ${version}`);
-    const compiled = structCodec(this.fields, { version, flexible: this.isFlexible(version) });
+    const compiled = structCodec(this.fields, {
+      version,
+      flexible: this.isFlexible(version),
+      isRequest: this.#isRequest,
+    });
     this.#codecs[version] = compiled;
     return compiled;
   }
@@ -97,7 +108,12 @@ export class Message<F extends Fields> {
 function compile(type: FieldType, nullable: boolean, context: Context): Codec {
   if (type.kind === 'struct') return structCodec(type.fields, context);
   if (type.kind === 'array')
-    return arrayCodec(compile(type.element, false, context), isObject(type.element), nullable, context);
+    return arrayCodec(
+      compile(type.element, false, context),
+      context.isRequest || isObject(type.element),
+      nullable,
+      context,
+    );
   return scalarCodec(type.kind, nullable, context);
 }
 
@@ -112,7 +128,7 @@ function isObject(type: FieldType): boolean {
   );
 }
 
-function scalarCodec(kind: ScalarKind, nullable: boolean, { flexible }: Context): Codec {
+function scalarCodec(kind: ScalarKind, nullable: boolean, { flexible, isRequest }: Context): Codec {
   switch (kind) {
     case 'int8':
       return { bytesMin: 1, read: (reader) => reader.int8(), write: (writer, value) => writer.int8(value as number) };
@@ -139,7 +155,7 @@ function scalarCodec(kind: ScalarKind, nullable: boolean, { flexible }: Context)
     case 'uuid':
       return { bytesMin: 16, read: (reader) => reader.uuid(), write: (writer, value) => writer.uuid(value as string) };
     case 'string':
-      return stringCodec(nullable, flexible);
+      return stringCodec(nullable, flexible, isRequest);
     case 'text':
       return textCodec(nullable, flexible);
     case 'bytes':
@@ -148,11 +164,12 @@ function scalarCodec(kind: ScalarKind, nullable: boolean, { flexible }: Context)
   }
 }
 
-function stringCodec(nullable: boolean, flexible: boolean): Codec {
+function stringCodec(nullable: boolean, flexible: boolean, isRequest = false): Codec {
   return {
     bytesMin: flexible ? 1 : 2,
     read(reader) {
       const length = flexible ? reader.compactLength() : reader.stringLength();
+      if (isRequest && length > HASHED_LENGTH_MAX) reader.charge(UNHASHED_STRING_ELEMENTS);
       return length === -1 ? nullOf(nullable) : reader.utf8(length);
     },
     write(writer, value) {

@@ -5,6 +5,9 @@
 import { type Api, defineApi } from './api.ts';
 import { bytes, int16, int32, string, text } from './schema.ts';
 
+/** The largest request. Parsed, JSON takes up to twenty times its size. */
+export const COMMAND_BYTES_MAX = 4 * 2 ** 20;
+
 export const COMMAND_RESPONSE = {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),

@@ -14,6 +14,7 @@ import { ApiKey } from './api-keys.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import type { Message } from './codec.ts';
+import { COMMAND_BYTES_MAX } from './command-api.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { Decoded, Encodable, Fields } from './schema.ts';
 
@@ -34,6 +35,8 @@ export interface DecodedRequest<Body> {
 }
 
 const SIZE_BYTES = 4;
+/** Strings are copied, and a response may repeat a stored one for each element of its request. */
+const TEXT_BYTES_MAX = 256 * 2 ** 20;
 
 /** First look at a request, before it is known whether its API and version are served. Throws {@link ProtocolError}. */
 export function decodeRequestPrefix(frame: Uint8Array): RequestPrefix {
@@ -45,7 +48,10 @@ export function decodeRequestPrefix(frame: Uint8Array): RequestPrefix {
  * both by {@link decodeRequestPrefix}. Byte fields of the body are views on `frame`. Throws {@link ProtocolError}.
  */
 export function decodeRequest<A extends AnyApi>(api: A, frame: Uint8Array): DecodedRequest<RequestOf<A>> {
-  const { request } = api as unknown as Api;
+  const { request, isPrivate } = api as unknown as Api;
+  if (isPrivate && frame.length > COMMAND_BYTES_MAX) {
+    throw new ProtocolError(`A command of ${frame.length} bytes is larger than ${COMMAND_BYTES_MAX}`);
+  }
   const reader = new ByteReader(frame);
   const prefix = readPrefix(reader);
   const length = reader.stringLength();
@@ -57,7 +63,7 @@ export function decodeRequest<A extends AnyApi>(api: A, frame: Uint8Array): Deco
 
 /**
  * Encodes a response with its size in front, ready for the socket: write the buffers in order. Large byte strings of `body`
- * are referenced and must not change until they are sent.
+ * are referenced and must not change until they are sent. Throws {@link ProtocolError} if it is too large.
  */
 export function encodeResponse<A extends AnyApi>(
   api: A,
@@ -124,7 +130,7 @@ function encodeFrame(
   version: number,
   writeHeader: (writer: ByteWriter) => void,
 ): Uint8Array[] {
-  const writer = new ByteWriter();
+  const writer = new ByteWriter(undefined, TEXT_BYTES_MAX);
   writer.int32(0);
   writeHeader(writer);
   message.write(writer, body, version);

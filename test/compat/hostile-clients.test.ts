@@ -1,9 +1,18 @@
 /** Clients that send garbage, too much, too slowly, or never read, beside one that just works. */
 import { connect, type Socket } from 'node:net';
 import kafkajs, { type Producer } from 'kafkajs';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { createClient } from '../../src/cli/connection-options.ts';
 import { encodeRequest } from '../../src/kafka-protocol/headers.ts';
+import { describeConfigsApi } from '../../src/kafka-protocol/messages/describe-configs.ts';
+import { describeGroupsApi } from '../../src/kafka-protocol/messages/describe-groups.ts';
+import { describeProducersApi } from '../../src/kafka-protocol/messages/describe-producers.ts';
+import { describeTransactionsApi } from '../../src/kafka-protocol/messages/describe-transactions.ts';
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
+import { findCoordinatorApi } from '../../src/kafka-protocol/messages/find-coordinator.ts';
+import { listOffsetsApi } from '../../src/kafka-protocol/messages/list-offsets.ts';
+import { offsetCommitApi } from '../../src/kafka-protocol/messages/offset-commit.ts';
+import { offsetFetchApi } from '../../src/kafka-protocol/messages/offset-fetch.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { TestCluster, until } from './test-cluster.ts';
@@ -184,3 +193,57 @@ function claimsMany(): Buffer {
   frame.writeInt32BE(0x7fffffff, 14);
   return frame;
 }
+
+describe('a request that names one thing many times', () => {
+  const often = <T>(item: T, length = 1000): T[] => Array.from({ length }, () => item);
+  const openClient = () => {
+    const client = createClient({ bootstrapServer: [{ host: '127.0.0.1', port: cluster.kafkaPort(1) }], timeout: 60 });
+    onTestFinished(() => client.close());
+    return client;
+  };
+
+  test('has it described once', async () => {
+    const client = openClient();
+    expect((await client.metadata(often(TOPIC))).topics).toHaveLength(1);
+    const resources = ['retention.ms', 'segment.ms'].flatMap((key) =>
+      often({ resourceType: 2, resourceName: TOPIC, configurationKeys: [key] }),
+    );
+    const { results } = await client.ask({ api: describeConfigsApi, body: { resources } });
+    expect(results.map(({ configs }) => configs.length)).toEqual([2]);
+    expect((await client.ask({ api: describeGroupsApi, body: { groups: often('g') } })).groups).toHaveLength(1);
+    const described = await client.ask({ api: describeTransactionsApi, body: { transactionalIds: often('t') } });
+    expect(described.transactionStates).toHaveLength(1);
+    const topics = often({ name: TOPIC, partitionIndexes: [0, 0] });
+    const producers = await client.ask({ api: describeProducersApi, body: { topics } });
+    expect(producers.topics.flatMap(({ partitions }) => partitions)).toHaveLength(1);
+    const groups = [{ groupId: 'g', topics }, ...often({ groupId: 'h', topics: null })];
+    const offsets = await client.ask({ api: offsetFetchApi, body: { groups } });
+    expect(offsets.groups.map((group) => group.topics.flatMap(({ partitions }) => partitions).length)).toEqual([1, 0]);
+    const partitions = often({ partitionIndex: 0, timestamp: 0 }, 2);
+    const listed = await client.ask({
+      api: listOffsetsApi,
+      body: { replicaId: -1, topics: [{ name: TOPIC, partitions }] },
+    });
+    expect(listed.topics[0]?.partitions.map(({ errorCode }) => errorCode)).toEqual([0, 42]);
+  });
+
+  test('is refused if its response would still be too large', async () => {
+    const client = openClient();
+    await client.ask({
+      api: findCoordinatorApi,
+      maxVersion: 3,
+      body: { key: 'g' },
+      codeOf: ({ errorCode }) => errorCode,
+    });
+    const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: 'm'.repeat(4096) }];
+    await client.ask({
+      api: offsetCommitApi,
+      body: { groupId: 'g', topics: [{ name: TOPIC, partitions }] },
+      codeOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode,
+    });
+    const groups = often({ groupId: 'g', topics: [{ name: TOPIC, partitionIndexes: [0] }] }, 70_000);
+    await closesAfter(
+      Buffer.concat(encodeRequest(offsetFetchApi, 8, { correlationId: 1, clientId: null }, { groups })),
+    );
+  });
+});

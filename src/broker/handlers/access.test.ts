@@ -5,7 +5,8 @@ import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import { type RequestVocabulary, randomRequest } from '../../../test/fakes/random-request.ts';
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
-import { decodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
+import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
+import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../groups/group-coordinator.ts';
@@ -151,6 +152,15 @@ describe('handlers', () => {
       }
       await served.ask(api, version, frame);
     }
+    // Random filters rarely let a transaction through.
+    current = asked.get(listTransactionsApi.name)!;
+    const unfiltered = encodeRequest(
+      listTransactionsApi,
+      0,
+      { correlationId: 7, clientId: null },
+      { stateFilters: [], producerIdFilters: [] },
+    );
+    await served.ask(listTransactionsApi, 0, Buffer.concat(unfiltered).subarray(4));
     const named = [...served.handlers.all()].map(({ api, access }) => [api.name, sorted(access)]);
     expect(Object.fromEntries([...asked].map(([name, set]) => [name, sorted([...set])]))).toEqual(
       Object.fromEntries(named),

@@ -6,12 +6,14 @@
  *
  * Version notes: 0 has isDefault where 1+ has the source; synonyms from 1, types and documentation from 3, both only if asked for.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
   describeConfigsApi,
 } from '../../kafka-protocol/messages/describe-configs.ts';
+import { groupBy } from '../../std/group-by.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER, TOPIC } from '../security/rights.ts';
 import {
@@ -33,8 +35,9 @@ export function describeConfigsHandler(services: HandlerServices): AnyHandler {
     api: describeConfigsApi,
     access: [TOPIC.describeConfigs, CLUSTER.describeConfigs],
     async handle(request, context) {
+      const resources = merged(request.resources);
       const forbidden = new Map(
-        request.resources.flatMap((resource) => {
+        resources.flatMap((resource) => {
           const right =
             resource.resourceType === CONFIG_RESOURCE.topic ? TOPIC.describeConfigs : CLUSTER.describeConfigs;
           const name = resource.resourceType === CONFIG_RESOURCE.topic ? resource.resourceName : undefined;
@@ -45,10 +48,10 @@ export function describeConfigsHandler(services: HandlerServices): AnyHandler {
         resource.resourceType === CONFIG_RESOURCE.topic &&
         !forbidden.has(resource) &&
         !cluster.image.topics.has(resource.resourceName);
-      if (request.resources.some(isUnknown)) await cluster.refresh(REFRESH_TIMEOUT_MS);
+      if (resources.some(isUnknown)) await cluster.refresh(REFRESH_TIMEOUT_MS);
       return {
         throttleTimeMs: 0,
-        results: request.resources.map((resource) => {
+        results: resources.map((resource) => {
           const errorCode = forbidden.get(resource);
           if (errorCode === undefined) return describe(services, resource, request, context.apiVersion);
           const { resourceType, resourceName } = resource;
@@ -56,6 +59,18 @@ export function describeConfigsHandler(services: HandlerServices): AnyHandler {
         }),
       };
     },
+  });
+}
+
+function keyOf({ resourceType, resourceName }: Resource): string {
+  return `${resourceType} ${resourceName}`;
+}
+
+/** Each resource once, with all the keys that the request names for it. */
+function merged(resources: readonly Resource[]): Resource[] {
+  return Array.from(groupBy(resources, keyOf).values(), (same) => {
+    const wantsAll = same.some(({ configurationKeys }) => !configurationKeys?.length);
+    return { ...same[0]!, configurationKeys: wantsAll ? null : same.flatMap((each) => each.configurationKeys ?? []) };
   });
 }
 
@@ -95,7 +110,7 @@ function describe(
       `Resource type ${resourceType} has no configs here, only topics and brokers do`,
     );
   }
-  const keys = configurationKeys === null || configurationKeys.length === 0 ? undefined : new Set(configurationKeys);
+  const keys = configurationKeys === null ? undefined : new Set(configurationKeys);
   const configs = entries
     .filter((entry) => keys === undefined || keys.has(entry.name))
     .map(({ isDefault, ...entry }) => ({

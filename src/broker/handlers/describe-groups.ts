@@ -19,7 +19,7 @@ export function describeGroupsHandler(coordinator: GroupCoordinator): AnyHandler
     access: [GROUP.describe],
     async handle({ groups, includeAuthorizedOperations }, context) {
       const described = await Promise.all(
-        groups.map((groupId) =>
+        [...new Set(groups)].map((groupId) =>
           context.isAllowed(GROUP.describe, groupId)
             ? describeGroup(coordinator, groupId, context.apiVersion)
             : withoutMembers(groupId, '', GROUP.describe.errorCode),

@@ -1,9 +1,11 @@
 /** DescribeProducers (61): the producers that the leader of a partition remembers, and where their open transactions begin. The epoch of a coordinator is not remembered: −1. */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeProducersApi } from '../../kafka-protocol/messages/describe-producers.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
+import { distinctPartitions } from './distinct.ts';
 import { confirmed, ledPartition } from './partition-access.ts';
 
 const ANY_EPOCH = -1;
@@ -31,7 +33,7 @@ export function describeProducersHandler(cluster: Cluster): AnyHandler {
       };
       return {
         topics: await Promise.all(
-          topics.map(async ({ name, partitionIndexes }) => ({
+          distinctPartitions(topics).map(async ({ name, partitionIndexes }) => ({
             name,
             partitions: await Promise.all(partitionIndexes.map((partition) => describe(name, partition))),
           })),

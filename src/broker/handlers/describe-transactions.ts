@@ -40,7 +40,7 @@ export function describeTransactionsHandler(
           topics: topics.filter(({ topic }) => context.rights.has(TOPIC.describe, topic)),
         };
       };
-      return { transactionStates: await Promise.all(transactionalIds.map(describe)) };
+      return { transactionStates: await Promise.all([...new Set(transactionalIds)].map(describe)) };
     },
   });
 }

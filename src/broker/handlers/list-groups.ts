@@ -17,6 +17,7 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
     access: [CLUSTER.describe, GROUP.describe],
     handle({ statesFilter, typesFilter }, { rights }) {
       const maySeeAll = rights.has(CLUSTER.describe);
+      const [hasState, hasType] = [matcher(statesFilter), matcher(typesFilter)];
       const groups = [];
       let errorCode: ErrorCode = ErrorCode.NONE;
       for (const shard of coordinator.shards()) {
@@ -25,7 +26,7 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
         if (availability === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) errorCode = availability;
         if (availability !== ErrorCode.NONE) continue;
         for (const { groupId, protocolType, state } of shard.list()) {
-          if (!matches(statesFilter, state) || !matches(typesFilter, GROUP_TYPE)) continue;
+          if (!hasState(state) || !hasType(GROUP_TYPE)) continue;
           if (!maySeeAll && !rights.has(GROUP.describe, groupId)) continue;
           groups.push({ groupId, protocolType, groupState: state, groupType: GROUP_TYPE });
         }
@@ -35,6 +36,7 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
   });
 }
 
-function matches(filter: readonly string[], value: string): boolean {
-  return filter.length === 0 || filter.some((wanted) => wanted.toLowerCase() === value.toLowerCase());
+function matcher(filter: readonly string[]): (value: string) => boolean {
+  const wanted = new Set(filter.map((each) => each.toLowerCase()));
+  return (value) => wanted.size === 0 || wanted.has(value.toLowerCase());
 }

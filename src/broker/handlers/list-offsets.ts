@@ -8,6 +8,7 @@
  *
  * Version notes: 1 to 9. 4+ checks the leader epoch and returns one; before 5, error 78 (not known yet) is 5.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   type ListOffsetsRequest,
@@ -20,6 +21,7 @@ import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
 import type { PartitionLog, TimestampAndOffset } from '../partition/partition-log.ts';
 import { TOPIC } from '../security/rights.ts';
+import { firstMentions } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { confirmed, ledPartition, untilReady } from './partition-access.ts';
 
@@ -49,6 +51,7 @@ export function listOffsetsHandler(services: HandlerServices): AnyHandler {
     access: [TOPIC.describe],
     async handle(request, context) {
       const isCommitted = request.isolationLevel === READ_COMMITTED;
+      const isFirst = firstMentions();
       const topics = await Promise.all(
         request.topics.map(async ({ name, partitions }) => {
           const { errorCode } = TOPIC.describe;
@@ -56,7 +59,9 @@ export function listOffsetsHandler(services: HandlerServices): AnyHandler {
             return { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })) };
           }
           const answers = partitions.map((partition) =>
-            listOffset(services, name, partition, { apiVersion: context.apiVersion, isCommitted }),
+            isFirst(name, partition.partitionIndex)
+              ? listOffset(services, name, partition, { apiVersion: context.apiVersion, isCommitted })
+              : { partitionIndex: partition.partitionIndex, errorCode: ErrorCode.INVALID_REQUEST },
           );
           return { name, partitions: await Promise.all(answers) };
         }),

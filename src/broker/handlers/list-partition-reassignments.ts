@@ -3,11 +3,13 @@
  *
  * Behaviour: as metadata knows it, and as new as what was answered before. Partitions at rest and unknown ones are left out. `replicas` are those that exist, the new ones first.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { listPartitionReassignmentsApi } from '../../kafka-protocol/messages/list-partition-reassignments.ts';
-import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { PartitionPlacement } from '../cluster/metadata-image.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
+import { distinctPartitions } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 export function listPartitionReassignmentsHandler({ cluster }: HandlerServices): AnyHandler {
@@ -26,15 +28,16 @@ export function listPartitionReassignmentsHandler({ cluster }: HandlerServices):
         return failed(ErrorCode.REQUEST_TIMED_OUT, "The cluster's metadata has no leader that answers.");
       }
       const known = cluster.image.topics;
-      const asked: Iterable<readonly [TopicImage | undefined, readonly number[] | undefined]> =
-        request.topics?.map(({ name, partitionIndexes }) => [known.get(name), partitionIndexes] as const) ??
-        [...known.values()].map((topic) => [topic, undefined] as const);
-      const topics = [...asked].flatMap(([topic, indexes]) => {
-        const partitions = topic?.partitions.filter(
-          ({ partition, movedFrom }) => movedFrom !== undefined && indexes?.includes(partition) !== false,
-        );
-        if (topic === undefined || !partitions?.length) return [];
-        return [{ name: topic.name, partitions: partitions.map(describeMove) }];
+      const asked =
+        request.topics === null
+          ? [...known.values()]
+          : distinctPartitions(request.topics).map(({ name, partitionIndexes }) => ({
+              name,
+              partitions: partitionIndexes.flatMap((index) => known.get(name)?.partitions[index] ?? []),
+            }));
+      const topics = asked.flatMap(({ name, partitions }) => {
+        const moving = partitions.filter(({ movedFrom }) => movedFrom !== undefined);
+        return moving.length === 0 ? [] : [{ name, partitions: moving.map(describeMove) }];
       });
       return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, topics };
     },

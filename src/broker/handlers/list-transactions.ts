@@ -20,9 +20,10 @@ export function listTransactionsHandler(coordinator: TransactionCoordinator): An
     access: [TRANSACTIONAL_ID.describe],
     async handle({ stateFilters, producerIdFilters, durationFilter }, { rights }) {
       const nowMs = coordinator.nowMs();
+      const [states, producerIds] = [new Set(stateFilters), new Set(producerIdFilters)];
       const isWanted = ({ transactionalId, status, current, partitions, startedMs }: TransactionalId): boolean => {
-        if (stateFilters.length > 0 && !stateFilters.includes(STATE_NAMES[status])) return false;
-        if (producerIdFilters.length > 0 && !producerIdFilters.includes(current.producerId)) return false;
+        if (states.size > 0 && !states.has(STATE_NAMES[status])) return false;
+        if (producerIds.size > 0 && !producerIds.has(current.producerId)) return false;
         if (durationFilter >= 0 && (partitions.length === 0 || nowMs - startedMs <= durationFilter)) return false;
         return rights.has(TRANSACTIONAL_ID.describe, transactionalId);
       };

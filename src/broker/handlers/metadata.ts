@@ -5,7 +5,7 @@
  *  - Answered from the local image and from what leaders announced; only an unknown topic makes this broker ask the metadata leader for the newest image and look again.
  *  - A topic that is still unknown is created if request and broker allow it and it was asked for by name; it is answered with its leaders, so that clients that do not retry work at once.
  *  - A leader that is not known is -1 with error 5, never a guess; one without the client's listener with 72.
- *  - Every requested topic has an entry; the list of all topics is without those that are being created.
+ *  - Every requested topic has one entry; the list of all topics is without those that are being created.
  *
  * Version notes: 0: no topics = all of them; 1+: null = all, none = none. Before 4 auto-creation is implied. 10+ topic ids; 12: lookup by id.
  */
@@ -20,6 +20,7 @@ import { type AnyHandler, defineHandler, type RequestContext } from '../network/
 import { CLUSTER, TOPIC } from '../security/rights.ts';
 import { operationsOnCluster, operationsOnTopic } from './authorized-operations.ts';
 import { mayCreateTopic } from './create-topics.ts';
+import { distinctBy } from './distinct.ts';
 import type { HandlerServices } from './handler-services.ts';
 import { listedBrokers, whenRegistered } from './listed-brokers.ts';
 import { holdBackFor, mutationPayer } from './mutation-payer.ts';
@@ -44,8 +45,16 @@ export function metadataHandler(services: HandlerServices): AnyHandler {
   return defineHandler({
     api: metadataApi,
     access: [TOPIC.describe, TOPIC.create, CLUSTER.create, CLUSTER.describe],
-    handle: (request, context) => whenRegistered(services, () => describe(services, request, context)),
+    handle(request, context) {
+      const topics = request.topics && distinctBy(request.topics, keyOf);
+      return whenRegistered(services, () => describe(services, { ...request, topics }, context));
+    },
   });
+}
+
+/** No name has a space. */
+function keyOf({ name, topicId }: RequestedTopic): string | null {
+  return topicId === ZERO_UUID ? name : ` ${topicId}`;
 }
 
 function describe(

@@ -6,12 +6,14 @@
  *
  * Version notes: 2+ null topics mean all, and a request-level error; 5+ leader epochs; 7+ requireStable: UNSTABLE_OFFSET_COMMIT for what an open transaction is about to replace; 8+ several groups.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type OffsetFetchResponse, offsetFetchApi } from '../../kafka-protocol/messages/offset-fetch.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import type { OffsetAnswer } from '../groups/group-shard.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { GROUP, TOPIC } from '../security/rights.ts';
+import { distinctBy, distinctPartitions } from './distinct.ts';
 
 type WantedTopics = readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null;
 interface WantedGroup {
@@ -30,7 +32,9 @@ export function offsetFetchHandler(coordinator: GroupCoordinator): AnyHandler {
       const { requireStable } = request;
       if (context.apiVersion >= 8) {
         const groups = await Promise.all(
-          request.groups.map((group) => fetchGroup(coordinator, { ...group, requireStable }, context)),
+          distinctBy(request.groups, (group) => (group.topics === null ? group.groupId : group)).map((group) =>
+            fetchGroup(coordinator, { ...group, requireStable }, context),
+          ),
         );
         return { topics: [], groups };
       }
@@ -46,7 +50,8 @@ async function fetchGroup(
   wantedGroup: WantedGroup,
   context: RequestContext,
 ): Promise<GroupAnswer> {
-  const { groupId, topics: wanted } = wantedGroup;
+  const { groupId } = wantedGroup;
+  const wanted = wantedGroup.topics && distinctPartitions(wantedGroup.topics);
   if (!context.isAllowed(GROUP.describe, groupId)) {
     const { errorCode } = GROUP.describe;
     return { groupId, errorCode, topics: withoutOffsets(errorCode, wanted ?? []) };

@@ -330,8 +330,9 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
 
   #fail(request: InFlightRequest, error: unknown): void {
     if (error instanceof ProtocolError) {
-      this.#answer(request, undefined);
+      // First, or the responses to later requests would be sent in its place.
       this.close(error.message);
+      this.#answer(request, undefined);
     } else {
       this.#environment.onFailure(error);
     }
@@ -340,7 +341,12 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   #answer(request: InFlightRequest, response: unknown): void {
     const { observer, clock } = this.#environment;
     const isAnswered = response !== undefined && !this.#isClosed;
-    request.answer = isAnswered ? encodeAnswer(request, response) : [];
+    try {
+      request.answer = isAnswered ? encodeAnswer(request, response) : [];
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      return this.#fail(request, error.within(`the response to ${request.handler.api.name}`));
+    }
     const nowMs = clock.monotonicMs();
     // Before their logins all clients would share one account, and any of them could hold up the rest.
     const isKnown = this.session === undefined || this.principal !== ANONYMOUS;
