@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { Command, CommanderError } from 'commander';
-import { progress } from '../src/cli/terminal.ts';
+import { printError, progress } from '../src/cli/terminal.ts';
 import { makeCerts } from './cluster/certs.ts';
 import { ClusterError } from './cluster/cluster-error.ts';
 import { parseId, parseNodes, parseProperties, REPOSITORY } from './cluster/cluster-files.ts';
@@ -137,6 +137,6 @@ try {
   else {
     process.exitCode = 1;
     if (!(error instanceof ClusterError)) throw error;
-    process.stderr.write(`cluster.sh: ${error.message}\n`);
+    printError(`cluster.sh: ${error.message}`);
   }
 }

@@ -1,9 +1,11 @@
 /** The console on a real machine. */
+
 import { fileURLToPath } from 'node:url';
 import { isLoopback } from './broker/config/endpoint.ts';
 import { readListenerSecurity } from './cli/client-properties.ts';
 import { createClient } from './cli/connection-options.ts';
 import type { ConsoleOptions, RunningConsole } from './cli/console.ts';
+import { print } from './cli/terminal.ts';
 import { createApp } from './console/server/create-app.ts';
 import { Sessions } from './console/server/sessions.ts';
 import { nodeRandom } from './node/node-random.ts';
@@ -32,7 +34,7 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
     timers: nodeTimers,
     urls,
     files: readSite(fileURLToPath(new URL('console-site', import.meta.url))),
-    log: (entry) => process.stdout.write(`${JSON.stringify({ time: new Date(nodeClock.wallMs()), ...entry })}\n`),
+    log: (entry) => print(JSON.stringify({ time: new Date(nodeClock.wallMs()), ...entry })),
   });
   const server = await serveSite(app.fetch, options).catch(({ code }: NodeJS.ErrnoException) => {
     const problem =

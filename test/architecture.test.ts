@@ -171,6 +171,14 @@ describe('source tree', () => {
     expect(violations).toEqual([]);
   });
 
+  it('lets the command line write only through terminal.ts, which escapes what would steer a terminal', () => {
+    const writing = files.filter(
+      (file) => file.path.startsWith('src/cli/') && !isTest(file) && file.path !== 'src/cli/terminal.ts',
+    );
+    const raw = /.*(process\.std(out|err)\.write|console\.(log|error))\((?!.*printableLines).*/g;
+    expect(writing.flatMap(({ path, text }) => text.match(raw)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);
+  });
+
   it('changes no field by an awaited amount: the old value would be read before the wait', () => {
     const stale = /\.#?\w+ [-+*]= .*\bawait\b.*/g;
     expect(files.flatMap(({ path, text }) => text.match(stale)?.map((code) => `${path} ${code}`) ?? [])).toEqual([]);

@@ -247,6 +247,8 @@ describe('what people read', () => {
     expect(readable('{"level":40,"time":0,"pid":1,"hostname":"h","peer":2,"msg":"Link is down"}')).toBe(
       '00:00:00.000 warn  Link is down peer=2',
     );
+    const login = JSON.stringify({ level: 40, time: 0, user: 'eve\u001b[2J\nroot', msg: 'Refused\r' });
+    expect(readable(login)).toBe('00:00:00.000 warn  Refused\\r user=eve\\x1b[2J\\nroot');
     expect(readable('Segmentation fault')).toBe('Segmentation fault');
   });
 });

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { print, style } from '../../src/cli/terminal.ts';
+import { print, printable, style } from '../../src/cli/terminal.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterFiles } from './cluster-files.ts';
 
@@ -45,5 +45,5 @@ export function readable(line: string): string {
   const rest = Object.entries(fields)
     .filter(([name]) => !HIDDEN.has(name))
     .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
-  return `${style('dim', time)} ${style(color, level.padEnd(5))} ${fields.msg ?? ''} ${style('dim', rest.join(' '))}`.trimEnd();
+  return `${style('dim', time)} ${style(color, level.padEnd(5))} ${printable(`${fields.msg ?? ''}`)} ${style('dim', printable(rest.join(' ')))}`.trimEnd();
 }

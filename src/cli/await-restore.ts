@@ -2,7 +2,7 @@ import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeTimers } from '../node/node-time.ts';
-import { print, progress } from './terminal.ts';
+import { print, printError, progress } from './terminal.ts';
 
 interface Status {
   /** False: the answer takes longer. */
@@ -40,7 +40,7 @@ export async function untilRestored(
     if (!json) progress(`${left} replicas ${isServing ? 'copy' : 'wait for'} their records`);
     const problems = brokers.filter(({ problem }) => problem !== undefined);
     const text = problems.map(({ broker, problem }) => `Broker ${broker}: ${problem}`).join('\n');
-    if (text !== said && text !== '') process.stderr.write(`${text}\n`);
+    if (text !== said && text !== '') printError(text);
     const isAway = ({ replicas, problem }: Status['brokers'][number]): boolean =>
       replicas === undefined && problem !== undefined;
     if (isServing === true && brokers.every((broker) => broker.replicas === 0 || isAway(broker))) break;

@@ -1,4 +1,5 @@
 /** The options by which every command finds its cluster, and the client that they make. */
+
 import { fileURLToPath } from 'node:url';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLOSED } from '../client/connection.ts';
@@ -9,6 +10,7 @@ import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import { type ClientSecurity, readClientProperties } from './client-properties.ts';
 import { positiveNumber } from './option-values.ts';
+import { printableLines } from './terminal.ts';
 import { unansweredNotices } from './unanswered-notices.ts';
 
 export interface ConnectionOptions {
@@ -79,7 +81,9 @@ export function createClient(
 
 /** Runs `use` with a client of the cluster, which is closed in the end. */
 export async function withClient<T>(options: ConnectionOptions, use: (client: KafkaClient) => Promise<T>): Promise<T> {
-  const notices = unansweredNotices(options.bootstrapServer, options.timeout, (line) => process.stderr.write(line));
+  const notices = unansweredNotices(options.bootstrapServer, options.timeout, (line) =>
+    process.stderr.write(printableLines(line)),
+  );
   const client = createClient(options, undefined, options.isQuiet ? undefined : notices);
   try {
     return await use(client);

@@ -12,7 +12,7 @@ import { addConnectionOptions, type ConnectionOptions, withClient } from './conn
 import { partitionList, someText, timeOf, wholeNumber } from './option-values.ts';
 import { recordToJson } from './record-json.ts';
 import { recordLine } from './record-line.ts';
-import { counted, hint, isTerminal } from './terminal.ts';
+import { counted, hint, isTerminal, printableLines, printError } from './terminal.ts';
 
 type Bound = Place | { readonly offset: number };
 
@@ -90,7 +90,7 @@ async function consume(client: KafkaClient, topic: string, options: ConsumeOptio
     if (records.length > 0 && !(await write(format(piece, records)))) return;
     if (printed === limit) return;
     if (piece.problem !== undefined) {
-      process.stderr.write(`flotilla: ${piece.problem}\n`);
+      printError(`flotilla: ${piece.problem}`);
       process.exitCode = 1;
     }
   }
@@ -144,7 +144,9 @@ function formatOf(ranges: readonly ReadRange[], { json, keySeparator }: ConsumeO
 /** Waits for a slow reader. False when there is none any more, as after `| head`. */
 async function write(output: string | Uint8Array): Promise<boolean> {
   try {
-    if (!process.stdout.write(output)) await once(process.stdout, 'drain');
+    // A pipe gets the records' own bytes.
+    if (!process.stdout.write(isTerminal ? printableLines(Buffer.from(output).toString()) : output))
+      await once(process.stdout, 'drain');
     return true;
   } catch {
     return false;

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { diagnoseCluster } from '../client/diagnose-cluster.ts';
 import type { Problem } from '../client/examine-cluster.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { counted, print, style } from './terminal.ts';
+import { counted, print, printable, style } from './terminal.ts';
 
 const COLORS = { critical: 'red', warning: 'yellow', notice: 'cyan' } as const;
 
@@ -30,9 +30,9 @@ export function addDoctorCommand(program: Command): void {
 }
 
 function describe({ severity, problem, cause, consequence, remedy }: Problem): string {
-  const line = (title: string, text: string): string => `  ${style('dim', title.padEnd(8))}  ${text}`;
+  const line = (title: string, text: string): string => `  ${style('dim', title.padEnd(8))}  ${printable(text)}`;
   return [
-    `${style(COLORS[severity], severity)}  ${style('bold', problem)}`,
+    `${style(COLORS[severity], severity)}  ${style('bold', printable(problem))}`,
     line('why', cause),
     line('if left', consequence),
     line('do', remedy),

@@ -2,6 +2,7 @@
 import { createRequire } from 'node:module';
 import { CommanderError } from 'commander';
 import { createProgram } from './program.ts';
+import { printError } from './terminal.ts';
 
 /** A program of its own, which decides how this process ends. */
 function runBroker(...args: readonly string[]): void {
@@ -18,5 +19,5 @@ createProgram(runBroker)
   .parseAsync()
   .catch((error: unknown) => {
     process.exitCode = error instanceof CommanderError ? error.exitCode : 1;
-    if (!(error instanceof CommanderError)) process.stderr.write(`flotilla: ${(error as Error).message}\n`);
+    if (!(error instanceof CommanderError)) printError(`flotilla: ${(error as Error).message}`);
   });

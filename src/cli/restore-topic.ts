@@ -8,7 +8,7 @@ import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { type Hole, printHoles } from './print-holes.ts';
 import { sizeText } from './size-text.ts';
-import { print, progress, seconds, style } from './terminal.ts';
+import { print, printable, progress, seconds, style } from './terminal.ts';
 
 export interface RestoreTopicOptions {
   readonly topic: string;
@@ -90,7 +90,12 @@ function say(found: Found, source: string): void {
 function sayGroups({ copied, running, problems }: CopiedGroups): void {
   print(`Offsets of ${copied} groups were copied`);
   if (running.length > 0) {
-    print(style('yellow', `Not copied, as they have members: ${running.join(', ')}. Stop these, and run this again`));
+    print(
+      style(
+        'yellow',
+        `Not copied, as they have members: ${printable(running.join(', '))}. Stop these, and run this again`,
+      ),
+    );
   }
-  for (const problem of problems) print(style('yellow', problem));
+  for (const problem of problems) print(style('yellow', printable(problem)));
 }

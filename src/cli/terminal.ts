@@ -6,22 +6,43 @@ type Style = Parameters<typeof styleText>[0];
 export const isTerminal = process.stdout.isTTY === true;
 const hasColor = isTerminal && process.env.NO_COLOR === undefined;
 
+/** A colour sequence, or any control character but line feed and tab. */
+const STEERING = /[^\P{Cc}\n\t](?:\[\d+m)?/gu;
+/** The sequences that {@link style} has made: no others reach the terminal. */
+const ownSequences = new Set<string>();
+
 export function style(format: Style, text: string): string {
-  return hasColor ? styleText(format, text) : text;
+  if (!hasColor) return text;
+  for (const sequence of styleText(format, ' ').match(STEERING) ?? []) ownSequences.add(sequence);
+  return styleText(format, text);
+}
+
+/** All output passes this, whatever names are in it. JSON stays the same JSON. */
+export function printableLines(text: string): string {
+  return text.replace(STEERING, (found) => {
+    if (ownSequences.has(found)) return found;
+    // JSON.stringify leaves the controls from DEL on as they are, so their form has to be valid inside a JSON string.
+    return found < ' ' ? printable(found) : printable(found).replace('\\x', '\\u00');
+  });
 }
 
 export function print(text = ''): void {
-  process.stdout.write(`${text}\n`);
+  process.stdout.write(`${printableLines(text)}\n`);
+}
+
+/** To standard error. */
+export function printError(text: string): void {
+  process.stderr.write(`${printableLines(text)}\n`);
 }
 
 /** Overwrites the current line on a terminal; elsewhere nothing. An empty text clears it. */
 export function progress(text: string): void {
-  if (isTerminal) process.stdout.write(`\r\u001b[2K${style('dim', text)}`);
+  if (isTerminal) process.stdout.write(`\r\u001b[2K${style('dim', printable(text))}`);
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** What clients chose, such as values and names of groups, must not steer the terminal. */
+/** What clients chose, such as values and names of groups, must neither steer the terminal nor start a line. */
 export function printable(text: string): string {
   return text.replace(
     /\p{Cc}/gu,
@@ -73,7 +94,7 @@ export function counted(count: number, noun: string): string {
 
 /** For the person at the terminal, and no part of the output. */
 export function hint(text: string): void {
-  if (isTerminal) process.stderr.write(`${style('dim', text)}\n`);
+  if (isTerminal) printError(style('dim', text));
 }
 
 export function megabytes(bytes: number | null): string {
@@ -101,7 +122,7 @@ export async function confirm(question: string): Promise<boolean> {
   const { createInterface } = await import('node:readline/promises');
   const lines = createInterface({ input: process.stdin, output: process.stdout });
   try {
-    return /^y(es)?$/i.test((await lines.question(`${question} [y/N] `)).trim());
+    return /^y(es)?$/i.test((await lines.question(`${printableLines(question)} [y/N] `)).trim());
   } finally {
     lines.close();
   }

@@ -1,6 +1,8 @@
 /** Questions to the brokers that export topics into tables. */
+
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { lakeApi } from '../kafka-protocol/messages/lake.ts';
+import { flotillaCommand } from '../std/command-text.ts';
 import type { RejectsSummary } from '../std/rejects-summary.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
@@ -75,5 +77,7 @@ function fromBytes(bytes: Uint8Array): object {
 }
 
 export function notExported(topic: string): Error {
-  return new Error(`Topic ${topic} is not exported: flotilla topics alter ${topic} iceberg.enable=true`);
+  return new Error(
+    `Topic ${topic} is not exported: ${flotillaCommand('topics', 'alter', { operand: topic }, 'iceberg.enable=true')}`,
+  );
 }

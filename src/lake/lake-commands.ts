@@ -1,5 +1,7 @@
 /** What operators ask of the exports of a broker, see `flotilla lake`. */
+
 import type { CommandAnswer } from '../std/command-answer.ts';
+import { flotillaCommand } from '../std/command-text.ts';
 import type { ExportCounters, ExportStatus } from './export-status.ts';
 import type { RewindTarget } from './plan-rewind.ts';
 import type { TableExporter } from './table-exporter.ts';
@@ -9,7 +11,8 @@ type TopicCommand = (exporter: TableExporter, options: unknown) => Promise<objec
 const TOPIC_COMMANDS: Readonly<Record<string, TopicCommand>> = {
   async trigger(exporter) {
     const { state, topic } = exporter.status;
-    if (state === 'paused') throw new Error(`The export is paused: flotilla lake resume ${topic}`);
+    if (state === 'paused')
+      throw new Error(`The export is paused: ${flotillaCommand('lake', 'resume', { operand: topic })}`);
     exporter.trigger();
     return {};
   },

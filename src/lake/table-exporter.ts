@@ -3,7 +3,9 @@
  * data files, and appends these together with the next watermark. The table is the truth: whatever was under way when an exporter
  * ended, the next one goes on behind the watermark that it finds.
  */
+
 import { TableError } from '../iceberg/export-table.ts';
+import { flotillaCommand } from '../std/command-text.ts';
 import type { TimerHandle, Timers } from '../std/environment.ts';
 import type { RejectsSummary } from '../std/rejects-summary.ts';
 import { errorTypeOf } from './export-error.ts';
@@ -99,7 +101,7 @@ export class TableExporter {
     counters.missing += missing;
     this.#options.log.error(
       { ...this.#names, duplicates, missing },
-      `The table does not have what was exported: flotilla lake verify ${this.#options.source.topic} says which records`,
+      `The table does not have what was exported: ${flotillaCommand('lake', 'verify', { operand: this.#options.source.topic })} says which records`,
     );
   }
 

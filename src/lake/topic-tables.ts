@@ -2,9 +2,11 @@
  * The table of a topic, and the one beside it for what does not fit, as their exporter has them open: where they stand, and how an export
  * goes on from there.
  */
+
 import type { AppendOutcome, ExportTable, TableMaintenance } from '../iceberg/export-table.ts';
 import type { RowCount } from '../iceberg/row-count.ts';
 import type { Field } from '../iceberg/table-schema.ts';
+import { flotillaCommand } from '../std/command-text.ts';
 import type { Clock, Random } from '../std/environment.ts';
 import { toHex } from '../std/hex.ts';
 import type { Log } from '../std/log.ts';
@@ -73,7 +75,7 @@ export interface TopicTablesOptions {
 
 /** What to do about a table that was dropped. */
 export function remakeHint(topic: string): string {
-  return `\`flotilla lake rewind ${topic} --to earliest --yes\` exports again what the topic still has`;
+  return `\`${flotillaCommand('lake', 'rewind', { operand: topic }, '--to', 'earliest', '--yes')}\` exports again what the topic still has`;
 }
 
 export class TopicTables {

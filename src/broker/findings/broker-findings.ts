@@ -1,4 +1,5 @@
 /** What is wrong with this broker's machine, or with how it is set up. */
+import { flotillaCommand } from '../../std/command-text.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { counted, type Finding } from './finding.ts';
 
@@ -26,7 +27,13 @@ export function* brokerFindings(sources: Sources): Generator<Finding> {
 function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Finding> {
   const { freeBytes, totalBytes, refusesProduce } = disk();
   const free = `${megabytes(freeBytes)} of ${megabytes(totalBytes)} are free`;
-  const remedy = `Keep less (flotilla topics alter ${largestTopic(cluster) ?? 'TOPIC'} retention.bytes=BYTES), move partitions away (flotilla drain ${cluster.brokerId}), or give it a larger disk`;
+  const keepLess = flotillaCommand(
+    'topics',
+    'alter',
+    { operand: largestTopic(cluster) ?? 'TOPIC' },
+    'retention.bytes=BYTES',
+  );
+  const remedy = `Keep less (${keepLess}), move partitions away (flotilla drain ${cluster.brokerId}), or give it a larger disk`;
   if (refusesProduce) {
     yield {
       code: 'disk-full',

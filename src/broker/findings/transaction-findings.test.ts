@@ -3,7 +3,7 @@ import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import type { UnfinishedTransaction } from '../transactions/transaction-coordinator.ts';
 import { transactionFindings } from './transaction-findings.ts';
 
-function findingsOf(transaction: Pick<UnfinishedTransaction, 'status' | 'ageMs' | 'unchangedMs'>) {
+function findingsOf(transaction: Partial<UnfinishedTransaction>) {
   const broker = new FakeBroker();
   const partitions = [{ topicId: broker.addTopic('orders', [1]).topicId, partition: 0 }];
   const unfinished = () => [{ transactionalId: 'billing', timeoutMs: 900_000, partitions, ...transaction }];
@@ -26,4 +26,12 @@ test('one that is decided counts from its decision on', () => {
   expect(findingsOf({ status: 'committing', ageMs: 40_000, unchangedMs: 40_000 })).toMatchObject([
     { code: 'transaction-not-ending' },
   ]);
+});
+
+test('the suggested commands have the id as one word', () => {
+  const transactionalId = '--execute; echo x';
+  const remedyOf = (status: 'ongoing' | 'committing') =>
+    findingsOf({ transactionalId, status, ageMs: 300_000, unchangedMs: 300_000 })[0]?.remedy;
+  expect(remedyOf('ongoing')).toMatch(/ flotilla transactions abort -- '--execute; echo x'$/);
+  expect(remedyOf('committing')).toMatch(/ flotilla transactions describe -- '--execute; echo x'$/);
 });

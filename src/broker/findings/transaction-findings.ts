@@ -1,4 +1,5 @@
 /** Transactions that keep readers of committed records waiting, of those that this broker coordinates. */
+import { flotillaCommand } from '../../std/command-text.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { UnfinishedTransaction } from '../transactions/transaction-coordinator.ts';
 import { type Finding, named } from './finding.ts';
@@ -25,7 +26,7 @@ export function* transactionFindings({
       problem: `${subjectOf(open)} open, ${open.length === 1 ? '' : 'the oldest '}for ${Math.floor(ageMs / 60_000)} minutes`,
       cause: 'A producer died or hangs in the middle of a transaction, or commits rarely',
       consequence: `Readers of committed records, retention, compaction and the export wait in ${topicsOf(open)}. The time-out of ${transactionalId} is in ${Math.max(0, Math.ceil((timeoutMs - ageMs) / 1000))} s`,
-      remedy: `Start the producer again. If it is gone for good: flotilla transactions abort ${transactionalId}`,
+      remedy: `Start the producer again. If it is gone for good: ${flotillaCommand('transactions', 'abort', { operand: transactionalId })}`,
     };
   }
   const ending = all.filter(({ status, unchangedMs }) => status !== 'ongoing' && unchangedMs > ENDING_MAX_MS);
@@ -37,7 +38,7 @@ export function* transactionFindings({
       cause: `A partition of ${topicsOf(ending)} has no quorum, or broker ${cluster.brokerId} does not reach its leader`,
       consequence:
         'The producer can begin no other transaction. The decision is safe, and is delivered when that is possible',
-      remedy: `Bring the brokers of these partitions back: flotilla transactions describe ${ending[0].transactionalId}`,
+      remedy: `Bring the brokers of these partitions back: ${flotillaCommand('transactions', 'describe', { operand: ending[0].transactionalId })}`,
     };
   }
 }

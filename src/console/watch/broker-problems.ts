@@ -41,7 +41,7 @@ function problemOf({ code, severity, problem, cause, consequence, remedy }: Find
     title,
     cause: names === undefined ? cause : `${cause} (${names})`,
     consequence,
-    remedy: remedy.replace(/\bflotilla [^,)]+/g, '`$&`'),
+    remedy: remedy.replace(/\bflotilla (?:\\.|'[^']*'|[^,)])+/g, '`$&`'),
     buttons: /broker/i.test(problem) && severity !== 'notice' ? TO_BROKERS : [],
   };
 }

@@ -82,6 +82,16 @@ function stuck({ group, positions }: GroupTrack, at: Position, count: number): O
       { text: 'See the record it is stuck on', href: recordLink(at, next) },
       { text: 'Skip it…', href: skipLink(group.name, at, next), changes: true },
     ],
-    command: ['groups', 'reset', group.name, '--topic', topic, '--partition', partition, '--to-offset', next + 1],
+    command: [
+      'groups',
+      'reset',
+      { operand: group.name },
+      '--topic',
+      topic,
+      '--partition',
+      partition,
+      '--to-offset',
+      next + 1,
+    ],
   };
 }

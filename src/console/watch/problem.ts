@@ -1,3 +1,5 @@
+import type { Word } from '../../std/command-text.ts';
+
 /** Something that is wrong, in sentences. Names stand between backticks. */
 export interface Problem {
   /** Stays the same while it lasts. */
@@ -13,7 +15,7 @@ export interface Problem {
   /** `changes`: not for a read-only console. */
   readonly buttons: readonly { readonly text: string; readonly href: string; readonly changes?: boolean }[];
   /** Arguments of `flotilla`. */
-  readonly command?: readonly (string | number)[];
+  readonly command?: readonly Word[];
 }
 
 const LEVELS = ['act', 'watch', 'fine'];

@@ -44,7 +44,7 @@ export function CreateTopic() {
         words={[
           'topics',
           'create',
-          topic || 'NAME',
+          { operand: topic || 'NAME' },
           '--partitions',
           partitions,
           ...(retentionMs ? ['--config', `retention.ms=${retentionMs}`] : []),

@@ -152,7 +152,7 @@ function ExportTopic({ topics }: { topics: readonly string[] }) {
         <Choice label="Topic" value={topic} set={setTopic} of={topics.map((name) => [name, name])} />
         <Choice label="What a row has; it stays so once the table exists" value={mode} set={setMode} of={MODES} />
       </div>
-      <Command words={['topics', 'alter', topic, 'iceberg.enable=true', `iceberg.mode=${mode}`]} />
+      <Command words={['topics', 'alter', { operand: topic }, 'iceberg.enable=true', `iceberg.mode=${mode}`]} />
     </Dialog>
   );
 }

@@ -1,4 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
+import type { Word } from '../../../std/command-text.ts';
 import { counted, HOUR_MS, whole } from '../../format.ts';
 import { recordLink } from '../../links.ts';
 import { type AnswerOf, type InputOf, useAnswer } from '../api.ts';
@@ -99,8 +100,8 @@ function effectOf(move: Move) {
   return distance > 0 ? <>This group never processes {records}</> : <>This group processes {records} again</>;
 }
 
-function commandOf({ group, topic, partition, target }: Reset): (string | number)[] {
-  const words: (string | number)[] = ['groups', 'reset', group];
+function commandOf({ group, topic, partition, target }: Reset): Word[] {
+  const words: Word[] = ['groups', 'reset', { operand: group }];
   if (topic !== undefined) words.push('--topic', topic);
   if (partition !== undefined) words.push('--partition', partition);
   if (target.kind === 'time') return [...words, '--to-datetime', new Date(target.timeMs).toISOString()];

@@ -139,7 +139,7 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
         <Empty
           title={`${text ? `No record contains “${text}”` : 'There is no record'}${isWhole ? '' : ' from there on'}`}
         >
-          {total === 0 && isWhole && <Command words={['produce', topic]} />}
+          {total === 0 && isWhole && <Command words={['produce', { operand: topic }]} />}
           <div class="row">
             <button type="button" class="b" onClick={() => ask({ live: '1' })}>
               Watch for it live

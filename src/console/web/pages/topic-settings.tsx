@@ -141,7 +141,7 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
           }}
         />
       )}
-      <Command words={['topics', 'alter', topic, `${name}=${value ?? ''}`]} />
+      <Command words={['topics', 'alter', { operand: topic }, `${name}=${value ?? ''}`]} />
     </Dialog>
   );
 }

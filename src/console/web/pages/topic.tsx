@@ -102,7 +102,7 @@ export function Topic({ data }: PageProps<'topic'>) {
           {newest?.length === 0 ? (
             <div class="fields">
               <p>There is none. Each line typed after this becomes one:</p>
-              <Command words={['produce', topic]} />
+              <Command words={['produce', { operand: topic }]} />
             </div>
           ) : (
             <Table

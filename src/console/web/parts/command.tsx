@@ -1,3 +1,4 @@
+import type { Word } from '../../../std/command-text.ts';
 import { shellCommand } from '../../shell-command.ts';
 import { useShell } from '../shell/use-frame.ts';
 import { toast, toastFailure } from './toast.tsx';
@@ -25,6 +26,6 @@ export function Code({ text }: { text: string }) {
 }
 
 /** What a button does, for a terminal. `words` are the arguments of `flotilla`. */
-export function Command({ words }: { words: readonly (string | number)[] }) {
+export function Command({ words }: { words: readonly Word[] }) {
   return <Code text={shellCommand(['flotilla', ...words, '--bootstrap-server', useShell().bootstrapServer])} />;
 }

@@ -1,0 +1,22 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { print, printError } from './terminal.ts';
+
+function written(stream: NodeJS.WriteStream, action: () => void): string {
+  const write = vi.spyOn(stream, 'write').mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  action();
+  return write.mock.calls.map(([text]) => text).join('');
+}
+
+it('prints no control character but line feed and tab', () => {
+  const [text, shown] = ['a\u001b[8m\u001b]0;b\u0007\r\u009b\n\tc', 'a\\x1b[8m\\x1b]0;b\\x07\\r\\u009b\n\tc\n'];
+  expect(written(process.stdout, () => print(text))).toBe(shown);
+  expect(written(process.stderr, () => printError(text))).toBe(shown);
+});
+
+it('leaves the meaning of JSON as it is', () => {
+  const name = 'a\u001b\u007f\u009b[1m';
+  const line = written(process.stdout, () => print(JSON.stringify({ name })));
+  expect(line.trimEnd()).not.toMatch(/\p{Cc}/u);
+  expect(JSON.parse(line)).toEqual({ name });
+});
