@@ -1,4 +1,5 @@
 /** What is wrong with this broker's machine, or with how it is set up. */
+import { flotillaCommand } from '../../std/command-text.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { counted, type Finding, named } from './finding.ts';
 import { partitionsOn } from './partitions-on.ts';
@@ -61,7 +62,8 @@ function waysToSpace(cluster: Sources['cluster']): string {
   const canMove = partitionsOn(image, brokerId, ({ replicas }) => replicas.length <= others).length > 0;
   const ways = [
     'Give it a larger disk',
-    largest !== undefined && `keep less (flotilla topics alter ${largest} retention.bytes=BYTES)`,
+    largest !== undefined &&
+      `keep less (${flotillaCommand('topics', 'alter', { operand: largest }, 'retention.bytes=BYTES')})`,
     canMove ? `move partitions away (flotilla drain ${brokerId})` : 'add a broker',
     'or delete a topic',
   ];

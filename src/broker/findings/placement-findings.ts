@@ -1,5 +1,6 @@
 /** What keeps partitions and votes from being where they should be. */
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { flotillaCommand } from '../../std/command-text.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
@@ -30,7 +31,7 @@ function* unfitCopies({ cluster }: Sources): Generator<Finding> {
     problem: `Broker ${cluster.brokerId} has no room for ${named(unfit.map(({ topic, partition }) => `${topic}-${partition}`))}`,
     cause: `The copy of ${first.topic}-${first.partition} reached disk.free.min.bytes after ${Math.ceil(first.unfitCopyBytes! / 2 ** 20)} MB and was discarded`,
     consequence: 'These replicas are not filled, and reassignments to this broker do not end',
-    remedy: `Give it a larger disk, or choose other brokers: flotilla partitions move ${first.topic} ${first.partition} --to BROKER,...`,
+    remedy: `Give it a larger disk, or choose other brokers: ${flotillaCommand('partitions', 'move', { operand: first.topic }, String(first.partition), '--to', 'BROKER,...')}`,
   };
 }
 
