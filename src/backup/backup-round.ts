@@ -9,6 +9,7 @@
 
 import type { Environment } from '../std/environment.ts';
 import { toHex } from '../std/hex.ts';
+import { eraOf } from '../std/term-era.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent.ts';
 import type { ClusterSource, KeptPartition, MetadataCapture } from './cluster-source.ts';
@@ -189,6 +190,7 @@ export class BackupRound {
         topicId,
         partition,
         knownIndex: this.#knownIndex({ topicId, partition }),
+        knownTerm: this.#rows.get(nameOf({ topicId, partition }))?.term,
       })),
     };
     const answer = await cluster.ask(broker, 'capture', question, CAPTURE_TIMEOUT_MS).catch(() => undefined);
@@ -262,7 +264,12 @@ export class BackupRound {
 
   /** What the backup has of the partition, if that can go on. */
   #extentsBefore({ partition, log }: Captured): readonly Extent[] {
-    const extents = this.#rows.get(nameOf(partition))?.extents ?? [];
+    const previous = this.#rows.get(nameOf(partition));
+    if (log !== 'same' && isRecoveredSince(previous, log)) {
+      this.#begun.add(nameOf(partition));
+      return [];
+    }
+    const extents = previous?.extents ?? [];
     const compacted = log === 'same' ? undefined : log.compacted;
     if (extents.length === 0 || compacted === undefined) return extents;
     // Deletions that it does not have yet are gone: their keys would come back. And what only it had is lost with it.
@@ -286,7 +293,8 @@ export class BackupRound {
     }
     const { state, extents, tiered } = answer;
     if (state === undefined) return this.#rowWithMore(partition, previous, extents);
-    if (previous !== undefined && (log.term < previous.term || log.index < previous.index)) {
+    const wentBack = previous !== undefined && (log.term < previous.term || log.index < previous.index);
+    if (wentBack && !isRecoveredSince(previous, log)) {
       this.#leaveGap(
         partition,
         `It went back from index ${previous.index} to ${log.index}, so the older state is kept`,
@@ -371,4 +379,9 @@ function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [value]);
   else list.push(value);
+}
+
+/** The partition may have other records than the backup at the same offsets, so nothing of the row can be continued. */
+function isRecoveredSince(row: PointRow | undefined, log: CapturedLog): boolean {
+  return row !== undefined && eraOf(log.term) > eraOf(row.term);
 }

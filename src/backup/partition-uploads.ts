@@ -138,12 +138,12 @@ export class PartitionUploads {
 
   async #capture(
     { uploads, captured }: Round,
-    { topicId, partition, knownIndex }: CaptureQuestion['partitions'][number],
+    { topicId, partition, knownIndex, knownTerm }: CaptureQuestion['partitions'][number],
   ): Promise<CaptureAnswer[number]> {
     const capture = await this.#options.find({ topicId, partition })?.capture();
     if (capture === undefined) return 'unknown';
     const { state, tiered, ...log } = capture;
-    if (log.index === knownIndex) return 'same';
+    if (log.index === knownIndex && log.term === (knownTerm ?? log.term)) return 'same';
     captured.set(nameOf({ topicId, partition }), { log, state: await uploads.addSmall([state]), tiered });
     return log;
   }

@@ -14,6 +14,8 @@ export interface CaptureQuestion {
   readonly partitions: readonly (PartitionId & {
     /** Nothing is taken of a partition that is still there; -1: in any case. */
     readonly knownIndex: number;
+    /** After a recovery an index can be reached a second time, in another term. Older brokers do not send it. */
+    readonly knownTerm?: number | undefined;
   })[];
 }
 

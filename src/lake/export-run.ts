@@ -6,10 +6,13 @@ import type { DataFile } from '../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest } from '../iceberg/export-table.ts';
 import { assert } from '../std/assert.ts';
 import type { Clock } from '../std/environment.ts';
+import { eraOf } from '../std/term-era.ts';
 import type { RecordSlice } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 import type { ExportCounters } from './export-status.ts';
+import type { NextOffset } from './export-watermark.ts';
 import { decodeWatermark, type ExporterIdentity, type ExportWatermark, encodeWatermark } from './export-watermark.ts';
+import { lostByRecovery } from './lost-by-recovery.ts';
 import type { RejectsTable } from './rejects-table.ts';
 import type { TableAppender } from './table-appender.ts';
 import type { TableWriter, WrittenFiles } from './table-writer.ts';
@@ -97,14 +100,21 @@ export class ExportRun {
   async advance(
     positions: readonly PartitionPosition[],
     completeAt: Moment | undefined,
-  ): Promise<'more' | 'done' | 'overtaken'> {
+  ): Promise<'more' | 'done' | 'overtaken' | 'recovered'> {
     if (this.#append !== undefined && (await this.#settle(this.#append)) === 'overtaken') return 'overtaken';
     const { source, clock, counters, commitIntervalMs } = this.#options;
+    const ends = new Map(positions.map(({ partition, endOffset }) => [partition, endOffset]));
+    if (await this.#isRecovered((partition, { offset }) => offset > (ends.get(partition) ?? offset)))
+      return 'recovered';
     this.#checkEnds(positions, this.#cursor);
     // Not of the copy: a cycle that fails after it would count them again.
     counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.rejected);
     const cursor = this.#cursor.copy();
     const slices = await cursor.take(source, positions, TASK_BYTES);
+    const eraAfter = (partition: number): number => eraOf(cursor.next.get(partition)!.epoch);
+    if (await this.#isRecovered((partition, { epoch }) => epoch >= 0 && eraAfter(partition) > eraOf(epoch))) {
+      return 'recovered';
+    }
     if (slices.length > 0) {
       const written = await this.#write(slices);
       if (written === 'overtaken') return written;
@@ -161,6 +171,12 @@ export class ExportRun {
     const { watermark } = appender.table;
     if (watermark !== undefined && decodeWatermark(watermark)?.topicId === identity.topicId) return 'appended';
     return appender.append({ files: [], watermark: encodeWatermark(this.#watermark) });
+  }
+
+  /** Whether a recovery took records that the cursor has passed. Only suspect partitions are asked. */
+  async #isRecovered(isSuspect: (partition: number, next: NextOffset) => boolean): Promise<boolean> {
+    const suspects = new Map([...this.#cursor.next].filter(([partition, next]) => isSuspect(partition, next)));
+    return (await lostByRecovery(this.#options.source, suspects)).size > 0;
   }
 
   /** A partition that ends before what was exported of it is not the one that it was. */

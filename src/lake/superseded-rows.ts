@@ -1,5 +1,5 @@
 /**
- * Rows that a lost cluster exported, of records that the one in its place does not have: it has others at their offsets. They go into a table
+ * Rows of records that the topic no longer has after a take-over or a recovery: it has others at their offsets. They go into a table
  * beside, and then leave this one, in the commit that sets the watermark back. An exporter that ends between the two leaves a watermark in
  * the other table that says which rows are there.
  */
@@ -76,7 +76,7 @@ export class SupersededRows {
       return appender.append({ files: [], watermark: encodeWatermark(succession.after) });
     const aside = await this.#openAside();
     const asideAppender = new TableAppender(aside);
-    const known = knownIn(aside, succession.before);
+    const known = knownIn(aside, succession);
     const reduced: ReducedFile[] = [];
     const copies: DataFile[] = [];
     const found = new Map<number, number>();
@@ -140,18 +140,28 @@ export class SupersededRows {
 }
 
 /** By partition, up to where an earlier attempt came. */
-function knownIn({ watermark }: ExportTable, before: ExportWatermark): ReadonlyMap<number, number> {
+function knownIn({ watermark }: ExportTable, succession: Succession): ReadonlyMap<number, number> {
   const found = watermark && decodeWatermark(watermark);
-  const isSame = found?.clusterId === before.clusterId && found.topicId === before.topicId;
-  return new Map(isSame ? [...found.next].map(([partition, { offset }]) => [partition, offset]) : []);
+  const { clusterId, topicId } = succession.before;
+  if (found?.clusterId !== clusterId || found.topicId !== topicId) return new Map();
+  const own = [...found.next].filter(([partition, { epoch }]) => epoch === markOf(succession, partition));
+  return new Map(own.map(([partition, { offset }]) => [partition, offset]));
 }
 
-function asideWatermark({ before, after, superseded }: Succession): ReadonlyMap<string, string> {
+/** A cluster is taken over once, but may be recovered many times: the epoch of the last lost row tells those apart. */
+function markOf({ before, after }: Succession, partition: number): number {
+  return before.clusterId === after.clusterId ? (before.next.get(partition)?.epoch ?? -1) : -1;
+}
+
+function asideWatermark(succession: Succession): ReadonlyMap<string, string> {
+  const { before, after, superseded } = succession;
   return encodeWatermark({
     ...before,
     exporterId: after.exporterId,
     first: new Map([...superseded].map(([partition, { from }]) => [partition, from])),
-    next: new Map([...superseded].map(([partition, { to }]) => [partition, { offset: to, epoch: -1 }])),
+    next: new Map(
+      [...superseded].map(([partition, { to }]) => [partition, { offset: to, epoch: markOf(succession, partition) }]),
+    ),
     lost: [],
     earlier: [],
     earlierRejects: [],

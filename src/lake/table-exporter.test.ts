@@ -72,7 +72,7 @@ class Topic implements RecordSource {
   async remove(partition: number, offsets: readonly number[]): Promise<void> {
     const log = this.partitions[partition]!;
     const keeps = (_: Uint8Array, offset: number): boolean => !offsets.includes(offset);
-    const kept = await Promise.all(log.batches.map(({ bytes }) => filterBatch(bytes, 0, keeps, () => undefined)));
+    const kept = await Promise.all(log.batches.map(({ bytes }) => filterBatch(bytes, 0, keeps, () => undefined, 2)));
     log.batches = log.batches.flatMap(({ base }, at) => (kept[at] === undefined ? [] : [{ base, bytes: kept[at] }]));
   }
 
@@ -92,6 +92,10 @@ class Topic implements RecordSource {
 
   /** By partition: where the records of a lost cluster end. */
   restoredTo: readonly number[] = [];
+
+  async keptUpTo(next: ReadonlyMap<number, { offset: number }>): Promise<ReadonlyMap<number, number>> {
+    return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
+  }
 
   async ownSince(): Promise<ReadonlyMap<number, number>> {
     return new Map(this.partitions.map((_, partition) => [partition, this.restoredTo[partition] ?? 0]));

@@ -219,8 +219,10 @@ export class TableExporter {
     }
     const outcome = await this.#run?.advance(positions, completeAt);
     if (outcome === 'done') await this.#keep();
-    if (outcome !== undefined && outcome !== 'overtaken') return outcome === 'more';
+    if (outcome === 'more' || outcome === 'done') return outcome === 'more';
     this.#endRun();
+    // The next run sets the rows of the lost records aside.
+    if (outcome === 'recovered') return true;
     this.#options.log.info(
       { event: 'export-watermark-moved', ...this.#names },
       'Somebody else exports this topic, or moved the watermark of its table: going on behind it',

@@ -28,6 +28,8 @@ export interface RecordSource {
   positions(): Promise<readonly PartitionPosition[]>;
   /** Of a restored cluster: from which offset on each partition has records that the lost one did not write. */
   ownSince(): Promise<ReadonlyMap<number, number>>;
+  /** Of the partitions whose leaders answer now: the given offset, or a lower one from which a recovery lost the records. */
+  keptUpTo(next: ReadonlyMap<number, NextOffset>): Promise<ReadonlyMap<number, number>>;
   /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
   read(partition: number, from: number, maxBytes: number): Promise<Uint8Array | undefined>;
   /** Records below the offsets are in the lake. */

@@ -23,6 +23,7 @@ import {
 } from './export-watermark.ts';
 import { exportedRows } from './exported-rows.ts';
 import type { LiveFile } from './live-files.ts';
+import { lostByRecovery } from './lost-by-recovery.ts';
 import { RejectsTable } from './rejects-table.ts';
 import { type Heir, succeed } from './succeed.ts';
 import { SupersededRows } from './superseded-rows.ts';
@@ -134,6 +135,7 @@ export class TopicTables {
     const { table } = await this.open('records');
     await table.refresh();
     if ((await this.#takeOver(table, positions)) === 'overtaken') return undefined;
+    if ((await this.#followRecovery(table, positions)) === 'overtaken') return undefined;
     const identity = await this.newIdentity(table);
     const watermark = this.readWatermark(table);
     if (watermark === undefined && positions.some(({ exportedOffset }) => exportedOffset !== undefined)) {
@@ -195,9 +197,27 @@ export class TopicTables {
     if ((await this.#options.countRows('rejects')).rows > 0) {
       const { table: rejects } = await this.open('rejects');
       await rejects.refresh();
-      if ((await this.#succeedIn('rejects', rejects, heir)) === 'overtaken') return 'overtaken';
+      if ((await this.#succeedIn('rejects', rejects, this.#lostWatermark(rejects), heir)) === 'overtaken')
+        return 'overtaken';
     }
-    return this.#succeedIn('records', table, heir);
+    return this.#succeedIn('records', table, this.#lostWatermark(table), heir);
+  }
+
+  /** A recovery gives the offsets of lost records to new ones, so the rows of the lost ones leave the table. */
+  async #followRecovery(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
+    const { source, countRows } = this.#options;
+    const before = this.readWatermark(table);
+    if (before === undefined) return 'appended';
+    const ownSince = await lostByRecovery(source, before.next);
+    if (ownSince.size === 0) return 'appended';
+    if (before.replayed !== undefined) await this.finishReplay(before.replayed);
+    if ((await countRows('rejects')).rows > 0) {
+      const { table: rejects } = await this.open('rejects');
+      await rejects.refresh();
+      const outcome = await this.#succeedIn('rejects', rejects, this.readWatermark(rejects), { positions, ownSince });
+      if (outcome === 'overtaken') return outcome;
+    }
+    return this.#succeedIn('records', table, before, { positions, ownSince });
   }
 
   /** Undefined unless the table belongs to a cluster that this one took over. */
@@ -210,10 +230,10 @@ export class TopicTables {
   async #succeedIn(
     kind: TableKind,
     table: ExportTable,
+    before: ExportWatermark | undefined,
     heir: Pick<Heir, 'positions' | 'ownSince'>,
   ): Promise<AppendOutcome> {
     const { ownership, source, random, log, encoder, readFiles, openSuperseded } = this.#options;
-    const before = this.#lostWatermark(table);
     if (before === undefined) return 'appended';
     const { clusterId } = ownership;
     const succession = succeed(before, {
@@ -233,7 +253,10 @@ export class TopicTables {
     const outcome = await rows.setAside({ before, ...succession });
     if (outcome === 'overtaken') return outcome;
     const superseded = Object.fromEntries(succession.superseded);
-    log.info({ table: table.location, of: before.clusterId, superseded }, 'The table of a lost cluster goes on');
+    log.info(
+      { table: table.location, of: before.clusterId, superseded },
+      'The table continues without the rows of lost records',
+    );
     return outcome;
   }
 

@@ -7,22 +7,31 @@
  *     export.positions  topic id uuid                                        → count × (partition int32 | log start int64 | last stable offset int64 | exported int64, -1: nothing)
  *     export.read       topic id uuid | partition int32 | offset int64 | bytes int32 → record batches, the first one holds the offset
  *     export.own        topic id uuid                                        → count × (partition int32 | offset int64): what is below came from a backup
+ *     export.kept       topic id uuid | count × (partition int32 | offset int64 | epoch int32) → count × (partition int32 | offset int64): see keptUpTo
  *     export.note       topic id uuid | count × (partition int32 | next int64)       → nothing: records below are in the lake
  *
- * The first and the third are answered for partitions that the broker leads and whose end it knows, the last goes to all.
+ * All but read and note are answered for partitions that the broker leads and whose end it knows. A note goes to all.
  */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import { eraOf } from '../../std/term-era.ts';
+import { RECOVERY_FEATURE_LEVEL } from '../cluster/changes/retire-stores.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicImage } from '../cluster/metadata-image.ts';
 import { originOf } from '../cluster/restored-topic.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 
 const VERSION = 0;
-const SERVICE = { positions: 'export.positions', read: 'export.read', own: 'export.own', note: 'export.note' } as const;
+const SERVICE = {
+  positions: 'export.positions',
+  read: 'export.read',
+  own: 'export.own',
+  kept: 'export.kept',
+  note: 'export.note',
+} as const;
 const TIMEOUT_MS = 10_000;
 
 export interface PartitionPosition {
@@ -32,6 +41,12 @@ export interface PartitionPosition {
   readonly endOffset: number;
   /** Undefined: nothing was exported yet. */
   readonly exportedOffset: number | undefined;
+}
+
+interface Position {
+  readonly offset: number;
+  /** Of the record before it; -1 if that is not known. */
+  readonly epoch: number;
 }
 
 export interface TopicSourceOptions {
@@ -76,12 +91,22 @@ export class TopicSource {
 
   /** Of the partitions whose leaders answer now: from which offset on they have records that were written in this cluster. */
   async ownSince(): Promise<ReadonlyMap<number, number>> {
-    const answers = await this.#askAll(SERVICE.own, start(this.topicId));
-    return new Map(
-      answers.flatMap((answer) => {
-        return Array.from({ length: answer.int32() }, (): [number, number] => [answer.int32(), answer.int64()]);
-      }),
-    );
+    return offsetsIn(await this.#askAll(SERVICE.own, start(this.topicId)));
+  }
+
+  /** Of the partitions whose leaders answer now: the given offset, or a lower one from which a recovery lost the records. */
+  async keptUpTo(next: ReadonlyMap<number, Position>): Promise<ReadonlyMap<number, number>> {
+    if (this.#options.cluster.image.featureLevel < RECOVERY_FEATURE_LEVEL) {
+      return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
+    }
+    const question = start(this.topicId);
+    question.int32(next.size);
+    for (const [partition, { offset, epoch }] of next) {
+      question.int32(partition);
+      question.int64(offset);
+      question.int32(epoch);
+    }
+    return offsetsIn(await this.#askAll(SERVICE.kept, question));
   }
 
   /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
@@ -170,6 +195,19 @@ export function serveTopicSources(
       answer.int64(logs.ownSince(log));
     }
   });
+  serve(SERVICE.kept, async (logs, question, answer) => {
+    const asked = Array.from({ length: question.int32() }, () => ({
+      log: logs.get(question.int32()),
+      position: { offset: question.int64(), epoch: question.int32() },
+    }));
+    const kept = await Promise.all(asked.map(({ log, position }) => log && keptUpTo(log, position)));
+    answer.int32(kept.filter((offset) => offset !== undefined).length);
+    for (const [at, offset] of kept.entries()) {
+      if (offset === undefined) continue;
+      answer.int32(asked[at]!.log!.partition);
+      answer.int64(offset);
+    }
+  });
   serve(SERVICE.read, async (logs, question, answer) => {
     const log = logs.get(question.int32());
     const batches = log === undefined ? undefined : await readBatches(log, question.int64(), question.int32());
@@ -212,6 +250,20 @@ class LocalLogs {
     const logs = this.#topic?.partitions.map(({ partition }) => this.get(partition)) ?? [];
     return logs.filter((log) => log !== undefined);
   }
+}
+
+/** Undefined unless this broker leads. */
+async function keptUpTo(log: PartitionLog, { offset, epoch }: Position): Promise<number | undefined> {
+  if (!log.isReady) return undefined;
+  if (eraOf(log.group.currentTerm) <= eraOf(Math.max(epoch, 0))) return offset;
+  if (!(await new Promise<boolean>((resolve) => log.group.readBarrier(resolve)))) return undefined;
+  return Math.min(offset, epoch < 0 ? log.highWatermark : log.endOffsetForEpoch(epoch).endOffset);
+}
+
+function offsetsIn(answers: readonly ByteReader[]): ReadonlyMap<number, number> {
+  const pairsIn = (answer: ByteReader): [number, number][] =>
+    Array.from({ length: answer.int32() }, () => [answer.int32(), answer.int64()]);
+  return new Map(answers.flatMap(pairsIn));
 }
 
 async function readBatches(log: PartitionLog, from: number, maxBytes: number): Promise<Uint8Array | undefined> {

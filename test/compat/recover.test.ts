@@ -1,0 +1,155 @@
+/** `flotilla recover` on real brokers, with everything that remembers offsets of the lost records. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import kafkajs, { type Producer } from 'kafkajs';
+import { expect, onTestFinished, test } from 'vitest';
+import { FolderCatalog } from '../../src/iceberg/folder-catalog.ts';
+import { FolderObjectStore } from '../../src/node/folder-object-store.ts';
+import { nodeRandom } from '../../src/node/node-random.ts';
+import { nodeClock } from '../../src/node/node-time.ts';
+import type { RaftGroup } from '../../src/raft/raft-group.ts';
+import { ownFiles } from '../support/own-files.ts';
+import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
+import { TestCluster, until } from './test-cluster.ts';
+
+const { Kafka, logLevel, Partitioners } = kafkajs;
+const topic = 'orders';
+
+async function startCluster(properties: Record<string, string | number>) {
+  const cluster = await TestCluster.start(3, { 'transaction.state.log.num.partitions': 1, ...properties });
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+function folder() {
+  const path = mkdtempSync(join(tmpdir(), 'flotilla-recover-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  return path;
+}
+
+const kafkaOf = ({ bootstrap }: TestCluster) =>
+  new Kafka({ brokers: bootstrap, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 10 } });
+
+async function producerOf(cluster: TestCluster, options = {}) {
+  const producer = kafkaOf(cluster).producer({ createPartitioner: Partitioners.DefaultPartitioner, ...options });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  return producer;
+}
+
+const send = (producer: Pick<Producer, 'send'>, ...values: string[]) =>
+  producer.send({ topic, messages: values.map((value) => ({ value })) });
+const read = async (cluster: TestCluster, name = topic) =>
+  (await runFlotilla(cluster, 'consume', name)).output.split('\n').slice(0, -1);
+
+/** Broker 1 has applied everything that the others have. */
+function untilReplicated(cluster: TestCluster) {
+  const has = ({ groupId, lastIndex }: RaftGroup) => (cluster.driver(1).get(groupId)?.appliedIndex ?? 0) >= lastIndex;
+  return until(() => cluster.ids.every((id) => [...cluster.driver(id).all()].every(has)));
+}
+
+async function loseDisk(cluster: TestCluster, id: number) {
+  await cluster.stopBroker(id);
+  rmSync(cluster.dataDirectory(id), { recursive: true });
+}
+
+async function rowsOf(warehouse: string, name: string) {
+  const store = await FolderObjectStore.open(warehouse);
+  const catalog = new FolderCatalog({ store, warehouse: '', environment: { clock: nodeClock, random: nodeRandom } });
+  const rows = [];
+  for await (const { content } of ownFiles(catalog, { namespace: ['kafka'], name })) {
+    for (const { value } of content.rows()) rows.push(Buffer.from(value as Uint8Array).toString());
+  }
+  return rows.sort();
+}
+
+test('one broker of three that lacks the last records: table, backup and groups follow it', async () => {
+  const warehouse = folder();
+  const cluster = await startCluster({ 'iceberg.warehouse': warehouse, 'remote.storage.url': `file://${folder()}` });
+  await runFlotilla(cluster, 'topics', 'create', topic);
+  await runFlotilla(cluster, 'topics', 'alter', topic, 'iceberg.enable=true', 'iceberg.commit.interval.ms=100');
+  const before = await producerOf(cluster);
+  await send(before, 'kept-1', 'kept-2');
+  const admin = kafkaOf(cluster).admin();
+  await admin.connect();
+  // Its coordinator may know more than the partition's survivor.
+  await admin.setOffsets({ groupId: 'billing', topic, partitions: [{ partition: 0, offset: '4' }] });
+  await admin.disconnect();
+  const transactional = await producerOf(cluster, { transactionalId: 'billing' });
+  await (await transactional.transaction()).abort();
+  await runFlotilla(cluster, 'backup', 'now');
+  await untilReplicated(cluster);
+  await cluster.stopBroker(1);
+  await send(before, 'lost-1', 'lost-2');
+  await until(async () => (await rowsOf(warehouse, topic)).length === 4);
+  await runFlotilla(cluster, 'backup', 'now');
+  await Promise.all([loseDisk(cluster, 2), loseDisk(cluster, 3)]);
+  await cluster.startBroker(1);
+
+  const blocked = await runFlotilla(cluster, 'recover', '--execute');
+  expect(blocked).toMatchObject({ code: 1, output: expect.stringContaining('flotilla recover --lost 2,3') });
+  await expect(runFlotilla(cluster, 'recover', '--lost', '1')).rejects.toThrow('Broker 1 is running');
+  const dryRun = await runFlotilla(cluster, 'recover', '--lost', '2,3');
+  expect(dryRun.output).toMatch(/orders-0 +continues from broker 1 +offsets from 2, written after 2\d{3}-/);
+  expect(await flotillaJson(cluster, 'recover', '--lost', '2,3', '--execute')).toMatchObject({
+    isDone: true,
+    metadata: { action: 'continue', broker: 1 },
+    groups: [{ group: 'billing', partitions: [{ topic, partition: 0, offset: 2 }], isRewound: true }],
+  });
+
+  await send(await producerOf(cluster), 'new-1', 'new-2', 'new-3');
+  const expected = ['kept-1', 'kept-2', 'new-1', 'new-2', 'new-3'];
+  expect(await read(cluster)).toEqual(expected);
+  await expect(send(await transactional.transaction(), 'zombie')).rejects.toThrow(/fenced|epoch/i);
+  await until(async () => (await rowsOf(warehouse, topic)).includes('new-3'));
+  expect(await rowsOf(warehouse, topic)).toEqual(expected);
+  expect(await rowsOf(warehouse, `${topic}__superseded`)).toEqual(['lost-1', 'lost-2']);
+
+  await Promise.all([2, 3].map((id) => cluster.startBroker(id)));
+  await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
+  await runFlotilla(cluster, 'backup', 'now');
+  await runFlotilla(cluster, 'restore', '--topic', topic, '--as', 'copy');
+  expect(await read(cluster, 'copy')).toEqual(expected);
+  expect((await runFlotilla(cluster, 'recover')).output).toContain('Nothing to recover');
+}, 120_000);
+
+test('a coordinator whose only disk is lost: brokers stay ready, and its open transaction ends', async () => {
+  const cluster = await startCluster({ 'transaction.state.log.replication.factor': 1 });
+  await runFlotilla(cluster, 'topics', 'create', topic);
+  const transactional = await producerOf(cluster, { transactionalId: 'billing' });
+  await send(await transactional.transaction(), 'open');
+  await send(await producerOf(cluster), 'later');
+  const { coordinator } = await flotillaJson<{ coordinator: number }>(cluster, 'transactions', 'describe', 'billing');
+  await loseDisk(cluster, coordinator);
+  await cluster.startBroker(coordinator);
+  await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
+
+  expect((await runFlotilla(cluster, 'doctor')).output).toMatch(
+    /for good: __transaction_state-0[\s\S]*flotilla recover/,
+  );
+  await expect(runFlotilla(cluster, 'transactions', 'abort', 'billing')).rejects.toThrow('may be offline');
+  expect(await read(cluster)).toEqual([]);
+  expect((await runFlotilla(cluster, 'recover')).output).toMatch(/__transaction_state-0 +starts empty +everything/);
+  expect(await flotillaJson(cluster, 'recover', '--execute')).toMatchObject({ isDone: true, endedTransactions: 1 });
+  expect(await read(cluster)).toEqual(['later']);
+}, 60_000);
+
+test('a broker that serves nobody without current ACLs recovers the metadata by a property', async () => {
+  const cluster = await startCluster({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  });
+  await runFlotilla(cluster, 'topics', 'create', topic);
+  await send(await producerOf(cluster), 'kept');
+  await untilReplicated(cluster);
+  const lost = [2, 3].map(
+    (id) =>
+      /directory\.id ?= ?(\S+)/.exec(readFileSync(join(cluster.dataDirectory(id), 'meta.properties'), 'utf8'))![1],
+  );
+  await cluster.stopBroker(1);
+  await Promise.all([loseDisk(cluster, 2), loseDisk(cluster, 3)]);
+  await cluster.startBroker(1, { 'recovery.lost.directory.ids': lost.join() });
+  expect(await flotillaJson(cluster, 'recover', '--execute')).toMatchObject({ isDone: true, metadata: null });
+  expect(await read(cluster)).toEqual(['kept']);
+}, 60_000);
