@@ -130,4 +130,13 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     find: 'log.endOffset - 1',
     replace: 'log.endOffset',
   },
+  {
+    name: 'retention-counts-restored-history',
+    bug: 'Retention by size counts the uncompacted backup of a restored topic, and deletes keys',
+    harness: 'story',
+    story: 'restoredCompactedTopic',
+    file: 'src/broker/partition/partition-retention.ts',
+    find: 'this.#sized(this.#aged(parts))',
+    replace: 'this.#aged(parts)',
+  },
 ];

@@ -31,7 +31,8 @@ export class PartitionRetention {
     // What is only compacted stays for ever.
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
-    const wanted = this.#heldStart(parts, retentionLogStart(this.#aged(parts), settings(), nowMs, machine.timeMs));
+    const counted = this.#sized(this.#aged(parts));
+    const wanted = this.#heldStart(parts, retentionLogStart(counted, settings(), nowMs, machine.timeMs));
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
@@ -43,6 +44,26 @@ export class PartitionRetention {
   /** Nothing is held here any more. */
   release(): void {
     this.#options.hold?.release(this.#options.log);
+  }
+
+  /**
+   * Records that compaction is about to remove must not push rarely written keys out of `retention.bytes`. A restored
+   * partition has all values and tombstones that were ever backed up.
+   */
+  #sized(parts: readonly RetainedSegment[]): readonly RetainedSegment[] {
+    const { machine, restored, settings } = this.#options;
+    const { to, removeTo } = machine.compaction;
+    const willShrink =
+      restored === undefined
+        ? !machine.isCompacted && settings().cleanupPolicy !== 'delete'
+        : !machine.isCompacted || removeTo === 0;
+    if (to === 0 || !willShrink) return parts;
+    let baseOffset = machine.log.startOffset;
+    return parts.map((part) => {
+      const sizeBytes = baseOffset < to ? 0 : part.sizeBytes;
+      baseOffset = part.nextOffset;
+      return { ...part, sizeBytes };
+    });
   }
 
   /** A backup that is older than retention.ms would delete itself. */

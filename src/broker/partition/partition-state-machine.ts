@@ -165,13 +165,17 @@ export class PartitionStateMachine implements StateMachine {
     return this.#compaction;
   }
 
+  /** The files are as {@link compaction} says. */
+  get isCompacted(): boolean {
+    return this.#compaction.to === this.#compacted.to && this.#compaction.removeTo === this.#compacted.removeTo;
+  }
+
   /** What is left to do of that here; undefined if nothing is. */
   compactionTask(): CleaningTask | undefined {
     const { to, removeTo, rules } = this.#compaction;
-    const isDone = to === this.#compacted.to && removeTo === this.#compacted.removeTo;
     // Restored records that come later would be taken for compacted ones.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
-    if (isDone || !isWhole) return undefined;
+    if (this.isCompacted || !isWhole) return undefined;
     const known = this.#compacting;
     const doneTo = this.#compacted.to;
     if (known?.to !== to || known.removeTo !== removeTo || known.rules !== rules || known.doneTo !== doneTo) {

@@ -1,17 +1,15 @@
 /** A tiered topic comes back from the backup while brokers die and the bucket is away: its records are read as before, and never pass over the disks of the brokers. */
-import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { Violation } from '../raft-oracle.ts';
-import type { StoryCluster } from './story-cluster.ts';
-import { ANSWER_MS, RECORDS, readAll, STEP_MS, TOPIC, writeTieredTopic } from './tiered-topic.ts';
+import { restoreTopic } from './backed-up-stage.ts';
+import { RECORDS, readAll, STEP_MS, TOPIC, writeTieredTopic } from './tiered-topic.ts';
 
 export async function restoredTieredTopic(seed: number): Promise<void> {
   const { cluster, backup } = await writeTieredTopic(seed);
   const { nodes, random, time } = cluster;
   const written = await cluster.settle(readAll(cluster), STEP_MS, 'The records can not be read');
   await cluster.deleteTopic(TOPIC);
-  await cluster.retry(() => restore(cluster), STEP_MS, 'The topic is not taken from the backup');
+  await restoreTopic(cluster, { topic: TOPIC });
 
   let hereBytes = 0;
   const isComplete = (): boolean => {
@@ -35,13 +33,4 @@ export async function restoredTieredTopic(seed: number): Promise<void> {
   cluster.oracle.restored(cluster.groupIdOf(TOPIC)!, RECORDS);
   const restored = await cluster.settle(readAll(cluster), STEP_MS, 'The restored records can not be read');
   if (!restored.equals(written)) throw new Violation('The restored records are others');
-}
-
-async function restore({ client }: StoryCluster): Promise<true | undefined> {
-  const options = Buffer.from(JSON.stringify({ topic: TOPIC }));
-  const answer = await client.ask(restoreApi, 0, { command: 'startTopic', options }, ANSWER_MS);
-  client.switchBroker();
-  if (answer?.errorCode === ErrorCode.INVALID_REQUEST) throw new Violation(`${answer.errorMessage}`);
-  if (answer?.errorCode !== ErrorCode.NONE) return undefined;
-  return (JSON.parse(Buffer.from(answer.result).toString()) as { isDone: boolean }).isDone || undefined;
 }

@@ -33,6 +33,7 @@ import { recreatedTopic } from './recreated-topic.ts';
 import { removedReplica } from './removed-replica.ts';
 import { replacedWal } from './replaced-wal.ts';
 import { restoredCluster } from './restored-cluster.ts';
+import { restoredCompactedTopic } from './restored-compacted-topic.ts';
 import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
@@ -80,6 +81,7 @@ export const STORIES = {
   oneDiskLost,
   replacedWal,
   restoredCluster,
+  restoredCompactedTopic,
   restoredTieredTopic,
   restoredTopic,
   restoredTransactions,

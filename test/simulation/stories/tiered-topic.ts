@@ -1,10 +1,10 @@
 /** The stage of stories about a topic whose older records are only in the bucket. */
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { splitBatches } from '../../support/partition-fixture.ts';
-import { SimulatedBackup } from '../cluster/simulated-backup.ts';
+import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
-import { SimulatedTime } from '../simulated-clock.ts';
-import { StoryCluster } from './story-cluster.ts';
+import { formBackedUpCluster } from './backed-up-stage.ts';
+import type { StoryCluster } from './story-cluster.ts';
 
 export const TOPIC = 'orders';
 export const STEP_MS = 60_000;
@@ -16,24 +16,8 @@ export async function writeTieredTopic(
   seed: number,
   prepare: (backup: SimulatedBackup) => void = () => undefined,
 ): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
-  const time = new SimulatedTime();
-  const backup = new SimulatedBackup(time, {
-    seed,
-    properties: { 'remote.storage.url': 's3://backups/prod' },
-    overrides: {
-      'backup.interval.ms': 300,
-      'backup.keep.deleted.ms': 600_000,
-      'remote.log.manager.task.interval.ms': 300,
-      'log.retention.check.interval.ms': 500,
-    },
-    latencyMs: 10,
-    faultEveryMs: undefined,
-    excludedTopic: undefined,
-  });
-  prepare(backup);
-  const cluster = new StoryCluster(seed, [1, 1, 1], {}, { time, backup });
-  const { random } = cluster;
-  await cluster.form();
+  const { cluster, backup } = await formBackedUpCluster(seed, {}, 300, prepare);
+  const { random, time } = cluster;
   await cluster.createTopic(TOPIC, [
     { name: 'remote.storage.enable', value: 'true' },
     { name: 'local.retention.bytes', value: '20000' },

@@ -1,0 +1,52 @@
+/** The stage of stories about a cluster that backs itself up and restores its own topics. */
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
+import type { TopicWish } from '../../../src/restore/topic-restore.ts';
+import { SimulatedBackup } from '../cluster/simulated-backup.ts';
+import { Violation } from '../raft-oracle.ts';
+import { SimulatedTime } from '../simulated-clock.ts';
+import { StoryCluster } from './story-cluster.ts';
+
+const STEP_MS = 60_000;
+const ANSWER_MS = 10_000;
+
+export async function formBackedUpCluster(
+  seed: number,
+  properties: Readonly<Record<string, string>> = {},
+  intervalMs = 300,
+  prepare: (backup: SimulatedBackup) => void = () => undefined,
+): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
+  const time = new SimulatedTime();
+  const backup = new SimulatedBackup(time, {
+    seed,
+    properties: { 'remote.storage.url': 's3://backups/prod' },
+    overrides: {
+      'backup.interval.ms': intervalMs,
+      'backup.keep.deleted.ms': 600_000,
+      'remote.log.manager.task.interval.ms': 300,
+      'log.retention.check.interval.ms': 500,
+    },
+    latencyMs: 10,
+    faultEveryMs: undefined,
+    excludedTopic: undefined,
+  });
+  prepare(backup);
+  const cluster = new StoryCluster(seed, [1, 1, 1], properties, { time, backup });
+  await cluster.form();
+  return { cluster, backup };
+}
+
+/** Resolves when the restore has begun. */
+export async function restoreTopic(cluster: StoryCluster, wish: TopicWish): Promise<void> {
+  const { client } = cluster;
+  const options = Buffer.from(JSON.stringify(wish));
+  const start = async (): Promise<true | string | undefined> => {
+    const answer = await client.ask(restoreApi, 0, { command: 'startTopic', options }, ANSWER_MS);
+    client.switchBroker();
+    if (answer?.errorCode === ErrorCode.INVALID_REQUEST) return `${answer.errorMessage}`;
+    if (answer?.errorCode !== ErrorCode.NONE) return undefined;
+    return (JSON.parse(Buffer.from(answer.result).toString()) as { isDone: boolean }).isDone || undefined;
+  };
+  const outcome = await cluster.retry(start, STEP_MS, 'The topic is not taken from the backup');
+  if (outcome !== true) throw new Violation(outcome);
+}
