@@ -29,7 +29,7 @@ import type { ExtentRules } from './extent-rules.ts';
 import { OldBackups } from './old-backups.ts';
 import type { OwnerWatch } from './owner-watch.ts';
 import { TakenOverError } from './ownership.ts';
-import { type Extent, encodePoint, firstOffset, type Gap, type Point, type PointRow } from './point.ts';
+import { type Extent, encodePoint, type Gap, isConsistent, isIncomplete, type Point, type PointRow } from './point.ts';
 import type { ListedPoint, RetentionRules } from './retained-points.ts';
 import { sweepBackup } from './sweep-backup.ts';
 import { missingObjects } from './verify-point.ts';
@@ -338,7 +338,7 @@ export class BackupKeeper {
       const isCreated = await createPoint(folder, result.point, { environment, recentMs: retention.recentMs });
       if (!isCreated) throw new KeeperChangedError(`Another broker made point ${result.point.number}`);
       this.#pointAtMs = clock.monotonicMs();
-      this.counters[result.gaps.size === 0 ? 'evenPoints' : 'unevenPoints']++;
+      this.counters[isConsistent(result.point) ? 'evenPoints' : 'unevenPoints']++;
     }
     const { startedMs: completeUntilMs, gaps, fingerprint, point = kept.last } = result;
     if (this.#damaged.size > 0) {
@@ -462,8 +462,7 @@ export class BackupKeeper {
   async #sweepOldBackups({ last, gaps }: Kept): Promise<void> {
     const { folder, cluster } = this.#options;
     if (cluster.takenOver().length === 0) return;
-    const isWhole =
-      last.number > 0 && gaps.size === 0 && last.rows.every((row) => firstOffset(row) <= row.logStartOffset);
+    const isWhole = last.number > 0 && gaps.size === 0 && !last.rows.some(isIncomplete);
     let nowMs: number | undefined;
     if (isWhole) for await (const point of folder.list(POINTS, pointKey(last.number - 1))) nowMs = point.modifiedMs;
     await this.oldBackups.sweep(nowMs);

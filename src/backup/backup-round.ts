@@ -243,7 +243,7 @@ export class BackupRound {
       }
       // All that there is came since the last point, if there was nothing in it.
       const end = this.#begun.has(name) ? undefined : this.#rows.get(name)?.logEndOffset;
-      return { topicId, partition, from: end, level, ...known };
+      return { topicId, partition, from: end, level, prefersWhole: this.#options.last.number > 0, ...known };
     });
     try {
       const answer = await cluster.ask(broker, 'upload', { round: this.#id, partitions }, UPLOAD_TIMEOUT_MS);

@@ -17,7 +17,7 @@ import type { ExtentRules } from './extent-rules.ts';
 import { OwnedStore } from './owned-store.ts';
 import type { OwnerWatch } from './owner-watch.ts';
 import { PartitionUploads, type PartitionUploadsOptions } from './partition-uploads.ts';
-import { firstOffset, type Point, sizeOfRecords } from './point.ts';
+import { firstOffset, isConsistent, isIncomplete, type Point, sizeOfRecords } from './point.ts';
 import type { CoverAnswer, CoverQuestion, QuestionKind, Questions } from './questions.ts';
 import type { RetentionRules } from './retained-points.ts';
 import { type Flaw, verifyContent, verifyNames } from './verify-point.ts';
@@ -147,7 +147,7 @@ export class Backup {
     const rows = new Map(kept?.last.rows.map((row) => [nameOf(row), row]));
     return partitions.every((partition) => {
       const row = rows.get(nameOf(partition));
-      return row !== undefined && firstOffset(row) <= row.logStartOffset && !kept!.gaps.has(nameOf(partition));
+      return row !== undefined && !isIncomplete(row) && !kept!.gaps.has(nameOf(partition));
     });
   }
 
@@ -240,6 +240,7 @@ export class Backup {
       oldest: oldest && { number: oldest.number, startedMs: oldest.modifiedMs },
       behind: [...(kept?.gaps.values() ?? [])].map(named),
       incomplete: kept === undefined ? [] : incomplete(kept.last).map(named),
+      uploading: kept?.unsettled.length,
       problem: problem && { message: problem.message, sinceMs: problem.sinceMs },
       takenOverBy: successor,
       takenOver: this.#keeper.oldBackups.describe(),
@@ -303,19 +304,18 @@ export class Backup {
   }
 }
 
-function describe({ number, startedMs, gaps, objects, rows }: Point): object {
+function describe(point: Point): object {
+  const { number, startedMs, objects, rows } = point;
   const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
-  return { number, startedMs, isEven: gaps.length === 0, partitions: rows.length, objects: objects.size, bytes };
+  return { number, startedMs, isEven: isConsistent(point), partitions: rows.length, objects: objects.size, bytes };
 }
 
 /** Partitions whose first records are not uploaded yet. */
 function incomplete({ rows }: Point): { topicId: string; partition: number; from: number; to: number }[] {
-  return rows
-    .filter((row) => firstOffset(row) > row.logStartOffset)
-    .map((row) => ({
-      topicId: row.topicId,
-      partition: row.partition,
-      from: row.logStartOffset,
-      to: firstOffset(row),
-    }));
+  return rows.filter(isIncomplete).map((row) => ({
+    topicId: row.topicId,
+    partition: row.partition,
+    from: row.logStartOffset,
+    to: firstOffset(row),
+  }));
 }

@@ -4,7 +4,7 @@
  */
 import { dataNumberOf, isPack } from './backup-keys.ts';
 import type { ExtentRules } from './extent-rules.ts';
-import { type Extent, firstOffset, type Point, type PointRow } from './point.ts';
+import { type Extent, isIncomplete, type Point, type PointRow } from './point.ts';
 import type { NextExtent, SettleQuestion } from './questions.ts';
 
 /** Of the records behind those that are uploaded. */
@@ -28,8 +28,8 @@ export function unsettled(
   row: PointRow,
   old: ReadonlySet<string>,
 ): Pick<SettleQuestion, 'from' | 'to' | 'level'> | undefined {
-  const { extents, logStartOffset } = row;
-  if (extents.length > 0 && firstOffset(row) > logStartOffset) return { to: extents[0]!.base, level: 0 };
+  const { extents } = row;
+  if (extents.length > 0 && isIncomplete(row)) return { to: extents[0]!.base, level: 0 };
   const first = old.size === 0 ? -1 : extents.findIndex(({ key }) => old.has(key));
   if (first === -1) return undefined;
   let end = first + 1;

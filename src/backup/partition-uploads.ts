@@ -21,6 +21,8 @@ import type {
 const CAPTURED_AT_ONCE = 200;
 /** After so long the point is made with what is there, and the rest follows with the next ones. */
 const UPLOAD_MS = 45_000;
+/** A new log of up to so many objects is uploaded whole. A larger one would delay the point of all others. */
+const WHOLE_OBJECTS_MAX = 8;
 const LATE = 'There was too much to upload at a time';
 const COMPACTED = 'It was compacted meanwhile';
 /** Objects of tiered topics that one answer names. */
@@ -166,7 +168,10 @@ export class PartitionUploads {
     const { state, log } = capture;
     const { logStartOffset, logEndOffset: to } = log;
     if (logStartOffset === to) return { state, extents: [] };
-    const from = question.from ?? source.offsetBefore(to, this.#options.rules.objectBytes);
+    const { objectBytes } = this.#options.rules;
+    const takesAll =
+      question.prefersWhole === true && source.sizeBetween(logStartOffset, to) <= WHOLE_OBJECTS_MAX * objectBytes;
+    const from = question.from ?? (takesAll ? logStartOffset : source.offsetBefore(to, objectBytes));
     const tiered = this.#tieredBefore(round, source, capture, { from, newestTiered: question.newestTiered });
     if (tiered === undefined && from === to) return { state, extents: [] };
     if (this.#options.environment.clock.monotonicMs() >= untilMs) return LATE;

@@ -91,6 +91,16 @@ export function firstOffset({ extents, logStartOffset, logEndOffset }: PointRow)
   return Math.max(logStartOffset, extents[0]?.base ?? logEndOffset);
 }
 
+/** Its first records are not uploaded yet. */
+export function isIncomplete(row: PointRow): boolean {
+  return firstOffset(row) > row.logStartOffset;
+}
+
+/** Every partition is there from its start up to the same moment, so each transaction is there whole or not at all. */
+export function isConsistent({ gaps, rows }: Pick<Point, 'gaps' | 'rows'>): boolean {
+  return gaps.length === 0 && !rows.some(isIncomplete);
+}
+
 /** What the restored log consists of. */
 export function restoredExtents({ extents, logEndOffset }: PointRow): readonly Extent[] {
   return extents.filter(({ next }) => next <= logEndOffset);

@@ -45,6 +45,8 @@ export interface NextExtent {
   /** Where it begins; undefined: nothing is uploaded yet, so the newest records come first. */
   readonly from?: number | undefined;
   readonly level: number;
+  /** Without `from`: the rest of the backup is up to date, so a log of moderate size is uploaded whole and the point stays consistent. */
+  readonly prefersWhole?: boolean;
 }
 
 export interface UploadAnswer {

@@ -3,7 +3,7 @@ import { crc32c } from '../std/crc32c.ts';
 import type { ObjectStore } from '../std/object-store.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts';
 import { findDeletedTopic } from './deleted-topics.ts';
-import type { Place, Point, PointRow } from './point.ts';
+import { isConsistent, type Place, type Point, type PointRow } from './point.ts';
 
 export interface PointWish {
   /** Undefined: the only one that has a backup there. */
@@ -97,7 +97,7 @@ async function evenOne(folder: BackupFolder, numbers: readonly number[], newest:
   for (let at = numbers.indexOf(newest.number); at >= 0; at--) {
     if (numbers[at] !== newest.number) point = await readExisting(folder, numbers[at]!);
     if (newest.startedMs - point.startedMs > EVEN_PREFERRED_MS) break;
-    if (point.gaps.length === 0) return point;
+    if (isConsistent(point)) return point;
   }
   return newest;
 }

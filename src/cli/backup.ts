@@ -8,7 +8,7 @@ import { nodeClock } from '../node/node-time.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber, wholeNumber } from './option-values.ts';
 import { sizeText } from './size-text.ts';
-import { type Column, print, style, table } from './terminal.ts';
+import { type Column, print, progress, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
 
@@ -33,6 +33,8 @@ interface Status {
     readonly from: number;
     readonly to: number;
   }[];
+  /** Partitions whose older records are being uploaded. */
+  readonly uploading?: number;
   readonly problem?: { readonly message: string; readonly sinceMs: number };
   readonly takenOverBy?: { readonly clusterId: string; readonly sinceMs: number };
   readonly takenOver: readonly { readonly clusterId: string; readonly reason: string }[];
@@ -49,6 +51,7 @@ interface Flaw {
 /** Rounds that are made until one has every partition. */
 const ROUNDS_MAX = 3;
 const LINES_MAX = 20;
+const UPLOAD_WAIT_MS = 10_000;
 
 export function addBackupCommands(program: Command): void {
   const backup = program.command('backup').description('the backup of the whole cluster');
@@ -85,20 +88,36 @@ export function addBackupCommands(program: Command): void {
 async function now(client: KafkaClient, options: Shown & { wait: number }): Promise<void> {
   const startedMs = nodeClock.monotonicMs();
   const endMs = startedMs + options.wait * 1000;
-  let answer: Status | undefined;
-  for (let round = 1; round <= ROUNDS_MAX && (answer === undefined || answer.behind.length > 0); round++) {
-    answer = await onePoint(client, endMs);
+  let answer = await onePoint(client, endMs);
+  for (let round = 1; nodeClock.monotonicMs() < endMs; round++) {
+    if (answer.behind.length > 0 ? round >= ROUNDS_MAX : answer.incomplete.length === 0) break;
+    if (answer.incomplete.length > 0) {
+      if (!options.json) progress(`Uploading the older records of ${answer.incomplete.length} partitions`);
+      await untilUploaded(client, endMs);
+    }
+    // Whatever is left is reported with the point that there is.
+    if (nodeClock.monotonicMs() < endMs) answer = await onePoint(client, endMs);
   }
-  const { point, behind, incomplete } = answer!;
+  progress('');
+  const { point, behind, incomplete } = answer;
+  const isWhole = behind.length + incomplete.length === 0;
   const seconds = (nodeClock.monotonicMs() - startedMs) / 1000;
   if (options.json) print(JSON.stringify({ ...answer, seconds }));
   else {
+    const what = isWhole ? 'has everything' : 'lacks records that were';
     print(
-      `Point ${point!.number} has everything acknowledged before ${timeOf(point!.startedMs)}: ${sizeOf(point!)}. Took ${seconds.toFixed(1)} s`,
+      `Point ${point!.number} ${what} acknowledged before ${timeOf(point!.startedMs)}: ${sizeOf(point!)}. Took ${seconds.toFixed(1)} s`,
     );
     printMissing({ behind, incomplete });
   }
-  if (behind.length > 0) process.exitCode = 1;
+  if (!isWhole) process.exitCode = 1;
+}
+
+/** Older records are uploaded between rounds, and the next point names them. */
+async function untilUploaded(client: KafkaClient, endMs: number): Promise<void> {
+  const untilMs = Math.min(endMs, nodeClock.monotonicMs() + UPLOAD_WAIT_MS);
+  do await client.pause();
+  while (nodeClock.monotonicMs() < untilMs && (await ask<Status>(client, 'status', {})).uploading !== 0);
 }
 
 async function onePoint(client: KafkaClient, endMs: number): Promise<Status> {

@@ -2,7 +2,7 @@
  * Restores a whole backup into this cluster, which must be empty. Everything is looked at first; then one change of metadata creates all of it, and from there on the brokers fill their replicas by
  * themselves. So whoever asked may go away, and ask again.
  */
-import { firstOffset, type Point, sizeOfRecords } from '../backup/point.ts';
+import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup/point.ts';
 import { type FoundPoint, findPoint } from '../backup/restorable-point.ts';
 import type { RestoreClusterChange } from '../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
@@ -135,17 +135,16 @@ function storedBytes({ rows, metadata }: Point, replicationFactor: number | unde
 }
 
 export function describe(point: Point): object {
-  const { clusterId, number, startedMs, gaps, rows } = point;
-  const missing = rows.filter((row) => firstOffset(row) > row.logStartOffset);
+  const { clusterId, number, startedMs, rows } = point;
   return {
     clusterId,
     point: number,
     startedMs,
-    isEven: gaps.length === 0,
+    isEven: isConsistent(point),
     topics: new Set(rows.map(({ topicId }) => topicId)).size,
     partitions: rows.length,
     bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
     /** Their first records were not uploaded yet. */
-    incomplete: missing.length,
+    incomplete: rows.filter(isIncomplete).length,
   };
 }

@@ -3,7 +3,7 @@
  * metadata creates it, and the brokers do the rest.
  */
 import type { PartitionId } from '../backup/backup-keys.ts';
-import { firstOffset, type Point, type PointRow, sizeOfRecords } from '../backup/point.ts';
+import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../backup/restorable-point.ts';
 import type { RestoreTopicChange } from '../broker/cluster/changes/restore-topic.ts';
 import type { TopicImage } from '../broker/cluster/metadata-image.ts';
@@ -92,7 +92,7 @@ export class TopicRestore {
     const description = {
       isDone: true,
       ...describeTopic(name, point, topic),
-      mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && point.gaps.length > 0),
+      mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
       bytes,
       configsLeftOut,
       holes: describeHoles(holes, decodeMetadataState(point.metadata)),
@@ -267,7 +267,6 @@ function partOf(point: Point, topicId: string | undefined): Point {
 function describeTopic(name: string, point: Point, topic: TopicImage): object {
   const { partitions } = topic;
   const { clusterId, number, startedMs, gaps, rows } = point;
-  const isIncomplete = (row: PointRow): boolean => firstOffset(row) > row.logStartOffset;
   return {
     topic: name,
     clusterId,

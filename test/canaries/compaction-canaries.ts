@@ -139,4 +139,13 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     find: 'this.#sized(this.#aged(parts))',
     replace: 'this.#aged(parts)',
   },
+  {
+    name: 'incomplete-point-called-consistent',
+    bug: 'A point that lacks the first records of a partition is called consistent',
+    harness: 'story',
+    story: 'firstPointOfTopic',
+    file: 'src/backup/point.ts',
+    find: ' && !rows.some(isIncomplete)',
+    replace: '',
+  },
 ];

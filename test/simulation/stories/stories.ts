@@ -9,6 +9,7 @@ import { crowdedCompaction } from './crowded-compaction.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
+import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
@@ -58,6 +59,7 @@ export const STORIES = {
   deletedUser,
   diskStaysFull,
   earlyCoordinator,
+  firstPointOfTopic,
   followerAhead,
   frozenLeader,
   gatewayFaults,
