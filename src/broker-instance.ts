@@ -666,6 +666,7 @@ export class BrokerInstance {
       openStore,
       source,
       replicas: () => partitions.replicas(),
+      staysInBucket: (topic) => partitions.staysInBucket(topic),
       controller,
       driver,
       time,

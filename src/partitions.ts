@@ -241,12 +241,16 @@ export class Partitions {
 
   /** All replicas here. */
   *replicas(): Generator<RestoredReplica> {
-    const { cold, image } = this.#options;
+    const { image } = this.#options;
     for (const { topicId, partition, groupId, machine } of this.#byStateMachine.values()) {
       const topic = image().topicById(topicId);
-      const isLeftInBucket = cold !== undefined && topic !== undefined && leavesDisks(this.#resolve(topic.configs));
-      yield { topicId, partition, groupId, machine, isLeftInBucket };
+      yield { topicId, partition, groupId, machine, isLeftInBucket: topic !== undefined && this.staysInBucket(topic) };
     }
+  }
+
+  /** The restored records of such a topic are not copied to the disks. */
+  staysInBucket({ configs }: TopicImage): boolean {
+    return this.#options.cold !== undefined && leavesDisks(this.#resolve(configs));
   }
 
   /** What a group's replica here is, for whoever gives it its first state. */

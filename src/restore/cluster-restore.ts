@@ -6,6 +6,7 @@ import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup
 import { type FoundPoint, findPoint } from '../backup/restorable-point.ts';
 import type { RestoreClusterChange } from '../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
+import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
 import { describeHoles, lookAtPoint } from './look-at-point.ts';
@@ -35,7 +36,7 @@ export class ClusterRestore {
 
   /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
   async restore(wish: ClusterWish, isCheck: boolean): Promise<object> {
-    const { openStore, controller, access, environment, log } = this.#parts;
+    const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
     const { restored, clusterId } = controller.image;
     const address = trimmedAddress(wish.from);
     if (restored?.address === address) {
@@ -65,7 +66,8 @@ export class ClusterRestore {
       skipsDamaged: wish.skipDamaged === true,
       isCheck,
     });
-    await access.checkBrokers(found, address, storedBytes(point, wish.replicationFactor));
+    const needs = { replicationFactor: wish.replicationFactor, staysInBucket };
+    await access.checkBrokers(found, address, await diskBytes({ ...found, point }, needs));
     const description = {
       isDone: true,
       ...describe(point),
@@ -123,15 +125,6 @@ export class ClusterRestore {
     await access.release(restored, clusterHold(clusterId, restored));
     await controller.changes.execute<'restoreComplete'>({ kind: 'restoreComplete' }, ANSWER_MS);
   }
-}
-
-/** With all replicas. */
-function storedBytes({ rows, metadata }: Point, replicationFactor: number | undefined): number {
-  const captured = decodeMetadataState(metadata);
-  return rows.reduce((sum, row) => {
-    const placement = captured.topicById(row.topicId)?.partitions[row.partition];
-    return sum + sizeOfRecords(row) * (replicationFactor ?? placement?.replicas.length ?? 0);
-  }, 0);
 }
 
 export function describe(point: Point): object {

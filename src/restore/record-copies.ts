@@ -23,8 +23,10 @@ export interface RestoredReplica extends PartitionId {
 
 export interface RecordCopiesOptions {
   readonly source: RestoreSource;
-  readonly environment: Pick<Environment, 'clock' | 'timers'>;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'disk'>;
   readonly log: Log;
+  /** disk.free.min.bytes */
+  readonly freeBytesMin: number;
   /** On this broker, whether they are restored or not. */
   replicas(): Iterable<RestoredReplica>;
   checkpointAgain(group: GroupId): void;
@@ -35,6 +37,8 @@ const LOOK_MS = 500;
 const COPIES_MAX = 2;
 /** Become segments together: small extents would be small files. */
 const RUN_BYTES = 64 * 2 ** 20;
+/** Runs that must fit on the disk: those under way, and as much again for compaction. */
+const RUNS_IN_ROOM = 2 * COPIES_MAX;
 const PROBLEM_MS = 5_000;
 /** A checkpoint is durable by then, as a rule. */
 const CHECKPOINT_MS = 1_000;
@@ -86,10 +90,11 @@ export class RecordCopies {
     this.#busy.add(groupId);
     this.#copy(replica)
       .then(
-        (isCopied) => {
+        (outcome) => {
           this.#problems.delete(groupId);
-          if (isCopied) this.#looking.trigger();
-          else this.#secure(groupId);
+          if (outcome === 'copied') this.#looking.trigger();
+          else if (outcome === 'blocked') this.#secure(groupId);
+          else this.#pause(groupId, CHECKPOINT_MS);
         },
         (error: Error) => this.#failed(replica, error),
       )
@@ -106,13 +111,35 @@ export class RecordCopies {
     this.#pausedUntilMs.set(groupId, this.#options.environment.clock.monotonicMs() + durationMs);
   }
 
-  /** The newest of the records that are missing. False if something is in their way. */
-  async #copy({ machine, topicId, partition }: RestoredReplica): Promise<boolean> {
-    const { source } = this.#options;
+  /** The newest of the records that are missing. `blocked`: dropped files are in their way. */
+  async #copy({ machine, topicId, partition }: RestoredReplica): Promise<'copied' | 'blocked' | 'compacting'> {
+    const { source, environment, freeBytesMin } = this.#options;
+    const { log } = machine;
     const { folder, row } = await source.find({ topicId, partition });
-    const run = lastRun(row === undefined ? [] : restoredExtents(row), machine.log);
-    if (run.length === 0) throw new Error(`The backup has no records before offset ${machine.log.localStartOffset}`);
-    return machine.prepend({ fromOffset: run[0]!.base, batches: read(folder, run, source.records.pace) });
+    const roomBytes = (await environment.disk.space()).freeBytes - freeBytesMin;
+    if (this.#waitsForCompaction(machine, roomBytes)) return 'compacting';
+    const runBytes = Math.max(1, Math.min(RUN_BYTES, roomBytes / RUNS_IN_ROOM));
+    const run = lastRun(row === undefined ? [] : restoredExtents(row), log, runBytes);
+    if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
+    if (run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > roomBytes) {
+      throw new Error('They would take the disk below disk.free.min.bytes: free some space, or enlarge it');
+    }
+    const batches = read(folder, run, source.records.pace);
+    return (await machine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
+  }
+
+  /** The backup of a compacted topic has all values that were ever written, which may be far more than the disk holds. */
+  #waitsForCompaction(machine: PartitionStateMachine, roomBytes: number): boolean {
+    const { log, compaction } = machine;
+    // An unfinished task must not see more records arrive.
+    if (machine.compactionTask() !== undefined) return true;
+    const neededBytes = RUNS_IN_ROOM * RUN_BYTES + Math.min(log.sizeBytes, log.settings.segmentBytes);
+    if (compaction.to === 0 || roomBytes >= neededBytes) return false;
+    if (machine.compactCopied()) return true;
+    for (const { machine: other } of this.#options.replicas()) {
+      if (other.compactedTo === 0 && other.compactionTask() !== undefined) return true;
+    }
+    return false;
   }
 
   #failed({ groupId, topicId, partition }: RestoredReplica, { message }: Error): void {
@@ -125,10 +152,10 @@ export class RecordCopies {
 }
 
 /** The last extents with records that are missing here. */
-function lastRun(extents: readonly Extent[], log: PartitionStateMachine['log']): readonly Extent[] {
+function lastRun(extents: readonly Extent[], log: PartitionStateMachine['log'], sizeBytes: number): readonly Extent[] {
   const missing = extents.filter(({ base, next }) => base < log.localStartOffset && next > log.commonStartOffset);
   let first = missing.length;
-  for (let bytes = 0; first > 0 && bytes < RUN_BYTES; first--) bytes += missing[first - 1]!.sizeBytes;
+  for (let bytes = 0; first > 0 && bytes < sizeBytes; first--) bytes += missing[first - 1]!.sizeBytes;
   return missing.slice(first);
 }
 

@@ -2,7 +2,7 @@
 import type { Point } from '../backup/point.ts';
 import type { ClusterController } from '../broker/cluster/cluster-controller.ts';
 import type { ClusterTime } from '../broker/cluster/cluster-time.ts';
-import type { MetadataImage } from '../broker/cluster/metadata-image.ts';
+import type { MetadataImage, TopicImage } from '../broker/cluster/metadata-image.ts';
 import type { BackupOrigin } from '../broker/cluster/restored-from.ts';
 import { logIndex, term } from '../std/brands.ts';
 import type { Environment } from '../std/environment.ts';
@@ -20,6 +20,8 @@ export interface RestoreParts {
   readonly progress: RestoreProgress;
   readonly environment: Environment;
   readonly log: Log;
+  /** A restored topic with these configs has its records in the bucket of this cluster only. */
+  staysInBucket(topic: TopicImage): boolean;
 }
 
 /** More than the old cluster can have added since the point. */

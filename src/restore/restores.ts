@@ -12,6 +12,7 @@ import { LongCommands } from '../std/long-commands.ts';
 import { BackupAccess } from './backup-access.ts';
 import { ClusterRestore, type ClusterWish } from './cluster-restore.ts';
 import { RecordCopies, type RecordCopiesOptions } from './record-copies.ts';
+import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
 import type { OpenStore, RestoreSource } from './restore-source.ts';
 import { TakeOver } from './take-over.ts';
@@ -23,6 +24,7 @@ export interface RestoresOptions {
   readonly driver: RaftDriver;
   readonly source: RestoreSource;
   readonly replicas: RecordCopiesOptions['replicas'];
+  readonly staysInBucket: RestoreParts['staysInBucket'];
   readonly time: ClusterTime;
   readonly environment: Environment;
   readonly log: Log;
@@ -56,12 +58,22 @@ export class Restores {
       source: options.source,
       environment,
       log,
+      freeBytesMin,
       replicas: options.replicas,
       checkpointAgain: (group) => driver.checkpointAgain(group),
       fail,
     });
     const progress = new RestoreProgress(controller, driver, this.#copies);
-    const parts = { openStore, controller, time, access, progress, environment, log };
+    const parts = {
+      openStore,
+      controller,
+      time,
+      access,
+      progress,
+      environment,
+      log,
+      staysInBucket: options.staysInBucket,
+    };
     const takeOver = new TakeOver(parts);
     this.#cluster = new ClusterRestore(parts, takeOver);
     this.#topics = new TopicRestore({

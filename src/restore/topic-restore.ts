@@ -15,6 +15,7 @@ import { isInBackup } from '../broker/config/topic-config.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../broker/groups/group-coordinator.ts';
 import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
 import type { Random } from '../std/environment.ts';
+import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
 import { describeHoles, lookAtPoint } from './look-at-point.ts';
@@ -57,7 +58,7 @@ export class TopicRestore {
 
   /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
   async restore(wish: TopicWish, isCheck: boolean): Promise<object> {
-    const { controller, access, environment, log } = this.#options;
+    const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
     if (image.featureLevel < TOPIC_RESTORE_FEATURE_LEVEL) {
       throw new Error(
@@ -83,7 +84,11 @@ export class TopicRestore {
     );
     const point = partOf(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
-    await access.checkBrokers(found, address, bytes * replicationFactor);
+    await access.checkBrokers(
+      found,
+      address,
+      await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
+    );
     const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
     const configsLeftOut = leftOut.map((config) => ({
       name: config,

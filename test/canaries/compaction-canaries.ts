@@ -148,4 +148,22 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     find: ' && !rows.some(isIncomplete)',
     replace: '',
   },
+  {
+    name: 'restore-counts-tiered-records',
+    bug: 'A restore wants room on the disks for records that stay in the bucket',
+    harness: 'story',
+    story: 'restoredTieredTopic',
+    file: 'src/restore/disk-bytes.ts',
+    find: ' || options.staysInBucket(topic)',
+    replace: '',
+  },
+  {
+    name: 'restore-copies-all-history',
+    bug: 'A restore copies every old value of a compacted topic before it compacts any',
+    harness: 'story',
+    story: 'restoredCompactedTopic',
+    file: 'src/restore/record-copies.ts',
+    find: 'if (machine.compactCopied()) return true;',
+    replace: '',
+  },
 ];

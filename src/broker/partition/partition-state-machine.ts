@@ -112,6 +112,8 @@ export class PartitionStateMachine implements StateMachine {
   /** What this replica has done of it, and what it is doing. */
   #compacted = NOTHING_COMPACTED;
   #compacting: CleaningTask | undefined;
+  /** For the records that a restored replica has so far; see {@link compactCopied}. */
+  #interim: { readonly task: CleaningTask; isDone: boolean } | undefined;
   #tier = TierState.NONE;
   #bytesSinceCheckpoint = 0;
   /** A checkpoint was to be restored: who restores nothing after that does so because it failed. */
@@ -175,7 +177,8 @@ export class PartitionStateMachine implements StateMachine {
     const { to, removeTo, rules } = this.#compaction;
     // Restored records that come later would be taken for compacted ones.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
-    if (this.isCompacted || !isWhole) return undefined;
+    if (!isWhole) return this.#interim?.isDone === false ? this.#interim.task : undefined;
+    if (this.isCompacted) return undefined;
     const known = this.#compacting;
     const doneTo = this.#compacted.to;
     if (known?.to !== to || known.removeTo !== removeTo || known.rules !== rules || known.doneTo !== doneTo) {
@@ -187,6 +190,22 @@ export class PartitionStateMachine implements StateMachine {
   /** The files are as the task has it, unless the log was replaced meanwhile. */
   didCompact(task: CleaningTask): void {
     if (task === this.#compacting) this.#compacted = { to: task.to, removeTo: task.removeTo };
+    else if (task === this.#interim?.task) this.#interim.isDone = true;
+  }
+
+  /**
+   * Has the records compacted that a restore has copied so far, to make room for the next ones. They are copied newest
+   * first, so whatever replaces one of them is here already. False if there is nothing to do or to wait for.
+   */
+  compactCopied(): boolean {
+    const { to, rules } = this.#compaction;
+    const doneTo = this.log.localStartOffset;
+    if (doneTo >= to) return false;
+    if (this.#interim?.task.doneTo !== doneTo) {
+      const task = { to, removeTo: 0, rules, doneTo, aborted: this.#transactions.aborted.view() };
+      this.#interim = { task, isDone: false };
+    }
+    return !this.#interim.isDone;
   }
 
   /** Up to where the files are compacted. */
@@ -308,12 +327,14 @@ export class PartitionStateMachine implements StateMachine {
   /** What a follower gets that has nothing, but for the records. Those of a coordinator are for tools: its state is everything, so it has none here. */
   capture(): StateCapture {
     const cut = this.log.cutNow();
+    // Only their sizes are used: they tell a restore how much room the partition needs once it is compacted again.
+    const segments = this.#compaction.to === 0 ? [] : cut.segments.map(({ description }) => description);
     return {
       index: this.#index,
       term: this.#term,
       logStartOffset: this.#extension === undefined ? cut.startOffset : cut.endOffset,
       logEndOffset: cut.endOffset,
-      state: encodePartitionState({ ...this.#catchUpState(cut), segments: [], tier: TierState.NONE }),
+      state: encodePartitionState({ ...this.#catchUpState(cut), segments, tier: TierState.NONE }),
     };
   }
 
@@ -563,6 +584,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#compaction = state.compaction;
     this.#compacted = state.compacted;
     this.#compacting = undefined;
+    this.#interim = undefined;
     this.log.gapsTo = state.compaction.to;
     this.#tier = state.tier;
     this.log.release(state.tier.releasedOffset);

@@ -83,6 +83,7 @@ export function restoredState(
   return encodePartitionState({
     ...state,
     logStartOffset,
+    segments: [],
     epochs: epochs.rows,
     // What has no time of its own is as old as the restore.
     timeMs: Math.max(state.timeMs, logs.timeMs),

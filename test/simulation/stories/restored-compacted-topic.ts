@@ -1,6 +1,6 @@
 /**
  * A compacted topic stays far below its `retention.bytes`, while its backup has every value that was ever written. It is
- * restored, and must have all keys, also those that were written once at its start.
+ * restored, in every other seed onto disks that are smaller than that backup. It must have all keys, also those that were written once at its start.
  */
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/records.ts';
@@ -34,6 +34,8 @@ export async function restoredCompactedTopic(seed: number): Promise<void> {
     await time.runFor(2_000);
   }
 
+  const freeBytes = (ROUNDS * UPDATES * RECORD_BYTES) / 2;
+  if (seed % 2 === 0) for (const { disk } of nodes) disk.capacityBytes = disk.usedBytes + freeBytes;
   await restoreTopic(cluster, { topic: 'state', as: 'back' });
   const isCompacted = (): boolean =>
     cluster.machinesOf('back').filter(({ durablyCompactedTo }) => durablyCompactedTo > 0).length === nodes.length;

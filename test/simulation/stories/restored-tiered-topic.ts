@@ -9,8 +9,12 @@ export async function restoredTieredTopic(seed: number): Promise<void> {
   const { nodes, random, time } = cluster;
   const written = await cluster.settle(readAll(cluster), STEP_MS, 'The records can not be read');
   await cluster.deleteTopic(TOPIC);
+  await time.runFor(2_000);
+  // Less than the records take, beside disk.free.min.bytes.
+  for (const { disk } of nodes) disk.capacityBytes = disk.usedBytes + written.length;
   await restoreTopic(cluster, { topic: TOPIC });
 
+  for (const { disk } of nodes) disk.capacityBytes *= 100;
   let hereBytes = 0;
   const isComplete = (): boolean => {
     const { topicId } = imageOf(nodes[0]!)?.topics.get(TOPIC) ?? {};
