@@ -2,8 +2,9 @@
 import { crc32c } from '../std/crc32c.ts';
 import type { ObjectStore } from '../std/object-store.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts';
+import { nameOf } from './backup-keys.ts';
 import { findDeletedTopic } from './deleted-topics.ts';
-import { isConsistent, type Place, type Point, type PointRow } from './point.ts';
+import { firstOffset, isConsistent, isIncomplete, type Place, type Point, type PointRow } from './point.ts';
 
 export interface PointWish {
   /** Undefined: the only one that has a backup there. */
@@ -12,6 +13,8 @@ export interface PointWish {
   readonly ownClusterId: string;
   /** Undefined: the newest. */
   readonly asOfMs?: number | undefined;
+  /** Exactly this one. */
+  readonly point?: number | undefined;
 }
 
 export interface FoundPoint {
@@ -19,28 +22,50 @@ export interface FoundPoint {
   readonly point: Point;
 }
 
-/** A point in which all partitions are of the same time is better than one that is so much newer. */
-const EVEN_PREFERRED_MS = 10 * 60_000;
+export interface ChosenPoint extends FoundPoint {
+  /** A newer point that was passed over because it is partial. */
+  readonly passedOver?: Point;
+}
+
+/** A consistent point is preferred to a partial one that is up to so much newer. */
+const CONSISTENT_PREFERRED_MS = 10 * 60_000;
 const CALLS_MAX = 16;
 const READ_BYTES_MAX = 8 * 2 ** 20;
 const PROBLEMS_NAMED_MAX = 5;
 
-/** Rejects with a sentence for people if there is none. `prefix`: empty, or with a slash at its end. */
-export async function findPoint(store: ObjectStore, prefix: string, wish: PointWish): Promise<FoundPoint> {
+/** Rejects with a sentence for people if there is none. `prefix`: empty, or with a slash at its end. `hasTransactions`: whether the cluster with this metadata used any. */
+export async function findPoint(
+  store: ObjectStore,
+  prefix: string,
+  wish: PointWish,
+  hasTransactions: (metadata: Uint8Array) => boolean,
+): Promise<ChosenPoint> {
   const clusterIds = (await clustersIn(store, prefix)).filter((id) => id !== wish.ownClusterId);
   const folder = chooseBackup(store, prefix, clusterIds, wish.clusterId);
+  if (wish.point !== undefined) return { folder, point: await readNumbered(folder, wish.point) };
   const { numbers, newest } = await newestBefore(folder, wish.asOfMs);
-  return { folder, point: await evenOne(folder, numbers, newest) };
+  const mayTear = !isConsistent(newest) && hasTransactions(newest.metadata);
+  if (!mayTear && !newest.rows.some(isIncomplete)) return { folder, point: newest };
+  const older = await consistentBefore(folder, numbers, newest);
+  const isBetter = older !== undefined && (mayTear || hasEarlierRecords(older, newest));
+  return isBetter ? { folder, point: older, passedOver: newest } : { folder, point: newest };
 }
 
 /** The newest point that has a topic is better than an even one: other topics do not matter. `isIn`: whether the metadata of a point have it. */
 export async function findPointOfTopic(
   store: ObjectStore,
   prefix: string,
-  wish: Pick<PointWish, 'clusterId' | 'asOfMs'> & { readonly topic: string },
+  wish: Pick<PointWish, 'clusterId' | 'asOfMs' | 'point'> & { readonly topic: string },
   isIn: (metadata: Uint8Array) => boolean,
 ): Promise<FoundPoint> {
   const folder = chooseBackup(store, prefix, await clustersIn(store, prefix), wish.clusterId);
+  if (wish.point !== undefined) {
+    const point = await readNumbered(folder, wish.point);
+    if (isIn(point.metadata)) return { folder, point };
+    throw new Error(
+      `Point ${wish.point} has no topic ${wish.topic}: flotilla backup topics --deleted lists what was deleted`,
+    );
+  }
   const { newest: point } = await newestBefore(folder, wish.asOfMs);
   const deleted = await findDeletedTopic(folder, wish.topic, wish.asOfMs);
   // By number, as the clock that gave the times may have been another one. The very time of a deleted topic means that one.
@@ -92,14 +117,32 @@ async function newestBefore(
   throw new Error(`The backup begins at ${new Date(oldest.startedMs).toISOString()}, later than --as-of`);
 }
 
-async function evenOne(folder: BackupFolder, numbers: readonly number[], newest: Point): Promise<Point> {
-  let point = newest;
-  for (let at = numbers.indexOf(newest.number); at >= 0; at--) {
-    if (numbers[at] !== newest.number) point = await readExisting(folder, numbers[at]!);
-    if (newest.startedMs - point.startedMs > EVEN_PREFERRED_MS) break;
+async function consistentBefore(
+  folder: BackupFolder,
+  numbers: readonly number[],
+  newest: Point,
+): Promise<Point | undefined> {
+  for (let at = numbers.indexOf(newest.number) - 1; at >= 0; at--) {
+    const point = await readExisting(folder, numbers[at]!);
+    if (newest.startedMs - point.startedMs > CONSISTENT_PREFERRED_MS) break;
     if (isConsistent(point)) return point;
   }
-  return newest;
+  return undefined;
+}
+
+/** A partition that is being uploaded again lacks its first records for a while. */
+function hasEarlierRecords(older: Point, newer: Point): boolean {
+  const incomplete = new Map(newer.rows.filter(isIncomplete).map((row) => [nameOf(row), firstOffset(row)]));
+  return older.rows.some((row) => row.extents.length > 0 && firstOffset(row) < (incomplete.get(nameOf(row)) ?? 0));
+}
+
+async function readNumbered(folder: BackupFolder, number: number): Promise<Point> {
+  const point = number > 0 ? await folder.readPoint(number) : undefined;
+  if (point !== undefined) return point;
+  const numbers = (await folder.pointNumbers()).filter((each) => each > 0);
+  const nearest = [numbers.findLast((each) => each < number), numbers.find((each) => each > number)];
+  const advice = numbers.length === 0 ? '' : `. The nearest: ${nearest.filter(Boolean).join(' and ')}`;
+  throw new Error(`The backup at ${folder.addressOf('')} has no point ${number} (--point)${advice}`);
 }
 
 async function readExisting(folder: BackupFolder, number: number): Promise<Point> {

@@ -7,6 +7,7 @@ import { nodeClock } from '../node/node-time.ts';
 import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { type Hole, printHoles } from './print-holes.ts';
+import { refuseOtherPoint } from './refuse-other-point.ts';
 import { sizeText } from './size-text.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
 
@@ -16,6 +17,7 @@ export interface RestoreTopicOptions {
   readonly from?: string;
   readonly cluster?: string;
   readonly asOf?: number;
+  readonly point?: number;
   readonly replicationFactor?: number;
   readonly groups: boolean;
   readonly skipDamaged: boolean;
@@ -45,7 +47,7 @@ interface Found {
 export async function restoreTopic(client: KafkaClient, options: RestoreTopicOptions): Promise<void> {
   const { topic, as, from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
-  const wish = { topic, as, from, clusterId, asOfMs, replicationFactor, skipDamaged };
+  const wish = { topic, as, from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged };
   let found: Found;
   do {
     if (!json) progress('Looks whether everything is there');
@@ -53,6 +55,7 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
     found = await askController<Found>(client, restoreApi, { command, options: wish });
   } while (!found.isDone);
   progress('');
+  refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);
   // Later the point may not be kept any more.
   const positions = options.groups && !dryRun ? await readGroups(client, found.topic) : undefined;
@@ -74,10 +77,11 @@ function say(found: Found, source: string): void {
   );
   if (!found.isInBackup)
     return print(style('yellow', 'Its records were not in the backup (backup.enable): it is empty'));
-  print(`It has everything that was acknowledged before ${time}`);
+  const isWhole = found.behind + found.incomplete === 0;
+  print(`It has ${isWhole ? 'everything that' : 'a part of what'} was acknowledged before ${time}`);
   if (found.behind > 0) print(style('yellow', `${found.behind} partitions lack what was written last before that`));
   if (found.mayTearTransactions) {
-    print(style('yellow', 'The point is uneven, so a transaction may be there in part: --as-of takes an earlier one'));
+    print(style('yellow', 'The point is partial, so a transaction may be there in part: --point takes another one'));
   }
   if (found.incomplete > 0) {
     const what = `${found.incomplete} partitions begin later than they did: their first records were not uploaded`;

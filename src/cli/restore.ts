@@ -1,5 +1,5 @@
 /** `flotilla restore`: an empty cluster takes over everything from a backup, or any cluster one topic. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
@@ -8,6 +8,7 @@ import { untilRestored } from './await-restore.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';
 import { type Hole, printHoles } from './print-holes.ts';
+import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreTopic } from './restore-topic.ts';
 import { sizeText } from './size-text.ts';
 import { print, progress, seconds, style } from './terminal.ts';
@@ -19,6 +20,7 @@ interface Options extends ConnectionOptions {
   readonly groups: boolean;
   readonly cluster?: string;
   readonly asOf?: number;
+  readonly point?: number;
   readonly replicationFactor?: number;
   readonly skipDamaged: boolean;
   readonly takeOver: boolean;
@@ -39,7 +41,14 @@ interface Found {
   readonly bytes: number;
   readonly incomplete: number;
   readonly holes: readonly Hole[];
+  readonly passedOver?: {
+    readonly point: number;
+    readonly startedMs: number;
+    readonly partialTopics: readonly string[];
+  };
 }
+
+const TOPICS_NAMED = 5;
 
 export function addRestoreCommand(program: Command): void {
   addConnectionOptions(
@@ -58,6 +67,11 @@ export function addRestoreCommand(program: Command): void {
     .option('--groups', 'with --topic: groups go on where they were in it', false)
     .option('--cluster <ID>', 'whose backup, if there are several')
     .option('--as-of <TIME>', 'the newest point before, such as 2026-01-31T12:00:00Z; default: the newest', parseTime)
+    .addOption(
+      new Option('--point <NUMBER>', 'exactly this point, even if it is partial')
+        .argParser(wholeNumber(1))
+        .conflicts('asOf'),
+    )
     .option('--replication-factor <N>', 'of all topics; default: what each had', wholeNumber(1))
     .option(
       '--skip-damaged',
@@ -86,13 +100,14 @@ export function addRestoreCommand(program: Command): void {
 async function restore(client: KafkaClient, options: Options & { readonly from: string }): Promise<void> {
   const { from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, takeOver, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
-  const wish = { from, clusterId, asOfMs, replicationFactor, skipDamaged, takesOver: takeOver };
+  const wish = { from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged, takesOver: takeOver };
   let found: Found;
   do {
     if (!json) progress('Looks whether everything is there');
     found = await ask<Found>(client, dryRun ? 'check' : 'start', wish);
   } while (!found.isDone);
   progress('');
+  refuseOtherPoint(options.point, found.point);
   if (!json) say(found);
   if (!dryRun) await untilRestored(client, { json, command: 'status', options: {} });
   const tookMs = nodeClock.monotonicMs() - beganMs;
@@ -113,12 +128,18 @@ function say(found: Found): void {
   print(
     `Cluster ${found.clusterId}, point ${found.point}: ${found.topics} topics, ${found.partitions} partitions, ${size}`,
   );
-  print(`It has everything that was acknowledged before ${time}`);
+  print(`It has ${found.isEven ? 'everything that' : 'a part of what'} was acknowledged before ${time}`);
+  if (found.passedOver !== undefined) {
+    const { point, startedMs, partialTopics } = found.passedOver;
+    const topics = partialTopics.slice(0, TOPICS_NAMED).join(', ') + (partialTopics.length > TOPICS_NAMED ? ', …' : '');
+    const newer = `Point ${point} is ${seconds(startedMs - found.startedMs)} newer, but lacks records of ${topics}`;
+    print(style('yellow', `${newer}, so a transaction may be there in part. To restore it instead: --point ${point}`));
+  }
   if (!found.isEven)
     print(
       style(
         'yellow',
-        'Some partitions are older: groups may read some of their records again, or miss others, and a transaction may be there in part',
+        'Some partitions lack records: groups may read some of their records again, or miss others, and a transaction may be there in part',
       ),
     );
   if (found.incomplete > 0)

@@ -6,6 +6,7 @@ import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup
 import { type FoundPoint, findPoint } from '../backup/restorable-point.ts';
 import type { RestoreClusterChange } from '../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
+import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
@@ -17,6 +18,7 @@ export interface ClusterWish {
   readonly from: string;
   readonly clusterId?: string;
   readonly asOfMs?: number;
+  readonly point?: number;
   readonly replicationFactor?: number;
   readonly skipDamaged?: boolean;
   /** Whoever wrote the backup is gone for good. */
@@ -40,6 +42,11 @@ export class ClusterRestore {
     const { restored, clusterId } = controller.image;
     const address = trimmedAddress(wish.from);
     if (restored?.address === address) {
+      if (wish.point !== undefined && wish.point !== restored.point) {
+        throw new Error(
+          `This cluster was restored from point ${restored.point}. Point ${wish.point} needs a new, empty cluster`,
+        );
+      }
       if (wish.takesOver === true && !isCheck) await this.#takeOver.run();
       return {
         isDone: true,
@@ -50,7 +57,9 @@ export class ClusterRestore {
       };
     }
     const { store, prefix } = await openStore(address);
-    const found = await findPoint(store, prefix, { ...wish, ownClusterId: clusterId });
+    const { passedOver, ...found } = await findPoint(store, prefix, { ...wish, ownClusterId: clusterId }, (metadata) =>
+      decodeMetadataState(metadata).topics.has(TRANSACTION_STATE_TOPIC),
+    );
     refuseNewerPoint(found.point, controller.image);
     if (wish.takesOver === true) await this.#checkOwner(found, address, isCheck);
     const change: RestoreClusterChange = {
@@ -71,6 +80,7 @@ export class ClusterRestore {
     const description = {
       isDone: true,
       ...describe(point),
+      passedOver: passedOver && describePartial(passedOver),
       holes: describeHoles(holes, decodeMetadataState(point.metadata)),
     };
     if (isCheck) return description;
@@ -125,6 +135,12 @@ export class ClusterRestore {
     await access.release(restored, clusterHold(clusterId, restored));
     await controller.changes.execute<'restoreComplete'>({ kind: 'restoreComplete' }, ANSWER_MS);
   }
+}
+
+function describePartial({ number, startedMs, gaps, rows, metadata }: Point): object {
+  const { topicNames } = decodeMetadataState(metadata);
+  const topicIds = new Set([...gaps, ...rows.filter(isIncomplete)].map(({ topicId }) => topicId));
+  return { point: number, startedMs, partialTopics: [...topicIds].map((id) => topicNames.get(id) ?? id) };
 }
 
 export function describe(point: Point): object {

@@ -30,6 +30,7 @@ export interface TopicWish {
   readonly from?: string;
   readonly clusterId?: string;
   readonly asOfMs?: number;
+  readonly point?: number;
   readonly replicationFactor?: number;
   readonly skipDamaged?: boolean;
 }
@@ -168,7 +169,7 @@ export class TopicRestore {
   }
 
   /** An earlier command may have done it, or be at it. */
-  #begunBefore({ topic, from, clusterId, asOfMs }: TopicWish, name: string): object | undefined {
+  #begunBefore({ topic, from, clusterId, asOfMs, point: wanted }: TopicWish, name: string): object | undefined {
     const { image } = this.#options.controller;
     const existing = image.topics.get(name);
     if (existing === undefined) return undefined;
@@ -177,6 +178,7 @@ export class TopicRestore {
       source === topic &&
       origin.address === trimmedAddress(from ?? this.#options.ownBackup ?? origin.address) &&
       (clusterId === undefined || clusterId === origin.clusterId) &&
+      (wanted === undefined || wanted === origin.point) &&
       (asOfMs === undefined || origin.pointMs <= asOfMs);
     if (restored === undefined || !isMeant(restored)) {
       throw new Error(`There is a topic ${name}: choose another name with --as, or delete it first`);
@@ -186,7 +188,7 @@ export class TopicRestore {
   }
 
   /** The point with nothing but the topic; `offsets`: with nothing but where groups were. */
-  async #find({ topic: name, from, clusterId, asOfMs }: TopicWish): Promise<{
+  async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicWish): Promise<{
     readonly address: string;
     readonly found: FoundPoint;
     readonly offsets: Point;
@@ -200,7 +202,12 @@ export class TopicRestore {
       throw new Error('This cluster has no backup (remote.storage.url): say with --from where there is one');
     }
     const { store, prefix } = await openStore(trimmedAddress(address));
-    const wish = { topic: name, asOfMs, clusterId: clusterId ?? (from ? undefined : controller.image.clusterId) };
+    const wish = {
+      topic: name,
+      asOfMs,
+      point: number,
+      clusterId: clusterId ?? (from ? undefined : controller.image.clusterId),
+    };
     const { folder, point } = await findPointOfTopic(store, prefix, wish, (metadata) =>
       decodeMetadataState(metadata).topics.has(name),
     );

@@ -109,7 +109,9 @@ test('a backup that is not whole is found out before anything is created', async
 });
 
 test('everything is as it was, byte for byte, and groups go on where they were', async () => {
+  await expect(flotilla('--point', '99')).rejects.toThrow('has no point 99');
   expect(await flotilla()).toMatchObject({ clusterId, isRestored: true, isEven: true });
+  await expect(flotilla('--point', '99')).rejects.toThrow('Point 99 needs a new, empty cluster');
   // Asked again it has nothing to do.
   expect(await flotilla()).toMatchObject({ isRepeat: true, isRestored: true });
   const { topics } = metadata();
