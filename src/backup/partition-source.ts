@@ -6,6 +6,14 @@ export interface PartitionCapture extends CapturedLog {
   readonly state: Uint8Array;
   /** Undefined: there are none. */
   readonly tiered?: TieredRecords | undefined;
+  /** Undefined: compaction goes on regardless. */
+  readonly hold?: RecordsHold | undefined;
+}
+
+/** Keeps compaction from removing records that belong to a captured state. */
+export interface RecordsHold {
+  isKept(): boolean;
+  release(): void;
 }
 
 /** What is gone of a log whose topic is compacted. */

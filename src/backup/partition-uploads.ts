@@ -3,7 +3,7 @@ import type { Environment } from '../std/environment.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
 import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
 import { withKept } from './kept-records.ts';
-import type { PartitionSource, TieredRecords } from './partition-source.ts';
+import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
 import type { Extent, Place } from './point.ts';
 import type {
   CaptureAnswer,
@@ -38,6 +38,7 @@ interface Captured {
   readonly log: CapturedLog;
   readonly state: Place;
   readonly tiered: TieredRecords | undefined;
+  readonly hold: RecordsHold | undefined;
 }
 
 interface Round {
@@ -88,6 +89,7 @@ export class PartitionUploads {
 
   async capture({ round: id, number, partitions }: CaptureQuestion): Promise<CaptureAnswer> {
     if (this.#round?.id !== id) {
+      if (this.#round !== undefined) release(this.#round);
       this.#round = {
         id,
         uploads: new DataUploads(this.#options, number),
@@ -113,8 +115,13 @@ export class PartitionUploads {
     const bySize = partitions
       .map((partition, position) => ({ partition, position, sizeBytes: this.#sizeOf(round, partition) }))
       .sort((some, other) => some.sizeBytes - other.sizeBytes);
-    for (const { partition, position } of bySize) {
-      answers[position] = await this.#uploadPartition(round, partition, untilMs);
+    try {
+      for (const { partition, position } of bySize) {
+        answers[position] = await this.#uploadPartition(round, partition, untilMs);
+        round.captured.get(nameOf(partition))?.hold?.release();
+      }
+    } finally {
+      release(round);
     }
     return { objects: await round.uploads.finish(), partitions: answers };
   }
@@ -144,9 +151,12 @@ export class PartitionUploads {
   ): Promise<CaptureAnswer[number]> {
     const capture = await this.#options.find({ topicId, partition })?.capture();
     if (capture === undefined) return 'unknown';
-    const { state, tiered, ...log } = capture;
-    if (log.index === knownIndex) return 'same';
-    captured.set(nameOf({ topicId, partition }), { log, state: await uploads.addSmall([state]), tiered });
+    const { state, tiered, hold, ...log } = capture;
+    if (log.index === knownIndex) {
+      hold?.release();
+      return 'same';
+    }
+    captured.set(nameOf({ topicId, partition }), { log, state: await uploads.addSmall([state]), tiered, hold });
     return log;
   }
 
@@ -179,7 +189,8 @@ export class PartitionUploads {
       const first = tiered === undefined ? from : capture.tiered!.end;
       const range = { from: first, to, level: tiered === undefined ? level : 0, isSingle: false, untilMs, kept };
       const { extents } = await this.#uploadRange(round.uploads, source, range);
-      const isOlder = source.compacted?.to !== log.compacted?.to;
+      const now = capture.hold?.isKept() === true ? log.compacted : source.compacted;
+      const isOlder = now?.to !== log.compacted?.to || now?.removeTo !== log.compacted?.removeTo;
       const fromLog = kept.at(-1)?.next ?? Math.min(first, extents[0]?.base ?? first);
       if (isOlder && isCompacted(source, fromLog)) return COMPACTED;
       const isWhole = extents.length === 0 || extents.at(-1)!.next === to;
@@ -241,6 +252,10 @@ export class PartitionUploads {
     }
     return { extents, emptyFrom };
   }
+}
+
+function release({ captured }: Round): void {
+  for (const { hold } of captured.values()) hold?.release();
 }
 
 /** Some records from there on may be gone because others cover them. */

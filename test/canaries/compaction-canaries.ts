@@ -166,4 +166,13 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     find: 'if (machine.compactCopied()) return true;',
     replace: '',
   },
+  {
+    name: 'compaction-during-upload',
+    bug: 'Compaction goes on between the capture of a partition and its upload, and points are partial',
+    harness: 'story',
+    story: 'pointsBesideCompaction',
+    file: 'src/backup/partition-uploads.ts',
+    find: 'capture.hold?.isKept() === true',
+    replace: 'false',
+  },
 ];

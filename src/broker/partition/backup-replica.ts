@@ -3,13 +3,17 @@ import { assert } from '../../std/assert.ts';
 import { type BatchRun, readBatchRun } from './batch-run.ts';
 import type { CompactionState } from './compaction/compaction-state.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { PartitionStateMachine, type StateCapture } from './partition-state-machine.ts';
+import { type CompactionHold, PartitionStateMachine, type StateCapture } from './partition-state-machine.ts';
 import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture {
   readonly compacted: CompactionState | undefined;
   readonly tiered: TieredRecords | undefined;
+  readonly hold: CompactionHold;
 }
+
+/** Longer than the capture and upload of a round. It ends the hold of a round that was abandoned. */
+const HOLD_MS = 75_000;
 
 export class BackupReplica {
   readonly #log: PartitionLog;
@@ -48,7 +52,12 @@ export class BackupReplica {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
     const tiered = tieredRecords(this, this.#machine.tier.extents);
-    return { ...this.#machine.capture(), compacted: this.compacted, tiered };
+    return {
+      ...this.#machine.capture(),
+      compacted: this.compacted,
+      tiered,
+      hold: this.#machine.holdCompaction(HOLD_MS),
+    };
   }
 
   /** See {@link readBatchRun}. */

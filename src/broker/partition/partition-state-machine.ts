@@ -94,6 +94,12 @@ export interface StateCapture {
   readonly state: Uint8Array;
 }
 
+export interface CompactionHold {
+  /** False: the files may lack records that they had when the hold began. */
+  isKept(): boolean;
+  release(): void;
+}
+
 const NO_BYTES = new Uint8Array(0);
 
 export class PartitionStateMachine implements StateMachine {
@@ -114,6 +120,8 @@ export class PartitionStateMachine implements StateMachine {
   #compacting: CleaningTask | undefined;
   /** For the records that a restored replica has so far; see {@link compactCopied}. */
   #interim: { readonly task: CleaningTask; isDone: boolean } | undefined;
+  /** See {@link holdCompaction}. */
+  #hold: { readonly compaction: CompactionState; readonly untilMs: number } | undefined;
   #tier = TierState.NONE;
   #bytesSinceCheckpoint = 0;
   /** A checkpoint was to be restored: who restores nothing after that does so because it failed. */
@@ -174,11 +182,11 @@ export class PartitionStateMachine implements StateMachine {
 
   /** What is left to do of that here; undefined if nothing is. */
   compactionTask(): CleaningTask | undefined {
-    const { to, removeTo, rules } = this.#compaction;
+    const { to, removeTo, rules } = this.#allowedCompaction();
     // Restored records that come later would be taken for compacted ones.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
     if (!isWhole) return this.#interim?.isDone === false ? this.#interim.task : undefined;
-    if (this.isCompacted) return undefined;
+    if (to === this.#compacted.to && removeTo === this.#compacted.removeTo) return undefined;
     const known = this.#compacting;
     const doneTo = this.#compacted.to;
     if (known?.to !== to || known.removeTo !== removeTo || known.rules !== rules || known.doneTo !== doneTo) {
@@ -198,7 +206,7 @@ export class PartitionStateMachine implements StateMachine {
    * first, so whatever replaces one of them is here already. False if there is nothing to do or to wait for.
    */
   compactCopied(): boolean {
-    const { to, rules } = this.#compaction;
+    const { to, rules } = this.#allowedCompaction();
     const doneTo = this.log.localStartOffset;
     if (doneTo >= to) return false;
     if (this.#interim?.task.doneTo !== doneTo) {
@@ -206,6 +214,27 @@ export class PartitionStateMachine implements StateMachine {
       this.#interim = { task, isDone: false };
     }
     return !this.#interim.isDone;
+  }
+
+  /**
+   * Keeps later `compact` commands from changing the files, for at most `limitMs`, so that the backup can read the records
+   * that belong to the present state. Replaces an earlier hold.
+   */
+  holdCompaction(limitMs: number): CompactionHold {
+    const hold = { compaction: this.#compaction, untilMs: this.#resources.clock.monotonicMs() + limitMs };
+    const { rebuilds } = this.log;
+    this.#hold = hold;
+    return {
+      isKept: () => this.#hold === hold && this.log.rebuilds === rebuilds,
+      release: () => {
+        if (this.#hold === hold) this.#hold = undefined;
+      },
+    };
+  }
+
+  #allowedCompaction(): CompactionState {
+    if (this.#hold !== undefined && this.#resources.clock.monotonicMs() >= this.#hold.untilMs) this.#hold = undefined;
+    return this.#hold?.compaction ?? this.#compaction;
   }
 
   /** Up to where the files are compacted. */
@@ -585,6 +614,7 @@ export class PartitionStateMachine implements StateMachine {
     this.#compacted = state.compacted;
     this.#compacting = undefined;
     this.#interim = undefined;
+    this.#hold = undefined;
     this.log.gapsTo = state.compaction.to;
     this.#tier = state.tier;
     this.log.release(state.tier.releasedOffset);

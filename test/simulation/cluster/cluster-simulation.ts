@@ -654,7 +654,7 @@ export class ClusterSimulation {
         const replica = node.driver?.get(groupId);
         if (replica?.replicaId !== replicaId) return `replica ${replicaId} of ${name} is not on broker ${brokerId}`;
         const { stateMachine } = replica;
-        if (stateMachine instanceof PartitionStateMachine && stateMachine.compactionTask() !== undefined)
+        if (stateMachine instanceof PartitionStateMachine && stateMachine.hasAllRecords && !stateMachine.isCompacted)
           return `replica ${replicaId} of ${name} ${NOT_COMPACTED}`;
         if (replica.appliedIndex !== leader.lastIndex)
           return `replica ${replicaId} of ${name} is at ${replica.appliedIndex} of ${leader.lastIndex}`;

@@ -30,6 +30,7 @@ import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
+import { pointsBesideCompaction } from './points-beside-compaction.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { removedReplica } from './removed-replica.ts';
 import { replacedWal } from './replaced-wal.ts';
@@ -76,6 +77,7 @@ export const STORIES = {
   pendingPositions,
   pipelinedProducer,
   pipelinedSends,
+  pointsBesideCompaction,
   recreatedTopic,
   rememberedDigests,
   removedReplica,

@@ -29,6 +29,7 @@ export async function rebuildSegment(
       if (next === undefined || !(await rebuilt.write())) return undefined;
       offset = next;
     }
+    log.rebuilds++;
     return (await rebuilt.commit()) ? rebuilt.sizeBytes : undefined;
   } finally {
     await rebuilt.discard();

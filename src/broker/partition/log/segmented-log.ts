@@ -86,6 +86,8 @@ export class SegmentedLog implements TailOwner {
   epochs = new EpochTable();
   /** Up to here batches that come from elsewhere may lack what compaction removed. */
   gapsTo = 0;
+  /** Segments that were made again from another replica, which may be compacted further. */
+  rebuilds = 0;
   /** Consumers read here: what was written stays in memory while the budget allows. A replica that only follows needs its pages until they are written. */
   keepsTail = true;
 

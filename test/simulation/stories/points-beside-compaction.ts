@@ -1,0 +1,36 @@
+/** A topic is compacted all the time while a slow bucket takes its records. Every partition has a leader, so every point must be consistent. */
+import { pointNumberOf } from '../../../src/backup/backup-keys.ts';
+import { decodePoint, isConsistent } from '../../../src/backup/point.ts';
+import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
+import { Violation } from '../raft-oracle.ts';
+import { formBackedUpCluster } from './backed-up-stage.ts';
+
+const STEP_MS = 60_000;
+
+export async function pointsBesideCompaction(seed: number): Promise<void> {
+  const { cluster, backup } = await formBackedUpCluster(seed, { 'log.cleaner.backoff.ms': '100' });
+  const { random, time } = cluster;
+  await cluster.createTopic('state');
+  await cluster.configure('state', { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '1' });
+  await time.runFor(2_000);
+  const { bucket } = backup;
+  const seen = new Set(bucket.keys());
+  bucket.faults.slowness = 20;
+  let points = 0;
+  for (let left = 100; left > 0; left--) {
+    const record = { timestamp: time.wallMs(), key: Uint8Array.of(random.below(3)), value: random.bytes(2_000) };
+    await cluster.appendBatch('state', encodeRecordBatch([record]), STEP_MS, 'A record is not acknowledged');
+    await time.runFor(50);
+    for (const key of bucket.keys()) {
+      if (seen.has(key) || pointNumberOf(key.split('/').slice(2).join('/')) === undefined) continue;
+      seen.add(key);
+      points++;
+      const point = decodePoint(bucket.contentOf(key)!);
+      if (!isConsistent(point)) throw new Violation(`Point ${point.number} is partial: ${point.gaps[0]?.reason}`);
+    }
+  }
+  if (points < 3) throw new Violation(`Only ${points} points were made`);
+  if (cluster.machinesOf('state').some(({ compactedTo }) => compactedTo < 50)) {
+    throw new Violation('The backup keeps a replica from being compacted');
+  }
+}
