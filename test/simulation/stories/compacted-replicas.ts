@@ -22,8 +22,11 @@ import { batchesCommand, PartitionFixture } from '../../support/partition-fixtur
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
 
-const STEPS = 120;
+const STEPS = 150;
 const KEYS = 40;
+/** Nothing is written for a while, so that compaction reaches the last record. */
+const QUIET_EVERY = 60;
+const QUIET_STEPS = 15;
 const TABLE_BYTES = 16 * 24;
 /** Of the base offset of a batch, one that is 0 in this story. */
 const OFFSET_BYTE = 5;
@@ -149,7 +152,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
     if (random.chance(0.1)) replicas = random.shuffle(replicas);
     const [leader, ...followers] = replicas as [Replica, ...Replica[]];
     leader.follow(entries);
-    history.write(step, leader.machine.log.endOffset, random);
+    if (step % QUIET_EVERY < QUIET_EVERY - QUIET_STEPS) history.write(step, leader.machine.log.endOffset, random);
     leader.follow(entries);
     const compaction = new PartitionCompaction({
       group: { currentTerm: term(1), propose: (pieces) => void entries.push(Buffer.concat(pieces)) },
