@@ -3,7 +3,8 @@ import type { PartitionId } from './backup-keys.ts';
 import type { CapturedLog, TieredObjects } from './questions.ts';
 
 export interface PartitionCapture extends CapturedLog {
-  readonly state: Uint8Array;
+  /** A function where encoding takes long, so that it is not done while commits of transactions wait. */
+  readonly state: Uint8Array | (() => Uint8Array);
   /** Undefined: there are none. */
   readonly tiered?: TieredRecords | undefined;
   /** Undefined: compaction goes on regardless. */
@@ -45,8 +46,8 @@ export interface PartitionSource extends PartitionId {
   readonly index: number;
   /** Undefined: nothing was ever compacted. */
   readonly compacted: CompactedLog | undefined;
-  /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. */
-  capture(): Promise<PartitionCapture | undefined>;
+  /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. `same`: it is still at `knownIndex`. */
+  capture(knownIndex: number): Promise<PartitionCapture | 'same' | undefined>;
   /** A part of the committed batches from the one that holds `from` up to `to`, where one ends. Undefined: they were deleted. */
   read(from: number, to: number): Promise<BatchRun | undefined>;
   /** The offset that has about so many bytes between it and `to`, or the log start. */

@@ -36,7 +36,7 @@ export interface PartitionUploadsOptions extends DataUploadsOptions {
 
 interface Captured {
   readonly log: CapturedLog;
-  readonly state: Place;
+  readonly state: Place | (() => Uint8Array);
   readonly tiered: TieredRecords | undefined;
   readonly hold: RecordsHold | undefined;
 }
@@ -122,6 +122,7 @@ export class PartitionUploads {
       }
     } finally {
       release(round);
+      round.captured.clear();
     }
     return { objects: await round.uploads.finish(), partitions: answers };
   }
@@ -149,14 +150,11 @@ export class PartitionUploads {
     { uploads, captured }: Round,
     { topicId, partition, knownIndex }: CaptureQuestion['partitions'][number],
   ): Promise<CaptureAnswer[number]> {
-    const capture = await this.#options.find({ topicId, partition })?.capture();
-    if (capture === undefined) return 'unknown';
+    const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex);
+    if (capture === undefined || capture === 'same') return capture ?? 'unknown';
     const { state, tiered, hold, ...log } = capture;
-    if (log.index === knownIndex) {
-      hold?.release();
-      return 'same';
-    }
-    captured.set(nameOf({ topicId, partition }), { log, state: await uploads.addSmall([state]), tiered, hold });
+    const place = typeof state === 'function' ? state : await uploads.addSmall([state]);
+    captured.set(nameOf({ topicId, partition }), { log, state: place, tiered, hold });
     return log;
   }
 
@@ -175,7 +173,8 @@ export class PartitionUploads {
     const source = this.#options.find({ topicId, partition });
     const capture = round.captured.get(nameOf({ topicId, partition }));
     if (source === undefined || capture === undefined) return 'Its replica moved away';
-    const { state, log } = capture;
+    const { log } = capture;
+    const state = await this.#placeOf(round, capture.state);
     const { logStartOffset, logEndOffset: to } = log;
     if (logStartOffset === to) return { state, extents: [] };
     const { objectBytes } = this.#options.rules;
@@ -202,6 +201,13 @@ export class PartitionUploads {
       if (error instanceof UnreadableError) return error.message;
       throw error;
     }
+  }
+
+  async #placeOf({ uploads }: Round, state: Captured['state']): Promise<Place> {
+    if (typeof state !== 'function') return state;
+    // Clients get a turn between two large states.
+    await new Promise<void>((resolve) => this.#options.environment.timers.soon(resolve));
+    return uploads.addSmall([state()]);
   }
 
   /**

@@ -168,6 +168,12 @@ export class PartitionFixture {
     return this.machine.apply({ index: logIndex(this.machine.appliedIndex + 1), term: term(entryTerm), payload });
   }
 
+  /** What a backup has of the partition. */
+  capture(): { readonly state: Uint8Array; readonly logStartOffset: number } {
+    const { state, logStartOffset } = this.machine.capture();
+    return { state: typeof state === 'function' ? state() : state, logStartOffset };
+  }
+
   checkpoint(): Promise<StateCheckpoint> {
     return this.time.settle(this.machine.checkpoint());
   }

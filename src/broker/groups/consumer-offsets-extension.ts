@@ -30,7 +30,12 @@ export class ConsumerOffsetsExtension implements PartitionExtension {
   }
 
   encodeState(): Uint8Array {
-    return encodeGroupSnapshot(this.state.snapshot());
+    return this.freezeState()();
+  }
+
+  freezeState(): () => Uint8Array {
+    const snapshot = this.state.snapshot();
+    return () => encodeGroupSnapshot(snapshot);
   }
 
   restoreState(bytes: Uint8Array): void {

@@ -48,9 +48,10 @@ export class BackupReplica {
   }
 
   /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. */
-  async capture(): Promise<BackupCapture | undefined> {
+  async capture(knownIndex: number): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
+    if (this.index === knownIndex) return 'same';
     const tiered = tieredRecords(this, this.#machine.tier.extents);
     return {
       ...this.#machine.capture(),

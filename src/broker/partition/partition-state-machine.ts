@@ -91,7 +91,8 @@ export interface StateCapture {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  readonly state: Uint8Array;
+  /** A function where encoding takes long: it gives the state of this index, whenever it is called. */
+  readonly state: Uint8Array | (() => Uint8Array);
 }
 
 export interface CompactionHold {
@@ -358,12 +359,17 @@ export class PartitionStateMachine implements StateMachine {
     const cut = this.log.cutNow();
     // Only their sizes are used: they tell a restore how much room the partition needs once it is compacted again.
     const segments = this.#compaction.to === 0 ? [] : cut.segments.map(({ description }) => description);
+    const frozen = this.#extension?.freezeState?.();
+    const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), segments, tier: TierState.NONE };
     return {
       index: this.#index,
       term: this.#term,
       logStartOffset: this.#extension === undefined ? cut.startOffset : cut.endOffset,
       logEndOffset: cut.endOffset,
-      state: encodePartitionState({ ...this.#catchUpState(cut), segments, tier: TierState.NONE }),
+      state:
+        frozen === undefined
+          ? encodePartitionState(state)
+          : () => encodePartitionState({ ...state, extension: frozen() }),
     };
   }
 
@@ -392,7 +398,10 @@ export class PartitionStateMachine implements StateMachine {
     this.onDestroyed();
   }
 
-  #catchUpState({ startOffset, endOffset, epochs }: LogCut): CatchUpState {
+  #catchUpState(
+    { startOffset, endOffset, epochs }: LogCut,
+    extension = this.#extension?.encodeState() ?? NO_BYTES,
+  ): CatchUpState {
     return {
       logStartOffset: startOffset,
       logEndOffset: endOffset,
@@ -400,7 +409,7 @@ export class PartitionStateMachine implements StateMachine {
       epochs,
       producers: encodeProducers(this.#producers),
       transactions: this.#transactions.encode(),
-      extension: this.#extension?.encodeState() ?? NO_BYTES,
+      extension,
       exportedOffset: this.#exportedOffset,
       compaction: this.#compaction,
       compacted: NOTHING_COMPACTED,

@@ -19,7 +19,12 @@ export class TransactionExtension implements PartitionExtension {
   }
 
   encodeState(): Uint8Array {
-    return encodeTransactionalIds(this.state.snapshot());
+    return this.freezeState()();
+  }
+
+  freezeState(): () => Uint8Array {
+    const snapshot = this.state.snapshot();
+    return () => encodeTransactionalIds(snapshot);
   }
 
   restoreState(bytes: Uint8Array): void {

@@ -238,17 +238,19 @@ export class BackedUpCluster {
       get compacted() {
         return partition.now.compaction.to === 0 ? undefined : partition.now.compaction;
       },
-      capture: async () => {
+      capture: async (knownIndex) => {
         await this.#pass(machine);
         if (partition.leader !== broker) return undefined;
         const { now, index, term, isCoordinator, tier } = partition;
+        if (index === knownIndex) return 'same';
+        const encode = (): Uint8Array => Buffer.from(JSON.stringify({ index, ...now }));
         return {
           index,
           term,
           logStartOffset: isCoordinator ? now.end : now.start,
           logEndOffset: now.end,
           compacted: now.compaction.to === 0 ? undefined : now.compaction,
-          state: Buffer.from(JSON.stringify({ index, ...now })),
+          state: isCoordinator ? encode : encode(),
           tiered: tieredRecords(partition, tier.extents),
         };
       },

@@ -74,7 +74,7 @@ async function restore(): Promise<BackedUpLog> {
     ...reader.put(ORDERS, some, 0),
     maxTimestampMs: Number.MAX_SAFE_INTEGER,
   }));
-  const captured = fixture.machine.capture();
+  const captured = fixture.capture();
   fixture = new PartitionFixture({ settings: { segmentBytes: 400 } });
   await fixture.start();
   const logs = { timeMs: 40_000, forgetsProducers: false, committed: new Map(), endOf: () => undefined };

@@ -185,7 +185,7 @@ it('a restored partition has aborted what was open in the backup, unless its coo
   write({ producerId: 2, number: 6 });
   end(6, false, { producerId: 2 });
   write({ producerId: 3, number: 7 });
-  const { state: captured, logStartOffset } = fixture.machine.capture();
+  const { state: captured, logStartOffset } = fixture.capture();
   for (const forgetsProducers of [false, true]) {
     const restored = new PartitionFixture();
     await restored.start();
