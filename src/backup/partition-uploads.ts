@@ -3,7 +3,7 @@ import type { Environment } from '../std/environment.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
 import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
 import { withKept } from './kept-records.ts';
-import type { PartitionSource, TieredRecords } from './partition-source.ts';
+import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
 import type { Extent, Place } from './point.ts';
 import type {
   CaptureAnswer,
@@ -21,6 +21,8 @@ import type {
 const CAPTURED_AT_ONCE = 200;
 /** After so long the point is made with what is there, and the rest follows with the next ones. */
 const UPLOAD_MS = 45_000;
+/** A new log of up to so many objects is uploaded whole. A larger one would delay the point of all others. */
+const WHOLE_OBJECTS_MAX = 8;
 const LATE = 'There was too much to upload at a time';
 const COMPACTED = 'It was compacted meanwhile';
 /** Objects of tiered topics that one answer names. */
@@ -34,8 +36,9 @@ export interface PartitionUploadsOptions extends DataUploadsOptions {
 
 interface Captured {
   readonly log: CapturedLog;
-  readonly state: Place;
+  readonly state: Place | (() => Uint8Array);
   readonly tiered: TieredRecords | undefined;
+  readonly hold: RecordsHold | undefined;
 }
 
 interface Round {
@@ -86,6 +89,7 @@ export class PartitionUploads {
 
   async capture({ round: id, number, partitions }: CaptureQuestion): Promise<CaptureAnswer> {
     if (this.#round?.id !== id) {
+      if (this.#round !== undefined) release(this.#round);
       this.#round = {
         id,
         uploads: new DataUploads(this.#options, number),
@@ -111,8 +115,14 @@ export class PartitionUploads {
     const bySize = partitions
       .map((partition, position) => ({ partition, position, sizeBytes: this.#sizeOf(round, partition) }))
       .sort((some, other) => some.sizeBytes - other.sizeBytes);
-    for (const { partition, position } of bySize) {
-      answers[position] = await this.#uploadPartition(round, partition, untilMs);
+    try {
+      for (const { partition, position } of bySize) {
+        answers[position] = await this.#uploadPartition(round, partition, untilMs);
+        round.captured.get(nameOf(partition))?.hold?.release();
+      }
+    } finally {
+      release(round);
+      round.captured.clear();
     }
     return { objects: await round.uploads.finish(), partitions: answers };
   }
@@ -140,11 +150,11 @@ export class PartitionUploads {
     { uploads, captured }: Round,
     { topicId, partition, knownIndex, knownTerm }: CaptureQuestion['partitions'][number],
   ): Promise<CaptureAnswer[number]> {
-    const capture = await this.#options.find({ topicId, partition })?.capture();
-    if (capture === undefined) return 'unknown';
-    const { state, tiered, ...log } = capture;
-    if (log.index === knownIndex && log.term === (knownTerm ?? log.term)) return 'same';
-    captured.set(nameOf({ topicId, partition }), { log, state: await uploads.addSmall([state]), tiered });
+    const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex, knownTerm);
+    if (capture === undefined || capture === 'same') return capture ?? 'unknown';
+    const { state, tiered, hold, ...log } = capture;
+    const place = typeof state === 'function' ? state : await uploads.addSmall([state]);
+    captured.set(nameOf({ topicId, partition }), { log, state: place, tiered, hold });
     return log;
   }
 
@@ -163,10 +173,14 @@ export class PartitionUploads {
     const source = this.#options.find({ topicId, partition });
     const capture = round.captured.get(nameOf({ topicId, partition }));
     if (source === undefined || capture === undefined) return 'Its replica moved away';
-    const { state, log } = capture;
+    const { log } = capture;
+    const state = await this.#placeOf(round, capture.state);
     const { logStartOffset, logEndOffset: to } = log;
     if (logStartOffset === to) return { state, extents: [] };
-    const from = question.from ?? source.offsetBefore(to, this.#options.rules.objectBytes);
+    const { objectBytes } = this.#options.rules;
+    const takesAll =
+      question.prefersWhole === true && source.sizeBetween(logStartOffset, to) <= WHOLE_OBJECTS_MAX * objectBytes;
+    const from = question.from ?? (takesAll ? logStartOffset : source.offsetBefore(to, objectBytes));
     const tiered = this.#tieredBefore(round, source, capture, { from, newestTiered: question.newestTiered });
     if (tiered === undefined && from === to) return { state, extents: [] };
     if (this.#options.environment.clock.monotonicMs() >= untilMs) return LATE;
@@ -174,7 +188,8 @@ export class PartitionUploads {
       const first = tiered === undefined ? from : capture.tiered!.end;
       const range = { from: first, to, level: tiered === undefined ? level : 0, isSingle: false, untilMs, kept };
       const { extents } = await this.#uploadRange(round.uploads, source, range);
-      const isOlder = source.compacted?.to !== log.compacted?.to;
+      const now = capture.hold?.isKept() === true ? log.compacted : source.compacted;
+      const isOlder = now?.to !== log.compacted?.to || now?.removeTo !== log.compacted?.removeTo;
       const fromLog = kept.at(-1)?.next ?? Math.min(first, extents[0]?.base ?? first);
       if (isOlder && isCompacted(source, fromLog)) return COMPACTED;
       const isWhole = extents.length === 0 || extents.at(-1)!.next === to;
@@ -186,6 +201,13 @@ export class PartitionUploads {
       if (error instanceof UnreadableError) return error.message;
       throw error;
     }
+  }
+
+  async #placeOf({ uploads }: Round, state: Captured['state']): Promise<Place> {
+    if (typeof state !== 'function') return state;
+    // Clients get a turn between two large states.
+    await new Promise<void>((resolve) => this.#options.environment.timers.soon(resolve));
+    return uploads.addSmall([state()]);
   }
 
   /**
@@ -236,6 +258,10 @@ export class PartitionUploads {
     }
     return { extents, emptyFrom };
   }
+}
+
+function release({ captured }: Round): void {
+  for (const { hold } of captured.values()) hold?.release();
 }
 
 /** Some records from there on may be gone because others cover them. */

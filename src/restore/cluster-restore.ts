@@ -2,10 +2,12 @@
  * Restores a whole backup into this cluster, which must be empty. Everything is looked at first; then one change of metadata creates all of it, and from there on the brokers fill their replicas by
  * themselves. So whoever asked may go away, and ask again.
  */
-import { firstOffset, type Point, sizeOfRecords } from '../backup/point.ts';
+import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup/point.ts';
 import { type FoundPoint, findPoint } from '../backup/restorable-point.ts';
 import type { RestoreClusterChange } from '../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
+import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
+import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
 import { describeHoles, lookAtPoint } from './look-at-point.ts';
@@ -16,6 +18,7 @@ export interface ClusterWish {
   readonly from: string;
   readonly clusterId?: string;
   readonly asOfMs?: number;
+  readonly point?: number;
   readonly replicationFactor?: number;
   readonly skipDamaged?: boolean;
   /** Whoever wrote the backup is gone for good. */
@@ -35,10 +38,15 @@ export class ClusterRestore {
 
   /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
   async restore(wish: ClusterWish, isCheck: boolean): Promise<object> {
-    const { openStore, controller, access, environment, log } = this.#parts;
+    const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
     const { restored, clusterId } = controller.image;
     const address = trimmedAddress(wish.from);
     if (restored?.address === address) {
+      if (wish.point !== undefined && wish.point !== restored.point) {
+        throw new Error(
+          `This cluster was restored from point ${restored.point}. Point ${wish.point} needs a new, empty cluster`,
+        );
+      }
       if (wish.takesOver === true && !isCheck) await this.#takeOver.run();
       return {
         isDone: true,
@@ -49,7 +57,9 @@ export class ClusterRestore {
       };
     }
     const { store, prefix } = await openStore(address);
-    const found = await findPoint(store, prefix, { ...wish, ownClusterId: clusterId });
+    const { passedOver, ...found } = await findPoint(store, prefix, { ...wish, ownClusterId: clusterId }, (metadata) =>
+      decodeMetadataState(metadata).topics.has(TRANSACTION_STATE_TOPIC),
+    );
     refuseNewerPoint(found.point, controller.image);
     if (wish.takesOver === true) await this.#checkOwner(found, address, isCheck);
     const change: RestoreClusterChange = {
@@ -65,10 +75,12 @@ export class ClusterRestore {
       skipsDamaged: wish.skipDamaged === true,
       isCheck,
     });
-    await access.checkBrokers(found, address, storedBytes(point, wish.replicationFactor));
+    const needs = { replicationFactor: wish.replicationFactor, staysInBucket };
+    await access.checkBrokers(found, address, await diskBytes({ ...found, point }, needs));
     const description = {
       isDone: true,
       ...describe(point),
+      passedOver: passedOver && describePartial(passedOver),
       holes: describeHoles(holes, decodeMetadataState(point.metadata)),
     };
     if (isCheck) return description;
@@ -125,27 +137,23 @@ export class ClusterRestore {
   }
 }
 
-/** With all replicas. */
-function storedBytes({ rows, metadata }: Point, replicationFactor: number | undefined): number {
-  const captured = decodeMetadataState(metadata);
-  return rows.reduce((sum, row) => {
-    const placement = captured.topicById(row.topicId)?.partitions[row.partition];
-    return sum + sizeOfRecords(row) * (replicationFactor ?? placement?.replicas.length ?? 0);
-  }, 0);
+function describePartial({ number, startedMs, gaps, rows, metadata }: Point): object {
+  const { topicNames } = decodeMetadataState(metadata);
+  const topicIds = new Set([...gaps, ...rows.filter(isIncomplete)].map(({ topicId }) => topicId));
+  return { point: number, startedMs, partialTopics: [...topicIds].map((id) => topicNames.get(id) ?? id) };
 }
 
 export function describe(point: Point): object {
-  const { clusterId, number, startedMs, gaps, rows } = point;
-  const missing = rows.filter((row) => firstOffset(row) > row.logStartOffset);
+  const { clusterId, number, startedMs, rows } = point;
   return {
     clusterId,
     point: number,
     startedMs,
-    isEven: gaps.length === 0,
+    isEven: isConsistent(point),
     topics: new Set(rows.map(({ topicId }) => topicId)).size,
     partitions: rows.length,
     bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
     /** Their first records were not uploaded yet. */
-    incomplete: missing.length,
+    incomplete: rows.filter(isIncomplete).length,
   };
 }

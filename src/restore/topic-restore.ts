@@ -3,7 +3,7 @@
  * metadata creates it, and the brokers do the rest.
  */
 import type { PartitionId } from '../backup/backup-keys.ts';
-import { firstOffset, type Point, type PointRow, sizeOfRecords } from '../backup/point.ts';
+import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../backup/restorable-point.ts';
 import type { RestoreTopicChange } from '../broker/cluster/changes/restore-topic.ts';
 import type { TopicImage } from '../broker/cluster/metadata-image.ts';
@@ -15,6 +15,7 @@ import { isInBackup } from '../broker/config/topic-config.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../broker/groups/group-coordinator.ts';
 import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
 import type { Random } from '../std/environment.ts';
+import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
 import { describeHoles, lookAtPoint } from './look-at-point.ts';
@@ -29,6 +30,7 @@ export interface TopicWish {
   readonly from?: string;
   readonly clusterId?: string;
   readonly asOfMs?: number;
+  readonly point?: number;
   readonly replicationFactor?: number;
   readonly skipDamaged?: boolean;
 }
@@ -57,7 +59,7 @@ export class TopicRestore {
 
   /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
   async restore(wish: TopicWish, isCheck: boolean): Promise<object> {
-    const { controller, access, environment, log } = this.#options;
+    const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
     if (image.featureLevel < TOPIC_RESTORE_FEATURE_LEVEL) {
       throw new Error(
@@ -83,7 +85,11 @@ export class TopicRestore {
     );
     const point = partOf(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
-    await access.checkBrokers(found, address, bytes * replicationFactor);
+    await access.checkBrokers(
+      found,
+      address,
+      await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
+    );
     const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
     const configsLeftOut = leftOut.map((config) => ({
       name: config,
@@ -92,7 +98,7 @@ export class TopicRestore {
     const description = {
       isDone: true,
       ...describeTopic(name, point, topic),
-      mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && point.gaps.length > 0),
+      mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
       bytes,
       configsLeftOut,
       holes: describeHoles(holes, decodeMetadataState(point.metadata)),
@@ -163,7 +169,7 @@ export class TopicRestore {
   }
 
   /** An earlier command may have done it, or be at it. */
-  #begunBefore({ topic, from, clusterId, asOfMs }: TopicWish, name: string): object | undefined {
+  #begunBefore({ topic, from, clusterId, asOfMs, point: wanted }: TopicWish, name: string): object | undefined {
     const { image } = this.#options.controller;
     const existing = image.topics.get(name);
     if (existing === undefined) return undefined;
@@ -172,6 +178,7 @@ export class TopicRestore {
       source === topic &&
       origin.address === trimmedAddress(from ?? this.#options.ownBackup ?? origin.address) &&
       (clusterId === undefined || clusterId === origin.clusterId) &&
+      (wanted === undefined || wanted === origin.point) &&
       (asOfMs === undefined || origin.pointMs <= asOfMs);
     if (restored === undefined || !isMeant(restored)) {
       throw new Error(`There is a topic ${name}: choose another name with --as, or delete it first`);
@@ -181,7 +188,7 @@ export class TopicRestore {
   }
 
   /** The point with nothing but the topic; `offsets`: with nothing but where groups were. */
-  async #find({ topic: name, from, clusterId, asOfMs }: TopicWish): Promise<{
+  async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicWish): Promise<{
     readonly address: string;
     readonly found: FoundPoint;
     readonly offsets: Point;
@@ -195,7 +202,12 @@ export class TopicRestore {
       throw new Error('This cluster has no backup (remote.storage.url): say with --from where there is one');
     }
     const { store, prefix } = await openStore(trimmedAddress(address));
-    const wish = { topic: name, asOfMs, clusterId: clusterId ?? (from ? undefined : controller.image.clusterId) };
+    const wish = {
+      topic: name,
+      asOfMs,
+      point: number,
+      clusterId: clusterId ?? (from ? undefined : controller.image.clusterId),
+    };
     const { folder, point } = await findPointOfTopic(store, prefix, wish, (metadata) =>
       decodeMetadataState(metadata).topics.has(name),
     );
@@ -267,7 +279,6 @@ function partOf(point: Point, topicId: string | undefined): Point {
 function describeTopic(name: string, point: Point, topic: TopicImage): object {
   const { partitions } = topic;
   const { clusterId, number, startedMs, gaps, rows } = point;
-  const isIncomplete = (row: PointRow): boolean => firstOffset(row) > row.logStartOffset;
   return {
     topic: name,
     clusterId,

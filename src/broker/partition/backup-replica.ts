@@ -1,15 +1,20 @@
 /** One replica for the backup of the cluster: its state as a leader gives it to a follower, and its records. */
 import { assert } from '../../std/assert.ts';
+import { eraOf } from '../../std/term-era.ts';
 import { type BatchRun, readBatchRun } from './batch-run.ts';
 import type { CompactionState } from './compaction/compaction-state.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { PartitionStateMachine, type StateCapture } from './partition-state-machine.ts';
+import { type CompactionHold, PartitionStateMachine, type StateCapture } from './partition-state-machine.ts';
 import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture {
   readonly compacted: CompactionState | undefined;
   readonly tiered: TieredRecords | undefined;
+  readonly hold: CompactionHold;
 }
+
+/** Longer than the capture and upload of a round. It ends the hold of a round that was abandoned. */
+const HOLD_MS = 75_000;
 
 export class BackupReplica {
   readonly #log: PartitionLog;
@@ -44,11 +49,18 @@ export class BackupReplica {
   }
 
   /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. */
-  async capture(): Promise<BackupCapture | undefined> {
+  async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
+    const isRecovered = knownTerm !== undefined && eraOf(this.#log.group.currentTerm) > eraOf(knownTerm);
+    if (this.index === knownIndex && !isRecovered) return 'same';
     const tiered = tieredRecords(this, this.#machine.tier.extents);
-    return { ...this.#machine.capture(), compacted: this.compacted, tiered };
+    return {
+      ...this.#machine.capture(),
+      compacted: this.compacted,
+      tiered,
+      hold: this.#machine.holdCompaction(HOLD_MS),
+    };
   }
 
   /** See {@link readBatchRun}. */

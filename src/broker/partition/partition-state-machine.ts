@@ -91,7 +91,14 @@ export interface StateCapture {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  readonly state: Uint8Array;
+  /** A function where encoding takes long: it gives the state of this index, whenever it is called. */
+  readonly state: Uint8Array | (() => Uint8Array);
+}
+
+export interface CompactionHold {
+  /** False: the files may lack records that they had when the hold began. */
+  isKept(): boolean;
+  release(): void;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -112,6 +119,10 @@ export class PartitionStateMachine implements StateMachine {
   /** What this replica has done of it, and what it is doing. */
   #compacted = NOTHING_COMPACTED;
   #compacting: CleaningTask | undefined;
+  /** For the records that a restored replica has so far; see {@link compactCopied}. */
+  #interim: { readonly task: CleaningTask; isDone: boolean } | undefined;
+  /** See {@link holdCompaction}. */
+  #hold: { readonly compaction: CompactionState; readonly untilMs: number } | undefined;
   #tier = TierState.NONE;
   #bytesSinceCheckpoint = 0;
   /** A checkpoint was to be restored: who restores nothing after that does so because it failed. */
@@ -165,13 +176,18 @@ export class PartitionStateMachine implements StateMachine {
     return this.#compaction;
   }
 
+  /** The files are as {@link compaction} says. */
+  get isCompacted(): boolean {
+    return this.#compaction.to === this.#compacted.to && this.#compaction.removeTo === this.#compacted.removeTo;
+  }
+
   /** What is left to do of that here; undefined if nothing is. */
   compactionTask(): CleaningTask | undefined {
-    const { to, removeTo, rules } = this.#compaction;
-    const isDone = to === this.#compacted.to && removeTo === this.#compacted.removeTo;
+    const { to, removeTo, rules } = this.#allowedCompaction();
     // Restored records that come later would be taken for compacted ones.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
-    if (isDone || !isWhole) return undefined;
+    if (!isWhole) return this.#interim?.isDone === false ? this.#interim.task : undefined;
+    if (to === this.#compacted.to && removeTo === this.#compacted.removeTo) return undefined;
     const known = this.#compacting;
     const doneTo = this.#compacted.to;
     if (known?.to !== to || known.removeTo !== removeTo || known.rules !== rules || known.doneTo !== doneTo) {
@@ -183,6 +199,43 @@ export class PartitionStateMachine implements StateMachine {
   /** The files are as the task has it, unless the log was replaced meanwhile. */
   didCompact(task: CleaningTask): void {
     if (task === this.#compacting) this.#compacted = { to: task.to, removeTo: task.removeTo };
+    else if (task === this.#interim?.task) this.#interim.isDone = true;
+  }
+
+  /**
+   * Has the records compacted that a restore has copied so far, to make room for the next ones. They are copied newest
+   * first, so whatever replaces one of them is here already. False if there is nothing to do or to wait for.
+   */
+  compactCopied(): boolean {
+    const { to, rules } = this.#allowedCompaction();
+    const doneTo = this.log.localStartOffset;
+    if (doneTo >= to) return false;
+    if (this.#interim?.task.doneTo !== doneTo) {
+      const task = { to, removeTo: 0, rules, doneTo, aborted: this.#transactions.aborted.view() };
+      this.#interim = { task, isDone: false };
+    }
+    return !this.#interim.isDone;
+  }
+
+  /**
+   * Keeps later `compact` commands from changing the files, for at most `limitMs`, so that the backup can read the records
+   * that belong to the present state. Replaces an earlier hold.
+   */
+  holdCompaction(limitMs: number): CompactionHold {
+    const hold = { compaction: this.#compaction, untilMs: this.#resources.clock.monotonicMs() + limitMs };
+    const { rebuilds } = this.log;
+    this.#hold = hold;
+    return {
+      isKept: () => this.#hold === hold && this.log.rebuilds === rebuilds,
+      release: () => {
+        if (this.#hold === hold) this.#hold = undefined;
+      },
+    };
+  }
+
+  #allowedCompaction(): CompactionState {
+    if (this.#hold !== undefined && this.#resources.clock.monotonicMs() >= this.#hold.untilMs) this.#hold = undefined;
+    return this.#hold?.compaction ?? this.#compaction;
   }
 
   /** Up to where the files are compacted. */
@@ -304,12 +357,19 @@ export class PartitionStateMachine implements StateMachine {
   /** What a follower gets that has nothing, but for the records. Those of a coordinator are for tools: its state is everything, so it has none here. */
   capture(): StateCapture {
     const cut = this.log.cutNow();
+    // Only their sizes are used: they tell a restore how much room the partition needs once it is compacted again.
+    const segments = this.#compaction.to === 0 ? [] : cut.segments.map(({ description }) => description);
+    const frozen = this.#extension?.freezeState?.();
+    const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), segments, tier: TierState.NONE };
     return {
       index: this.#index,
       term: this.#term,
       logStartOffset: this.#extension === undefined ? cut.startOffset : cut.endOffset,
       logEndOffset: cut.endOffset,
-      state: encodePartitionState({ ...this.#catchUpState(cut), segments: [], tier: TierState.NONE }),
+      state:
+        frozen === undefined
+          ? encodePartitionState(state)
+          : () => encodePartitionState({ ...state, extension: frozen() }),
     };
   }
 
@@ -338,7 +398,10 @@ export class PartitionStateMachine implements StateMachine {
     this.onDestroyed();
   }
 
-  #catchUpState({ startOffset, endOffset, epochs }: LogCut): CatchUpState {
+  #catchUpState(
+    { startOffset, endOffset, epochs }: LogCut,
+    extension = this.#extension?.encodeState() ?? NO_BYTES,
+  ): CatchUpState {
     return {
       logStartOffset: startOffset,
       logEndOffset: endOffset,
@@ -346,7 +409,7 @@ export class PartitionStateMachine implements StateMachine {
       epochs,
       producers: encodeProducers(this.#producers),
       transactions: this.#transactions.encode(),
-      extension: this.#extension?.encodeState() ?? NO_BYTES,
+      extension,
       exportedOffset: this.#exportedOffset,
       compaction: this.#compaction,
       compacted: NOTHING_COMPACTED,
@@ -559,6 +622,8 @@ export class PartitionStateMachine implements StateMachine {
     this.#compaction = state.compaction;
     this.#compacted = state.compacted;
     this.#compacting = undefined;
+    this.#interim = undefined;
+    this.#hold = undefined;
     this.log.gapsTo = state.compaction.to;
     this.#tier = state.tier;
     this.log.release(state.tier.releasedOffset);

@@ -9,6 +9,7 @@ import { crowdedCompaction } from './crowded-compaction.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
+import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
@@ -29,10 +30,12 @@ import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
+import { pointsBesideCompaction } from './points-beside-compaction.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { removedReplica } from './removed-replica.ts';
 import { replacedWal } from './replaced-wal.ts';
 import { restoredCluster } from './restored-cluster.ts';
+import { restoredCompactedTopic } from './restored-compacted-topic.ts';
 import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
@@ -57,6 +60,7 @@ export const STORIES = {
   deletedUser,
   diskStaysFull,
   earlyCoordinator,
+  firstPointOfTopic,
   followerAhead,
   frozenLeader,
   gatewayFaults,
@@ -73,6 +77,7 @@ export const STORIES = {
   pendingPositions,
   pipelinedProducer,
   pipelinedSends,
+  pointsBesideCompaction,
   recreatedTopic,
   rememberedDigests,
   removedReplica,
@@ -80,6 +85,7 @@ export const STORIES = {
   oneDiskLost,
   replacedWal,
   restoredCluster,
+  restoredCompactedTopic,
   restoredTieredTopic,
   restoredTopic,
   restoredTransactions,
