@@ -602,6 +602,12 @@ export class BrokerInstance {
     await driver.start();
     if (formed.kind === 'formed') createMetadataGroup(driver, formed);
     peers.update();
+    // The voters were asked before the start. In a larger cluster the survivors of a recovery may be others.
+    const asked = new Set([...voters, ...formed.initialVoters].map((voter) => voter.brokerId));
+    await introduceToAll(
+      [...peers.places()].filter((place) => !asked.has(place.brokerId)),
+      introduce,
+    );
     services.start();
     const startedMs = clock.monotonicMs();
     this.#introduction = introductionTask({

@@ -8,6 +8,7 @@ import type { QuestionKind, Questions } from './backup/questions.ts';
 import { POINTS_KEPT, type RetentionRules } from './backup/retained-points.ts';
 import type { ClusterController } from './broker/cluster/cluster-controller.ts';
 import type { ClusterTime } from './broker/cluster/cluster-time.ts';
+import { isLostForGood } from './broker/cluster/is-lost-for-good.ts';
 import { decodeMessage, encodeMessage } from './broker/cluster/metadata-change.ts';
 import type { MetadataState } from './broker/cluster/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from './broker/cluster/metadata-state-codec.ts';
@@ -165,9 +166,10 @@ function capture(state: MetadataState): MetadataCapture {
     partitions: [...state.topics.values()]
       .filter((topic) => topic.isInternal || isInBackup(topic))
       .flatMap(({ name, topicId, isInternal, partitions }) =>
-        partitions.map(({ partition }) => ({
+        partitions.map((placement) => ({
           topicId,
-          partition,
+          partition: placement.partition,
+          isLostForGood: isLostForGood(state, placement),
           topic: name,
           isCoordinator: isInternal,
           decidesTransactions: name === TRANSACTION_STATE_TOPIC,

@@ -216,7 +216,6 @@ export class ClusterFiles {
 
   #brokerProperties(id: number): Record<string, string> {
     const { kafka, raft, http } = this.ports(id);
-    const replicas = `${Math.min(3, this.nodes)}`;
     return {
       'node.id': `${id}`,
       listeners: `PLAINTEXT://${HOST}:${kafka}`,
@@ -225,8 +224,6 @@ export class ClusterFiles {
       'http.listener': `${HOST}:${http}`,
       'controller.quorum.voters': this.voters.map((voter) => `${voter}@${HOST}:${this.ports(voter).raft}`).join(','),
       'log.dirs': this.dataDirectory(id),
-      'default.replication.factor': replicas,
-      'offsets.topic.replication.factor': replicas,
       ...this.secure?.brokerProperties(kafka),
       ...this.properties,
     };

@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { parse } from 'dot-properties';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { REPLICATION_FACTORS, replicationFactor } from '../../src/broker/config/replication-factor.ts';
 import { brokers, type Column, table } from '../../src/cli/terminal.ts';
 import { DirectoryLock } from '../../src/node/directory-lock.ts';
 import { BrokerProcess, lastReason } from './broker-process.ts';
@@ -47,14 +48,16 @@ describe('ClusterFiles', () => {
       files.write();
       for (const id of files.ids) {
         const { config, warnings } = parseBrokerConfig(readFileSync(files.propertiesFile(id), 'utf8'));
-        // Two brokers have one voter: the second joins, and until then nothing can have two replicas.
-        expect(warnings).toHaveLength(replicas > voters ? 2 : 0);
+        expect(warnings).toEqual([]);
         expect(config['node.id']).toBe(id);
         expect(config.advertised[0]!.port).toBe(21_400 + id - 1);
         expect(config['raft.listener'].port).toBe(21_500 + id - 1);
         expect(config['http.listener'].port).toBe(21_600 + id - 1);
         expect(config['controller.quorum.voters']).toHaveLength(voters);
-        expect(config['default.replication.factor']).toBe(replicas);
+        // A broker that keeps running while the cluster grows follows the number of brokers.
+        for (const name of REPLICATION_FACTORS) {
+          expect([replicationFactor(config, name, nodes), replicationFactor(config, name, 7)]).toEqual([replicas, 3]);
+        }
         expect(config['log.dirs']).toBe(join(directory, 'c', `broker-${id}`, 'data'));
       }
       rmSync(join(directory, 'c'), { recursive: true });

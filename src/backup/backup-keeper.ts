@@ -63,6 +63,7 @@ interface Kept {
   last: Point;
   completeUntilMs: number;
   gaps: ReadonlyMap<string, Gap>;
+  lost?: RoundResult['lost'];
   fingerprint: number | undefined;
   /** Names of partitions of which something is to be settled. */
   unsettled: string[];
@@ -121,7 +122,7 @@ export class BackupKeeper {
   }
 
   /** The newest point, and what is known beyond it; undefined unless this broker keeps the backup and has found its points. */
-  get kept(): Readonly<Pick<Kept, 'last' | 'completeUntilMs' | 'gaps' | 'unsettled'>> | undefined {
+  get kept(): Readonly<Pick<Kept, 'last' | 'completeUntilMs' | 'gaps' | 'lost' | 'unsettled'>> | undefined {
     return this.#options.cluster.isKeeper() ? this.#kept : undefined;
   }
 
@@ -345,7 +346,7 @@ export class BackupKeeper {
       this.#damaged = new Set([...this.#damaged].filter((key) => point.objects.has(key)));
       if (this.#damaged.size === 0) log.info({}, 'The newest point of the backup names no damaged objects any more');
     }
-    const known = { completeUntilMs, gaps, fingerprint };
+    const known = { completeUntilMs, gaps, lost: result.lost, fingerprint };
     if (result.point === undefined) Object.assign(kept, known, { unsettled: this.#unsettledIn(kept.last) });
     else this.#kept = this.#keep(result.point, known);
     this.#completeUntilMs = completeUntil(known);
@@ -357,7 +358,7 @@ export class BackupKeeper {
     else this.#say(`${gaps.size} partitions are behind, one of them because: ${gap.reason}`);
   }
 
-  #keep(last: Point, known: Pick<Kept, 'completeUntilMs' | 'gaps' | 'fingerprint'>): Kept {
+  #keep(last: Point, known: Pick<Kept, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): Kept {
     const unsettled = this.#unsettledIn(last);
     return { ...known, last, unsettled, settled: new Map(), settledObjects: new Map() };
   }
@@ -459,10 +460,10 @@ export class BackupKeeper {
   }
 
   /** Their time is that of the store, as the newest point tells it. */
-  async #sweepOldBackups({ last, gaps }: Kept): Promise<void> {
+  async #sweepOldBackups({ last, gaps, lost = [] }: Kept): Promise<void> {
     const { folder, cluster } = this.#options;
     if (cluster.takenOver().length === 0) return;
-    const isWhole = last.number > 0 && gaps.size === 0 && !last.rows.some(isIncomplete);
+    const isWhole = last.number > 0 && gaps.size + lost.length === 0 && !last.rows.some(isIncomplete);
     let nowMs: number | undefined;
     if (isWhole) for await (const point of folder.list(POINTS, pointKey(last.number - 1))) nowMs = point.modifiedMs;
     await this.oldBackups.sweep(nowMs);

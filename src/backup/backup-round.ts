@@ -60,6 +60,8 @@ export interface SettledRecords {
 export interface RoundResult {
   readonly startedMs: number;
   readonly gaps: ReadonlyMap<string, Gap>;
+  /** Partitions that lost their majority for good. The point has of them what the last one had. */
+  readonly lost: readonly PartitionId[];
   readonly fingerprint: number;
   /** Topics that the last point has, and nobody any more. */
   readonly deletedTopicIds: readonly string[];
@@ -85,6 +87,7 @@ export class BackupRound {
   readonly #rows: ReadonlyMap<string, PointRow>;
   readonly #captured = new Map<string, Captured>();
   readonly #gaps = new Map<string, Gap>();
+  readonly #lost = new Map<string, PartitionId>();
   readonly #objects: Map<string, number>;
   readonly #samples = new Map<number, string>();
   /** Objects in which no state should be any more. */
@@ -112,7 +115,8 @@ export class BackupRound {
     for (const name of this.#gaps.keys()) if (!existing.has(name)) this.#gaps.delete(name);
     const topicIds = new Set(last.rows.map(({ topicId }) => topicId));
     const deletedTopicIds = [...topicIds].filter((topicId) => !metadata.hasTopic(topicId));
-    const result = { startedMs, gaps: this.#gaps, fingerprint, samples: this.#samples, deletedTopicIds };
+    const lost = Array.from(this.#lost.values(), ({ topicId, partition }) => ({ topicId, partition }));
+    const result = { startedMs, lost, gaps: this.#gaps, fingerprint, samples: this.#samples, deletedTopicIds };
     if (uploaded.size === 0 && settled.size === 0 && fingerprint === previous && !isWanted) {
       return { ...result, point: undefined };
     }
@@ -173,6 +177,11 @@ export class BackupRound {
       await Promise.all([...byLeader].map(([broker, led]) => this.#captureAt(broker, led)));
       missing = missing.filter((partition) => !this.#captured.has(nameOf(partition)));
       missing = missing.filter((partition) => !partition.isBeingRestored || this.#rows.has(nameOf(partition)));
+      // It cannot change, so its last row stays true, and the points of all other partitions do not wait for it.
+      const isLost = (partition: KeptPartition): boolean =>
+        partition.isLostForGood === true && cluster.leaderOf(partition) === undefined;
+      for (const partition of missing.filter(isLost)) this.#lost.set(nameOf(partition), partition);
+      missing = missing.filter((partition) => !isLost(partition));
       const isWorthIt = missing.some((partition) => !gaps.has(nameOf(partition)));
       if (!isWorthIt || clock.monotonicMs() >= untilMs) break;
       await new Promise<void>((resolve) => void timers.after(SEARCH_PAUSE_MS, resolve));

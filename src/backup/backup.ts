@@ -240,6 +240,7 @@ export class Backup {
       oldest: oldest && { number: oldest.number, startedMs: oldest.modifiedMs },
       behind: [...(kept?.gaps.values() ?? [])].map(named),
       incomplete: kept === undefined ? [] : incomplete(kept.last).map(named),
+      lost: (kept?.lost ?? []).map(named),
       uploading: kept?.unsettled.length,
       problem: problem && { message: problem.message, sinceMs: problem.sinceMs },
       takenOverBy: successor,

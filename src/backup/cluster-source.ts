@@ -12,6 +12,8 @@ export interface KeptPartition extends PartitionId {
   readonly decidesTransactions?: boolean;
   /** Until it has a leader, what there is of it is in the backup that it comes from. */
   readonly isBeingRestored: boolean;
+  /** If it has no leader, it gets none before a recovery. */
+  readonly isLostForGood?: boolean;
 }
 
 /** Cluster metadata at one moment. */

@@ -33,6 +33,8 @@ interface Status {
     readonly from: number;
     readonly to: number;
   }[];
+  /** Partitions that lost their majority for good. Older brokers do not send it. */
+  readonly lost?: readonly { readonly topic: string; readonly partition: number }[];
   /** Partitions whose older records are being uploaded. */
   readonly uploading?: number;
   readonly problem?: { readonly message: string; readonly sinceMs: number };
@@ -108,7 +110,7 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
     print(
       `Point ${point!.number} ${what} acknowledged before ${timeOf(point!.startedMs)}: ${sizeOf(point!)}. Took ${seconds.toFixed(1)} s`,
     );
-    printMissing({ behind, incomplete });
+    printMissing(answer);
   }
   if (!isWhole) process.exitCode = 1;
 }
@@ -268,7 +270,13 @@ function restoreCommand({ name, startedMs, isNameTaken }: DeletedTopic): string 
   return `flotilla restore --topic ${name} --as-of ${new Date(startedMs).toISOString()}${as}`;
 }
 
-function printMissing({ behind, incomplete }: Pick<Status, 'behind' | 'incomplete'>): void {
+function printMissing({ behind, incomplete, lost = [] }: Status): void {
+  if (lost.length > 0) {
+    const names = lost.slice(0, LINES_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
+    print(
+      `${style('red', 'Except')} for the newest records of ${names.join(', ')}${lost.length > LINES_MAX ? ', …' : ''}, whose majority is lost for good: flotilla recover`,
+    );
+  }
   for (const { topic, partition, reason } of behind.slice(0, LINES_MAX)) {
     print(`${style('yellow', 'Behind')}: ${topic}-${partition}. ${reason}`);
   }

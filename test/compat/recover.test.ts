@@ -135,6 +135,25 @@ test('a coordinator whose only disk is lost: brokers stay ready, and its open tr
   expect(await read(cluster)).toEqual(['later']);
 }, 60_000);
 
+test('a topic whose only disk is lost holds up neither the backup nor a restart', async () => {
+  const cluster = await startCluster({ 'remote.storage.url': `file://${folder()}` });
+  await runFlotilla(cluster, 'topics', 'create', topic, '--replication-factor', '1');
+  await send(await producerOf(cluster), 'saved');
+  await runFlotilla(cluster, 'backup', 'now');
+  const { groupId } = [...cluster.ids.flatMap((id) => [...cluster.driver(id).all()])].find((each) => each.groupId > 0)!;
+  const holder = cluster.ids.find((id) => cluster.driver(id).get(groupId) !== undefined)!;
+  await loseDisk(cluster, holder);
+  await cluster.startBroker(holder);
+  await Promise.all(cluster.ids.map((id) => cluster.untilReady(id)));
+  expect(await flotillaJson(cluster, 'backup', 'now')).toMatchObject({
+    point: { isEven: true },
+    behind: [],
+    lost: [{ topic, partition: 0 }],
+  });
+  await runFlotilla(cluster, 'restore', '--topic', topic, '--as', 'copy');
+  expect(await read(cluster, 'copy')).toEqual(['saved']);
+}, 60_000);
+
 test('a broker that serves nobody without current ACLs recovers the metadata by a property', async () => {
   const cluster = await startCluster({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -80,6 +80,15 @@ describe('StoreClaims', () => {
     expect(await verdict('new')).toBe('taken');
   });
 
+  test('listens to members of its cluster while it has no metadata, as it knows no other way to them', () => {
+    const { world, claims } = fixture();
+    world.image = MetadataState.initial('cluster');
+    world.isCurrent = false;
+    const nine = { brokerId: brokerId(9), storeId: 'nine' };
+    expect(claims.judge({ ...nine, cluster: { clusterId: 'cluster', initialVoters: [] } })).toBeUndefined();
+    expect(claims.judge(nine)?.verdict).toBe('examining');
+  });
+
   test('says nothing before it knows what the cluster decided, but for stores that are gone or have their id', async () => {
     const { world, claims, verdict } = fixture('new');
     world.isCurrent = false;
