@@ -4,6 +4,8 @@ export default defineConfig({
   test: {
     include: ['src/**/*.test.ts', 'test/**/*.test.ts', 'scripts/**/*.test.ts'],
     setupFiles: ['test/support/seed-properties.ts'],
+    // No broker of a test asks the machine for its role.
+    env: { AWS_EC2_METADATA_DISABLED: 'true' },
     isolate: false,
     pool: 'forks',
     maxWorkers: 2,

@@ -29,7 +29,10 @@ const options: BuildOptions = {
   legalComments: 'inline',
   logLevel: 'warning',
   // grpc-js loads proto-loader only for channelz and load reports, which are off. It would add 0.3 MB to every start.
-  external: ['@node-rs/crc32', '@cloudpss/zstd', '@grpc/proto-loader'],
+  // So would AWS's SDK, which only brokers without static keys load. Kerberos is an option of proxy agents that we leave off.
+  external: ['@node-rs/crc32', '@cloudpss/zstd', '@grpc/proto-loader', '@aws-sdk/*', '@smithy/*', 'kerberos'],
+  // A program that is compiled ahead cannot call import().
+  supported: { 'dynamic-import': false },
   // What an ES module calls its own place.
   define: { 'import.meta.url': 'importMetaUrl', FLOTILLA_VERSION: JSON.stringify(version) },
   banner: { js: banner },

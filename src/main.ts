@@ -137,11 +137,8 @@ async function run(path: string): Promise<void> {
       ...(lake === undefined ? {} : { createExports: await lake.openLake(config) }),
       async openStore(address) {
         // Loaded by nobody who restores nothing.
-        const { INSTANCE_METADATA, openObjectStore } = await import('./node/open-object-store.ts');
-        return openObjectStore(address, storeSettings(config), {
-          environment: process.env,
-          metadataEndpoint: INSTANCE_METADATA,
-        });
+        const { openObjectStore, THIS_MACHINE } = await import('./node/open-object-store.ts');
+        return openObjectStore(address, storeSettings(config), THIS_MACHINE);
       },
       readKeySet,
       ...(remote === undefined ? {} : { createRemoteStorage: await remote.openRemoteStorage(config) }),

@@ -10,7 +10,7 @@ beforeEach(async () => {
 afterEach(() => server.stop());
 
 /** Nothing of the machine that the test runs on. */
-const surroundings = { environment: { HOME: '/nowhere' }, metadataEndpoint: undefined };
+const surroundings = { environment: { HOME: '/nowhere' } };
 
 async function firstRequest(...properties: string[]) {
   const lines = ['node.id=1', 'controller.quorum.voters=1@127.0.0.1:9192', 'log.dirs=/data', ...properties];

@@ -14,19 +14,16 @@ import { RestCatalog, type TableAccess } from './iceberg/rest-catalog.ts';
 import { signForAws } from './node/aws-signature.ts';
 import { NodeHttpClient } from './node/node-http-client.ts';
 import { nodeClock } from './node/node-time.ts';
-import { credentialsOf, type ObjectStoreSurroundings, openObjectStore, regionOf } from './node/open-object-store.ts';
+import { openObjectStore } from './node/open-object-store.ts';
 import { type CredentialsSource, renewedCredentials, toCredentials } from './node/s3/credentials.ts';
+import { type AwsSurroundings, findAwsAccess } from './node/s3/find-aws-access.ts';
 import type { HttpClient } from './std/http-client.ts';
 import { type ObjectStore, ObjectStoreError } from './std/object-store.ts';
 
 /** Of one request; some catalogs write and check files before they answer. */
 const REQUEST_TIMEOUT_MS = 20_000;
 
-export async function openCatalog(
-  config: BrokerConfig,
-  uri: string,
-  surroundings: ObjectStoreSurroundings,
-): Promise<Catalog> {
+export async function openCatalog(config: BrokerConfig, uri: string, surroundings: AwsSurroundings): Promise<Catalog> {
   const http = new NodeHttpClient();
   const settings = storeSettings(config);
   // Who has credentials for the files needs none from the catalog.
@@ -46,7 +43,7 @@ export async function openCatalog(
 
 async function authenticationOf(
   config: BrokerConfig,
-  { uri, http, surroundings }: { uri: string; http: HttpClient; surroundings: ObjectStoreSurroundings },
+  { uri, http, surroundings }: { uri: string; http: HttpClient; surroundings: AwsSurroundings },
 ): Promise<RestAuthentication> {
   const token = config['iceberg.catalog.token'];
   if (token !== undefined) return bearerToken(token.reveal());
@@ -65,20 +62,20 @@ async function authenticationOf(
     );
   }
   if (!config['iceberg.catalog.rest.sigv4-enabled']) return NO_AUTHENTICATION;
-  const region =
-    config['iceberg.catalog.rest.signing-region'] || regionOf(storeSettings(config), surroundings.environment);
+  const signingRegion = config['iceberg.catalog.rest.signing-region'];
+  const settings = { ...storeSettings(config), ...(signingRegion && { 's3.region': signingRegion }) };
+  const { region, credentials } = await findAwsAccess(settings, surroundings);
   if (!region) {
     throw new ObjectStoreError('refused', 'iceberg.catalog.rest.signing-region is missing: the region of the catalog');
   }
   const service = config['iceberg.catalog.rest.signing-name'];
-  const credentials = await credentialsOf(storeSettings(config), region, surroundings);
   return signedRequests((request) => signForAws(request, { credentials, region, service }));
 }
 
 async function openTableStore(
   location: string,
   access: TableAccess,
-  surroundings: ObjectStoreSurroundings,
+  surroundings: AwsSurroundings,
 ): Promise<ObjectStore> {
   const address = location.replace(/^s3[an]:/, 's3:').replace(/^file:\/*(?=\/)/, '');
   const credentials = access.settings['s3.session-token'] ? temporaryCredentials(access) : undefined;

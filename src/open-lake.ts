@@ -2,7 +2,7 @@
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { storeSettings } from './broker/config/store-settings.ts';
 import type { BrokerMachine } from './broker-instance.ts';
-import { INSTANCE_METADATA, openObjectStore } from './node/open-object-store.ts';
+import { openObjectStore, THIS_MACHINE } from './node/open-object-store.ts';
 import { openCatalog } from './open-catalog.ts';
 import { createTableEncoder } from './table-encoder.ts';
 import { createTopicExports, type TablePlace } from './topic-exports.ts';
@@ -14,9 +14,8 @@ export async function openLake(config: BrokerConfig): Promise<NonNullable<Broker
 }
 
 async function openPlace(config: BrokerConfig): Promise<TablePlace> {
-  const surroundings = { environment: process.env, metadataEndpoint: INSTANCE_METADATA };
   const uri = config['iceberg.catalog.uri'];
-  if (uri !== undefined) return { catalog: await openCatalog(config, uri, surroundings) };
-  const { store, prefix } = await openObjectStore(config['iceberg.warehouse']!, storeSettings(config), surroundings);
+  if (uri !== undefined) return { catalog: await openCatalog(config, uri, THIS_MACHINE) };
+  const { store, prefix } = await openObjectStore(config['iceberg.warehouse']!, storeSettings(config), THIS_MACHINE);
   return { warehouse: { store, folder: prefix.replace(/\/$/, '') } };
 }

@@ -2,13 +2,12 @@
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { storeSettings } from './broker/config/store-settings.ts';
 import type { BrokerMachine } from './broker-instance.ts';
-import { INSTANCE_METADATA, openObjectStore } from './node/open-object-store.ts';
+import { openObjectStore, THIS_MACHINE } from './node/open-object-store.ts';
 import { RemoteStorage } from './remote-storage.ts';
 
 export async function openRemoteStorage(
   config: BrokerConfig,
 ): Promise<NonNullable<BrokerMachine['createRemoteStorage']>> {
-  const surroundings = { environment: process.env, metadataEndpoint: INSTANCE_METADATA };
-  const place = await openObjectStore(config['remote.storage.url']!, storeSettings(config), surroundings);
+  const place = await openObjectStore(config['remote.storage.url']!, storeSettings(config), THIS_MACHINE);
   return (options) => new RemoteStorage(options, place);
 }

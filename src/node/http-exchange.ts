@@ -10,6 +10,7 @@ import { request as secure } from 'node:https';
 import { ObjectStoreError } from '../std/object-store.ts';
 import type { Deadline } from './deadline.ts';
 import { nodeTimers } from './node-time.ts';
+import { explained } from './untrusted-server-error.ts';
 
 export interface HttpOrigin {
   readonly protocol: 'http:' | 'https:';
@@ -26,6 +27,7 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: readonly Uint8Array[];
   readonly agent?: Agent;
+  readonly isProxied?: boolean;
   /** Ends when no byte moved for so long. */
   readonly idleMs: number;
   readonly deadline: Deadline;
@@ -49,11 +51,13 @@ export function exchange(request: HttpRequest): Promise<HttpAnswer> {
   const { origin, method, path, agent, deadline, idleMs, body = [] } = request;
   const { protocol, hostname, port } = origin;
   const length = body.reduce((sum, piece) => sum + piece.length, 0);
-  const asks = length >= ASK_BYTES_MIN;
+  // Not every proxy passes the question on, and the agent that forwards plain requests garbles it.
+  const asks = length >= ASK_BYTES_MIN && request.isProxied !== true;
   const headers: Record<string, string> = { ...request.headers };
   if (length > 0 || method === 'PUT' || method === 'POST') headers['content-length'] = `${length}`;
   if (asks) headers.expect = '100-continue';
-  return new Promise((resolve, reject) => {
+  let giveUp = (): void => undefined;
+  return new Promise<HttpAnswer>((resolve, reject) => {
     const outgoing = (protocol === 'https:' ? secure : plain)({
       protocol,
       hostname,
@@ -65,8 +69,12 @@ export function exchange(request: HttpRequest): Promise<HttpAnswer> {
       timeout: idleMs,
       signal: deadline.signal,
     });
+    // Node tells a request of the abort only once it has a socket, which a frozen proxy never gives it.
+    giveUp = () => outgoing.socket === null && reject(new Error('no answer in time'));
+    deadline.signal.addEventListener('abort', giveUp);
+    if (deadline.isOver) giveUp();
     outgoing.on('timeout', () => outgoing.destroy(new Error(`nothing moved for ${idleMs} ms`)));
-    outgoing.on('error', (error) => reject(deadline.isOver ? new Error('no answer in time') : error));
+    outgoing.on('error', (error) => reject(deadline.isOver ? new Error('no answer in time') : explained(error)));
     outgoing.on('response', (incoming) => {
       collect(incoming, request)
         .then(
@@ -78,7 +86,7 @@ export function exchange(request: HttpRequest): Promise<HttpAnswer> {
     });
     if (asks) sendWhenAsked(outgoing, body);
     else send(outgoing, body);
-  });
+  }).finally(() => deadline.signal.removeEventListener('abort', giveUp));
 }
 
 function sendWhenAsked(outgoing: ClientRequest, body: readonly Uint8Array[]): void {

@@ -1,28 +1,34 @@
 /** {@link HttpClient} on Node: connections are kept and shared, answers have a largest size. */
-import { Agent as PlainAgent } from 'node:http';
-import { Agent as SecureAgent } from 'node:https';
+import type { SecureContext } from 'node:tls';
 import type { HttpClient, HttpClientReply, HttpClientRequest } from '../std/http-client.ts';
 import { Deadline } from './deadline.ts';
 import { exchange, originOf } from './http-exchange.ts';
+import { HttpRoutes } from './http-routes.ts';
 
-const CONNECTION = { keepAlive: true, maxSockets: 16 };
+const CONNECTIONS_MAX = 16;
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 
 export class NodeHttpClient implements HttpClient {
-  readonly #plain = new PlainAgent(CONNECTION);
-  readonly #secure = new SecureAgent(CONNECTION);
+  readonly #routes: HttpRoutes;
+
+  /** `secureContext`: the CAs to trust, in the place of Node's. */
+  constructor({ secureContext }: { readonly secureContext?: SecureContext | undefined } = {}) {
+    this.#routes = new HttpRoutes({ connectionsMax: CONNECTIONS_MAX, secureContext });
+  }
 
   async send({ method, url, headers, body, timeoutMs }: HttpClientRequest): Promise<HttpClientReply> {
     const address = new URL(url);
+    const origin = originOf(address);
+    const route = await this.#routes.to(origin);
     const deadline = new Deadline(timeoutMs, { isFixed: true });
     try {
       const answer = await exchange({
-        origin: originOf(address),
+        origin,
         method,
         path: address.pathname + address.search,
         headers,
         body: body === undefined ? [] : [body],
-        agent: address.protocol === 'https:' ? this.#secure : this.#plain,
+        ...route,
         idleMs: timeoutMs,
         deadline,
         answerBytesMax: REPLY_BYTES_MAX,
@@ -36,7 +42,6 @@ export class NodeHttpClient implements HttpClient {
 
   /** Ends connections that wait for further requests. */
   close(): void {
-    this.#plain.destroy();
-    this.#secure.destroy();
+    this.#routes.close();
   }
 }

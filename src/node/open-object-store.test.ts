@@ -16,7 +16,7 @@ function newFolder(): string {
 }
 
 /** Nothing of the machine that the test runs on. */
-const surroundings = { environment: { HOME: '/nowhere' }, metadataEndpoint: undefined };
+const surroundings = { environment: { HOME: '/nowhere' } };
 const keys = { 's3.access-key-id': FAKE_KEYS.accessKeyId, 's3.secret-access-key': FAKE_KEYS.secretAccessKey };
 
 describe('openObjectStore', () => {

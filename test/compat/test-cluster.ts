@@ -158,8 +158,7 @@ export class TestCluster {
       {
         ...environment,
         ...(hasLake(config) ? { createExports: await openLake(config) } : {}),
-        openStore: (address) =>
-          openObjectStore(address, storeSettings(config), { environment: {}, metadataEndpoint: undefined }),
+        openStore: (address) => openObjectStore(address, storeSettings(config), { environment: {} }),
         ...(config['remote.storage.url'] === undefined ? {} : { createRemoteStorage: await openRemoteStorage(config) }),
         readKeySet,
         network: new NodeNetwork(log),

@@ -1,6 +1,7 @@
 /** A bucket on a loopback port: as much of S3 as the client needs, strict about checksums, with faults that a test chooses. */
 import { createHash, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { crc32c } from '../../src/std/crc32c.ts';
 
@@ -57,13 +58,13 @@ export class FakeS3 {
 
   private constructor(server: Server) {
     this.#server = server;
-    this.endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    this.endpoint = `${server instanceof SecureServer ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
     server.on('connection', () => this.connections++);
     server.on('request', (request, response) => void this.#serve(request, response));
   }
 
-  static async start(): Promise<FakeS3> {
-    const server = createServer();
+  static async start(tls?: { readonly cert: string; readonly key: string }): Promise<FakeS3> {
+    const server = tls === undefined ? createServer() : createSecureServer(tls);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return new FakeS3(server);
   }
@@ -146,7 +147,9 @@ export class FakeS3 {
       return failure(403, 'InvalidAccessKeyId');
     }
     if (this.forbidsDeletes && method === 'DELETE' && !query.has('uploadId')) return failure(403, 'AccessDenied');
-    const hash = createHash('sha256').update(body).digest('hex');
+    const hash = this.endpoint.startsWith('https:')
+      ? 'UNSIGNED-PAYLOAD'
+      : createHash('sha256').update(body).digest('hex');
     if (headers['x-amz-content-sha256'] !== hash) return failure(400, 'XAmzContentSHA256Mismatch');
     if (this.refusesChecksums && Object.keys(headers).some((name) => name.startsWith('x-amz-checksum'))) {
       return failure(501, 'NotImplemented');

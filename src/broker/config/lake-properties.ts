@@ -82,7 +82,8 @@ export const LAKE_PROPERTIES = {
   }),
   's3.endpoint': text({
     allowed: 'http(s)://host:port',
-    documentation: 'Server of the bucket; that of AWS in the region, if not set.',
+    documentation:
+      'Server of the bucket. If not set: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, that of the profile, or that of AWS in the region.',
     parse: (value) => {
       if (/^https?:\/\/[^/\s]+\/?$/.test(value.trim())) return value.trim().replace(/\/$/, '');
       throw new RefusedConfigError('It is not the address of a server');
@@ -90,7 +91,7 @@ export const LAKE_PROPERTIES = {
   }),
   's3.region': text({
     allowed: 'a region',
-    documentation: 'Region of the bucket. If not set: AWS_REGION of the environment; needed without s3.endpoint.',
+    documentation: 'Region of the bucket. If not set: AWS_REGION, or that of the profile; needed without s3.endpoint.',
     parse: (value) => value.trim(),
   }),
   's3.path-style-access': text({
@@ -104,13 +105,13 @@ export const LAKE_PROPERTIES = {
   's3.access-key-id': text({
     allowed: 'an access key',
     documentation:
-      'Credentials for the bucket. If not set: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the environment, the profile, a web identity, or those of the machine.',
+      'Credentials for the bucket. If not set: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the environment, a web identity, the profile, or the role of the machine.',
     parse: (value) => value.trim(),
   }),
   's3.secret-access-key': secret('Belongs to s3.access-key-id. Never shown.'),
   's3.session-token': secret('Of temporary credentials. Never shown.'),
   's3.profile': text({
-    allowed: 'a name in ~/.aws/credentials',
+    allowed: 'a name in ~/.aws/config or ~/.aws/credentials',
     documentation: 'Profile whose credentials are used.',
     parse: (value) => value.trim(),
   }),

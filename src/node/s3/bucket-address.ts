@@ -20,7 +20,7 @@ export interface BucketAddress {
 }
 
 /** What the addresses of services in a region end with. */
-export function awsDomain(region: string): string {
+function awsDomain(region: string): string {
   return `${region}.${region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'}`;
 }
 
@@ -31,7 +31,10 @@ export function bucketAddress({ bucket, region, endpoint, pathStyle }: BucketLoc
   if (!/^[A-Za-z0-9-]+$/.test(region)) {
     throw new ObjectStoreError('refused', `s3.region is not the name of a region: ${JSON.stringify(region)}`);
   }
-  const { origin, host, path } = parseEndpoint(endpoint ?? `https://s3.${awsDomain(region)}`, 's3.endpoint');
+  const { origin, host, path } = parseEndpoint(
+    endpoint ?? `https://s3.${awsDomain(region)}`,
+    'AWS_ENDPOINT_URL or s3.endpoint',
+  );
   // Amazon's certificate covers one more name before its own, and a bucket's dots would make several.
   if (pathStyle ?? (endpoint !== undefined || bucket.includes('.'))) return { origin, host, path: `${path}/${bucket}` };
   return { origin: { ...origin, hostname: `${bucket}.${origin.hostname}` }, host: `${bucket}.${host}`, path };

@@ -7,8 +7,9 @@
  */
 import { validateHeaderValue } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { HttpAnswer, HttpOrigin, HttpRequest } from '../http-exchange.ts';
+import { explained } from '../untrusted-server-error.ts';
 
 export type RangeRequest = Pick<HttpRequest, 'path' | 'headers' | 'idleMs' | 'deadline'>;
 
@@ -33,7 +34,7 @@ export class RangeConnection {
   #reading: Reading | undefined;
   #turnBytes = 0;
 
-  constructor({ protocol, hostname: host, port }: HttpOrigin) {
+  constructor({ protocol, hostname: host, port }: HttpOrigin, secureContext?: SecureContext) {
     const buffer = Buffer.allocUnsafeSlow(TURN_BYTES);
     const callback = (length: number): boolean => {
       this.#take(buffer.subarray(0, length));
@@ -42,11 +43,13 @@ export class RangeConnection {
     };
     const isTls = protocol === 'https:';
     const options = { host, port: port ?? (isTls ? 443 : 80), onread: { buffer, callback } };
-    const socket = isTls ? connectTls({ ...options, ...(isIP(host) === 0 && { servername: host }) }) : connect(options);
+    const socket = isTls
+      ? connectTls({ ...options, secureContext, ...(isIP(host) === 0 && { servername: host }) })
+      : connect(options);
     // While a request is under way, its deadline keeps the process alive.
     this.#socket = socket.setNoDelay().unref();
     socket.on('timeout', () => socket.destroy(new Error(`nothing moved for ${socket.timeout} ms`)));
-    socket.on('error', (error) => this.#reading?.reject(error));
+    socket.on('error', (error) => this.#reading?.reject(explained(error)));
     socket.on('close', () => this.#reading?.reject(new Error('the connection was closed')));
   }
 

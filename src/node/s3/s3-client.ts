@@ -2,13 +2,14 @@
  * Owns requests to one bucket: their address, signature, attempts and end. What it gives back is settled; an
  * {@link S3Error} says what went wrong last, without any secret.
  */
-import { Agent as PlainAgent } from 'node:http';
-import { Agent as SecureAgent } from 'node:https';
+import type { SecureContext } from 'node:tls';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
 import type { Deadline } from '../deadline.ts';
 import { exchange, type HttpAnswer, type HttpRequest } from '../http-exchange.ts';
+import { HttpRoutes } from '../http-routes.ts';
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock } from '../node-time.ts';
+import { UntrustedServerError } from '../untrusted-server-error.ts';
 import { type BucketAddress, type BucketLocation, bucketAddress } from './bucket-address.ts';
 import { type Credentials, type CredentialsSource, withoutSecrets } from './credentials.ts';
 import { RangeConnection } from './range-connection.ts';
@@ -18,6 +19,8 @@ import { textOf } from './xml.ts';
 
 export interface S3Settings extends BucketLocation {
   readonly credentials: CredentialsSource;
+  /** The CAs to trust; undefined: Node's. */
+  readonly secureContext?: SecureContext | undefined;
   readonly limits?: Partial<S3Limits> | undefined;
 }
 
@@ -108,7 +111,7 @@ export class S3Client {
   readonly limits: S3Limits;
   readonly #settings: S3Settings;
   readonly #address: BucketAddress;
-  readonly #agent: PlainAgent;
+  readonly #routes: HttpRoutes;
   #unusedConnections: RangeConnection[] = [];
   /** What the store's clock is ahead of ours. It refuses signatures that are a quarter of an hour off. */
   #aheadMs = 0;
@@ -117,8 +120,8 @@ export class S3Client {
     this.#settings = settings;
     this.#address = bucketAddress(settings);
     this.limits = { ...DEFAULT_LIMITS, ...settings.limits };
-    const options = { keepAlive: true, maxSockets: this.limits.connectionsMax };
-    this.#agent = this.#address.origin.protocol === 'https:' ? new SecureAgent(options) : new PlainAgent(options);
+    const { secureContext } = settings;
+    this.#routes = new HttpRoutes({ connectionsMax: this.limits.connectionsMax, secureContext });
   }
 
   async send(request: S3Request, deadline: Deadline): Promise<S3Answer> {
@@ -161,6 +164,7 @@ export class S3Client {
       call.credentials,
       { region: this.#settings.region, service: 's3', timeMs: nodeClock.wallMs() + this.#aheadMs },
     );
+    const route = await this.#routes.to(address.origin);
     try {
       const answer = await this.#exchange(
         {
@@ -169,16 +173,20 @@ export class S3Client {
           path: query === '' ? path : `${path}?${query}`,
           headers,
           body: body?.pieces ?? [],
-          agent: this.#agent,
+          ...route,
           idleMs: this.limits.idleMs,
           deadline: call.deadline,
           answerBytesMax: READ_BYTES_MAX,
         },
-        call.attempt === 1 ? request.memory : undefined,
+        call.attempt === 1 && !route.isProxied ? request.memory : undefined,
       );
       return method === 'POST' && answer.status === 200 ? outcomeOfPost(request, answer) : answer;
     } catch (error) {
       if (error instanceof ObjectStoreError) throw error;
+      // After an earlier attempt the request may have taken place, which `refused` would deny.
+      if (error instanceof UntrustedServerError && call.attempt === 1) {
+        throw new ObjectStoreError('refused', `${address.host}: ${error.message}`);
+      }
       return { status: 0, code: '', message: error instanceof Error ? error.message : String(error) };
     }
   }
@@ -186,7 +194,8 @@ export class S3Client {
   async #exchange(request: HttpRequest, memory: Uint8Array | undefined): Promise<HttpAnswer> {
     if (memory === undefined || request.headers.range === undefined) return exchange(request);
     this.#unusedConnections = this.#unusedConnections.filter(({ isOpen }) => isOpen);
-    const connection = this.#unusedConnections.pop() ?? new RangeConnection(request.origin);
+    const connection =
+      this.#unusedConnections.pop() ?? new RangeConnection(request.origin, this.#settings.secureContext);
     const answer = await connection.get(request, memory);
     this.#unusedConnections.push(connection);
     return answer ?? exchange(request);

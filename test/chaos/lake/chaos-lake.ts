@@ -36,7 +36,7 @@ export const EXPORTED = { 'iceberg.enable': 'true', 'iceberg.commit.interval.ms'
 const WATERMARK = { prefix: WATERMARK_PREFIX, tag: 'flotilla' };
 const LOOK_MS = 500;
 /** Whom we may ask for credentials besides the properties: nobody. */
-const SURROUNDINGS = { environment: {}, metadataEndpoint: undefined };
+const SURROUNDINGS = { environment: {} };
 
 export class ChaosLake {
   /** For the brokers. */
