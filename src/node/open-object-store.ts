@@ -1,11 +1,12 @@
 /** Finds the store that an address means, as Iceberg's users write addresses and settings. */
 import { type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
 import { FolderObjectStore } from './folder-object-store.ts';
+import { type EncryptionSettings, encryptionHeaders } from './s3/encryption-headers.ts';
 import { type AwsSettings, type AwsSurroundings, findAwsAccess } from './s3/find-aws-access.ts';
 import { S3ObjectStore } from './s3/s3-object-store.ts';
 
 /** Those of Iceberg's file access that we know; others, which a catalog may send along, mean nothing here. */
-export interface ObjectStoreSettings extends AwsSettings {
+export interface ObjectStoreSettings extends AwsSettings, EncryptionSettings {
   /** `true`, which is the default with an endpoint: the bucket is in the path. `false`: before the host's name. */
   readonly 's3.path-style-access'?: string | undefined;
 }
@@ -37,7 +38,8 @@ export async function openObjectStore(
     throw new ObjectStoreError('refused', 's3.region is missing: the region of the bucket, for example eu-central-1');
   }
   const pathStyle = toBoolean(settings['s3.path-style-access'], 's3.path-style-access');
-  const store = new S3ObjectStore({ ...access, bucket, region: region || 'us-east-1', pathStyle });
+  const encryption = encryptionHeaders(settings);
+  const store = new S3ObjectStore({ ...access, bucket, region: region || 'us-east-1', pathStyle, encryption });
   return { store, prefix: prefix === '' ? '' : `${prefix}/` };
 }
 

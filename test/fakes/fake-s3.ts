@@ -41,6 +41,8 @@ interface Reply {
 export const FAKE_BUCKET = 'lake';
 export const FAKE_KEYS = { accessKeyId: 'TESTKEY', secretAccessKey: 'test-secret-of-the-fake' };
 const KEYS_PER_PAGE = 1000;
+const SSE = 'x-amz-server-side-encryption';
+const CUSTOMER_KEY = `${SSE}-customer-key-md5`;
 
 export class FakeS3 {
   readonly endpoint: string;
@@ -53,6 +55,8 @@ export class FakeS3 {
   ignoresConditions = false;
   /** A policy without s3:DeleteObject. */
   forbidsDeletes = false;
+  /** A policy that denies new objects without these headers. */
+  demandedEncryption: Record<string, string> = {};
   connections = 0;
   readonly #server: Server;
 
@@ -109,8 +113,13 @@ export class FakeS3 {
     const refusal = this.#check(request, body);
     if (refusal !== undefined) return refusal;
     if (key === '') return this.#list(query);
-    if (method === 'GET' || method === 'HEAD') return this.#read(key, headers.range);
     const uploadId = query.get('uploadId');
+    const isRead = method === 'GET' || method === 'HEAD';
+    const accessed = isRead ? this.objects.get(key) : this.uploads.get(uploadId ?? '');
+    if (accessed && method !== 'DELETE' && accessed.metadata[CUSTOMER_KEY] !== headers[CUSTOMER_KEY]) {
+      return failure(400, 'InvalidRequest');
+    }
+    if (isRead) return this.#read(key, headers.range);
     if (method === 'DELETE') {
       if (uploadId === null) this.objects.delete(key);
       else if (!this.uploads.delete(uploadId)) return failure(404, 'NoSuchUpload');
@@ -147,6 +156,10 @@ export class FakeS3 {
       return failure(403, 'InvalidAccessKeyId');
     }
     if (this.forbidsDeletes && method === 'DELETE' && !query.has('uploadId')) return failure(403, 'AccessDenied');
+    const isCreating = (method === 'PUT' || method === 'POST') && !query.has('uploadId');
+    if (!isCreating && headers[SSE] !== undefined) return failure(400, 'InvalidArgument');
+    const lacksEncryption = Object.entries(this.demandedEncryption).some(([name, value]) => headers[name] !== value);
+    if (isCreating && lacksEncryption) return failure(403, 'AccessDenied');
     const hash = this.endpoint.startsWith('https:')
       ? 'UNSIGNED-PAYLOAD'
       : createHash('sha256').update(body).digest('hex');
@@ -221,7 +234,9 @@ function failure(status: number, code: string): Reply {
 
 function metadataOf(headers: IncomingMessage['headers']): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(headers).filter((entry): entry is [string, string] => entry[0].startsWith('x-amz-meta-')),
+    Object.entries(headers).filter(
+      (entry): entry is [string, string] => entry[0].startsWith('x-amz-meta-') || entry[0] === CUSTOMER_KEY,
+    ),
   );
 }
 

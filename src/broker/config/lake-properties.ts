@@ -115,6 +115,17 @@ export const LAKE_PROPERTIES = {
     documentation: 'Profile whose credentials are used.',
     parse: (value) => value.trim(),
   }),
+  's3.sse.type': text({
+    allowed: 'none, s3, kms, dsse-kms or custom',
+    documentation: "Server-side encryption that uploads ask for. If not set, the bucket's default applies.",
+    parse: (value) => {
+      if (/^(none|s3|kms|dsse-kms|custom)$/i.test(value.trim())) return value.trim().toLowerCase();
+      throw new RefusedConfigError('There is no such value');
+    },
+  }),
+  's3.sse.key': secret(
+    'With s3.sse.type=kms or dsse-kms, the id or ARN of the key; with custom, 32 bytes in base64. Never shown.',
+  ),
 };
 
 type LakeProperties = ParsedConfig<typeof LAKE_PROPERTIES>;

@@ -12,6 +12,7 @@ import { nodeClock } from '../node-time.ts';
 import { UntrustedServerError } from '../untrusted-server-error.ts';
 import { type BucketAddress, type BucketLocation, bucketAddress } from './bucket-address.ts';
 import { type Credentials, type CredentialsSource, withoutSecrets } from './credentials.ts';
+import type { EncryptionHeaders } from './encryption-headers.ts';
 import { RangeConnection } from './range-connection.ts';
 import { encodePath, encodeQuery, signRequest } from './sign-request.ts';
 import type { UploadBody } from './upload-body.ts';
@@ -21,6 +22,7 @@ export interface S3Settings extends BucketLocation {
   readonly credentials: CredentialsSource;
   /** The CAs to trust; undefined: Node's. */
   readonly secureContext?: SecureContext | undefined;
+  readonly encryption?: EncryptionHeaders | undefined;
   readonly limits?: Partial<S3Limits> | undefined;
 }
 
@@ -159,8 +161,9 @@ export class S3Client {
     const address = this.#address;
     const path = address.path + (key === undefined ? '' : `/${encodePath(key)}`) || '/';
     const query = encodeQuery(request.query ?? {});
+    const unsigned = { ...request.headers, ...this.#encryptionOf(request), host: address.host };
     const headers = signRequest(
-      { method, path, query, headers: { ...request.headers, host: address.host }, payloadHash: call.payloadHash },
+      { method, path, query, headers: unsigned, payloadHash: call.payloadHash },
       call.credentials,
       { region: this.#settings.region, service: 's3', timeMs: nodeClock.wallMs() + this.#aheadMs },
     );
@@ -189,6 +192,13 @@ export class S3Client {
       }
       return { status: 0, code: '', message: error instanceof Error ? error.message : String(error) };
     }
+  }
+
+  #encryptionOf({ method, key, query }: S3Request): Readonly<Record<string, string>> {
+    const { encryption } = this.#settings;
+    if (encryption === undefined || key === undefined || method === 'DELETE') return {};
+    const isCreating = (method === 'PUT' || method === 'POST') && query?.uploadId === undefined;
+    return { ...(isCreating && encryption.creating), ...encryption.accessing };
   }
 
   async #exchange(request: HttpRequest, memory: Uint8Array | undefined): Promise<HttpAnswer> {
@@ -237,6 +247,7 @@ export class S3Client {
     const text = withoutSecrets(`${what}: ${details}${attempts}`, [
       credentials.secretAccessKey,
       credentials.sessionToken,
+      ...Object.values(this.#settings.encryption?.accessing ?? {}),
     ]);
     const isDenied = status === 401 || status === 403 || STALE_CREDENTIALS.includes(code);
     const kind = isDenied ? 'denied' : isTransient ? 'unavailable' : 'refused';
