@@ -8,7 +8,7 @@ import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { BrokerConfigError, parseBrokerConfig } from './broker/config/broker-config.ts';
 import { hasLake } from './broker/config/lake-properties.ts';
-import { storeSettings } from './broker/config/store-settings.ts';
+import { remoteStoreSettings } from './broker/config/store-settings.ts';
 import { type DescriptorShares, shareDescriptors } from './broker/descriptor-shares.ts';
 import { BrokerInstance, StoreError } from './broker-instance.ts';
 import { checkKeys } from './check-keys.ts';
@@ -138,7 +138,7 @@ async function run(path: string): Promise<void> {
       async openStore(address) {
         // Loaded by nobody who restores nothing.
         const { openObjectStore, THIS_MACHINE } = await import('./node/open-object-store.ts');
-        return openObjectStore(address, storeSettings(config), THIS_MACHINE);
+        return openObjectStore(address, remoteStoreSettings(config), THIS_MACHINE);
       },
       readKeySet,
       ...(remote === undefined ? {} : { createRemoteStorage: await remote.openRemoteStorage(config) }),

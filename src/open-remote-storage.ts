@@ -1,6 +1,6 @@
 /** The place of `remote.storage.url` on a real machine: loaded only by brokers whose properties name one. */
 import type { BrokerConfig } from './broker/config/broker-config.ts';
-import { storeSettings } from './broker/config/store-settings.ts';
+import { remoteStoreSettings } from './broker/config/store-settings.ts';
 import type { BrokerMachine } from './broker-instance.ts';
 import { openObjectStore, THIS_MACHINE } from './node/open-object-store.ts';
 import { RemoteStorage } from './remote-storage.ts';
@@ -8,6 +8,6 @@ import { RemoteStorage } from './remote-storage.ts';
 export async function openRemoteStorage(
   config: BrokerConfig,
 ): Promise<NonNullable<BrokerMachine['createRemoteStorage']>> {
-  const place = await openObjectStore(config['remote.storage.url']!, storeSettings(config), THIS_MACHINE);
+  const place = await openObjectStore(config['remote.storage.url']!, remoteStoreSettings(config), THIS_MACHINE);
   return (options) => new RemoteStorage(options, place);
 }

@@ -190,11 +190,19 @@ describe('RestCatalog with settings of its own', () => {
       url.includes('/v1/config')
         ? { status: 200, body: { defaults: { a: '1', b: '1' }, overrides: { c: '3', prefix: 'the lake' } } }
         : undefined;
-    server.extras = { config: { 's3.access-key-id': 'theirs' } };
+    const ofTable = { 'client.region': 'us-west-2', 's3.sse.type': 's3' };
+    server.extras = { config: { 's3.access-key-id': 'theirs', ...ofTable } };
     let access: TableAccess | undefined;
     const catalog = new RestCatalog({
       ...{ uri: server.uri, warehouse: undefined, http, authentication: NO_AUTHENTICATION, timeoutMs: 5000 },
-      settings: { b: '2', c: '2', 's3.access-key-id': 'ours', 's3.session-token': 'ours' },
+      settings: {
+        b: '2',
+        c: '2',
+        's3.access-key-id': 'ours',
+        's3.session-token': 'ours',
+        's3.region': 'ours',
+        's3.sse.key': 'ours',
+      },
       storeOf: (_, given) => {
         access = given;
         return store;
@@ -203,9 +211,9 @@ describe('RestCatalog with settings of its own', () => {
     });
     const table = { schema: { type: 'struct', fields: [] }, partitionFields: [], properties: {}, location: undefined };
     await catalog.create({ namespace: ['kafka'], name: 'events' }, table as NewTable);
-    const settings = { a: '1', b: '2', c: '3', prefix: 'the lake', 's3.access-key-id': 'theirs' };
+    const settings = { a: '1', b: '2', c: '3', prefix: 'the lake', 's3.access-key-id': 'theirs', ...ofTable };
     expect(access!.settings).toEqual(settings);
-    server.extras = { config: { 's3.access-key-id': 'newer' } };
+    server.extras = { config: { 's3.access-key-id': 'newer', ...ofTable } };
     expect(await access!.renew()).toEqual({ ...settings, 's3.access-key-id': 'newer' });
   });
 });

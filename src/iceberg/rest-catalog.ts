@@ -11,6 +11,7 @@ import {
 } from './catalog.ts';
 import { compareLongs } from './exact-json.ts';
 import { TableError } from './export-table.ts';
+import { mergeSettings } from './merge-settings.ts';
 import {
   errorOf,
   isUncertain,
@@ -165,10 +166,7 @@ export class RestCatalog implements Catalog {
       .filter(({ prefix }) => metadata.location.startsWith(prefix))
       .sort((a, b) => b.prefix.length - a.prefix.length);
     const general = await this.#client.settings(this.#options.settings ?? {});
-    const ofTable = { ...config, ...credentials?.config };
-    // A token belongs to one key.
-    const { 's3.session-token': _, ...withoutToken } = general;
-    return { ...(ofTable['s3.access-key-id'] === undefined ? general : withoutToken), ...ofTable };
+    return mergeSettings(general, { ...config, ...credentials?.config });
   }
 }
 

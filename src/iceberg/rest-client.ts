@@ -2,6 +2,7 @@
 import type { HttpClient, HttpClientReply, HttpClientRequest } from '../std/http-client.ts';
 import { parseJson, stringifyJson } from './exact-json.ts';
 import { TableError } from './export-table.ts';
+import { mergeSettings } from './merge-settings.ts';
 import type { RestAuthentication } from './rest-authentication.ts';
 
 export interface RestClientOptions {
@@ -60,7 +61,7 @@ export class RestClient {
   /** What holds for a client with these settings. */
   async settings(own: Settings): Promise<Settings> {
     const { defaults, overrides } = await this.#getConfig();
-    return { ...defaults, ...own, ...overrides };
+    return mergeSettings(defaults, own, overrides);
   }
 
   #getConfig(): Promise<Config> {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
 import { hasLake } from '../../src/broker/config/lake-properties.ts';
-import { storeSettings } from '../../src/broker/config/store-settings.ts';
+import { remoteStoreSettings } from '../../src/broker/config/store-settings.ts';
 import { BrokerInstance } from '../../src/broker-instance.ts';
 import { openNodeEnvironment } from '../../src/node/node-environment.ts';
 import { NodeHttpServer } from '../../src/node/node-http.ts';
@@ -158,7 +158,7 @@ export class TestCluster {
       {
         ...environment,
         ...(hasLake(config) ? { createExports: await openLake(config) } : {}),
-        openStore: (address) => openObjectStore(address, storeSettings(config), { environment: {} }),
+        openStore: (address) => openObjectStore(address, remoteStoreSettings(config), { environment: {} }),
         ...(config['remote.storage.url'] === undefined ? {} : { createRemoteStorage: await openRemoteStorage(config) }),
         readKeySet,
         network: new NodeNetwork(log),

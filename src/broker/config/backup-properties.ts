@@ -8,7 +8,7 @@ export const BACKUP_PROPERTIES = {
   'remote.storage.url': text({
     allowed: 's3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER that all brokers share',
     documentation:
-      'Where the cluster backs itself up: all records, settings and group offsets. The same at all brokers. Credentials and server of a bucket: s3.*.',
+      'Where the cluster backs itself up: all records, settings and group offsets. The same at all brokers. Credentials and server of a bucket: remote.storage.s3.*, or else s3.*.',
     parse: (value) => {
       const trimmed = value.trim().replace(/\/+$/, '');
       if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(\/.*)?$/.test(trimmed) || /^file:\/\/\/./.test(trimmed)) return trimmed;

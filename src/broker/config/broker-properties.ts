@@ -17,6 +17,7 @@ import { PLACEMENT_PROPERTIES } from './placement-properties.ts';
 import { QUOTA_PROPERTIES } from './quota-properties.ts';
 import { RAFT_TLS_PROPERTIES } from './raft-tls-properties.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
+import { S3_PROPERTIES } from './s3-properties.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
 import { SSL_PROPERTIES } from './ssl-properties.ts';
 import { TIER_PROPERTIES } from './tier-properties.ts';
@@ -430,6 +431,7 @@ export const BROKER_PROPERTIES = {
   ...GATEWAY_PROPERTIES,
   ...TIER_PROPERTIES,
   ...LAKE_PROPERTIES,
+  ...S3_PROPERTIES,
   ...AUTHORIZER_PROPERTIES,
   ...QUOTA_PROPERTIES,
 

@@ -80,52 +80,6 @@ export const LAKE_PROPERTIES = {
     documentation:
       'Bytes of this broker that retention would delete and that wait until they are exported. Beyond it, or when the disk is full, they are deleted and missing in the table, which says so.',
   }),
-  's3.endpoint': text({
-    allowed: 'http(s)://host:port',
-    documentation:
-      'Server of the bucket. If not set: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, that of the profile, or that of AWS in the region.',
-    parse: (value) => {
-      if (/^https?:\/\/[^/\s]+\/?$/.test(value.trim())) return value.trim().replace(/\/$/, '');
-      throw new RefusedConfigError('It is not the address of a server');
-    },
-  }),
-  's3.region': text({
-    allowed: 'a region',
-    documentation: 'Region of the bucket. If not set: AWS_REGION, or that of the profile; needed without s3.endpoint.',
-    parse: (value) => value.trim(),
-  }),
-  's3.path-style-access': text({
-    allowed: 'true or false',
-    documentation: 'Whether the bucket is in the path and not in the host name; if not set, it is with s3.endpoint.',
-    parse: (value) => {
-      if (value.trim() === 'true' || value.trim() === 'false') return value.trim();
-      throw new RefusedConfigError('There is no such value');
-    },
-  }),
-  's3.access-key-id': text({
-    allowed: 'an access key',
-    documentation:
-      'Credentials for the bucket. If not set: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the environment, a web identity, the profile, or the role of the machine.',
-    parse: (value) => value.trim(),
-  }),
-  's3.secret-access-key': secret('Belongs to s3.access-key-id. Never shown.'),
-  's3.session-token': secret('Of temporary credentials. Never shown.'),
-  's3.profile': text({
-    allowed: 'a name in ~/.aws/config or ~/.aws/credentials',
-    documentation: 'Profile whose credentials are used.',
-    parse: (value) => value.trim(),
-  }),
-  's3.sse.type': text({
-    allowed: 'none, s3, kms, dsse-kms or custom',
-    documentation: "Server-side encryption that uploads ask for. If not set, the bucket's default applies.",
-    parse: (value) => {
-      if (/^(none|s3|kms|dsse-kms|custom)$/i.test(value.trim())) return value.trim().toLowerCase();
-      throw new RefusedConfigError('There is no such value');
-    },
-  }),
-  's3.sse.key': secret(
-    'With s3.sse.type=kms or dsse-kms, the id or ARN of the key; with custom, 32 bytes in base64. Never shown.',
-  ),
 };
 
 type LakeProperties = ParsedConfig<typeof LAKE_PROPERTIES>;

@@ -1,0 +1,66 @@
+/** How to reach buckets. Names are those of Iceberg's own clients. */
+import { secret, text } from './config-definition.ts';
+import { RefusedConfigError } from './refused-config-error.ts';
+
+const SHARED = {
+  's3.endpoint': text({
+    allowed: 'http(s)://host:port',
+    documentation:
+      'Server of the bucket. If not set: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, that of the profile, or that of AWS in the region.',
+    parse: (value) => {
+      if (/^https?:\/\/[^/\s]+\/?$/.test(value.trim())) return value.trim().replace(/\/$/, '');
+      throw new RefusedConfigError('It is not the address of a server');
+    },
+  }),
+  's3.region': text({
+    allowed: 'a region',
+    documentation: 'Region of the bucket. If not set: AWS_REGION, or that of the profile; needed without s3.endpoint.',
+    parse: (value) => value.trim(),
+  }),
+  's3.path-style-access': text({
+    allowed: 'true or false',
+    documentation: 'Whether the bucket is in the path and not in the host name; if not set, it is with s3.endpoint.',
+    parse: (value) => {
+      if (value.trim() === 'true' || value.trim() === 'false') return value.trim();
+      throw new RefusedConfigError('There is no such value');
+    },
+  }),
+  's3.access-key-id': text({
+    allowed: 'an access key',
+    documentation:
+      'Credentials for the bucket. If not set: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the environment, a web identity, the profile, or the role of the machine.',
+    parse: (value) => value.trim(),
+  }),
+  's3.secret-access-key': secret('Belongs to s3.access-key-id. Never shown.'),
+  's3.session-token': secret('Of temporary credentials. Never shown.'),
+  's3.profile': text({
+    allowed: 'a name in ~/.aws/config or ~/.aws/credentials',
+    documentation: 'Profile whose credentials are used.',
+    parse: (value) => value.trim(),
+  }),
+  's3.sse.type': text({
+    allowed: 'none, s3, kms, dsse-kms or custom',
+    documentation: "Server-side encryption that uploads ask for. If not set, the bucket's default applies.",
+    parse: (value) => {
+      if (/^(none|s3|kms|dsse-kms|custom)$/i.test(value.trim())) return value.trim().toLowerCase();
+      throw new RefusedConfigError('There is no such value');
+    },
+  }),
+  's3.sse.key': secret(
+    'With s3.sse.type=kms or dsse-kms, the id or ARN of the key; with custom, 32 bytes in base64. Never shown.',
+  ),
+};
+
+export const REMOTE_STORAGE_PREFIX = 'remote.storage.';
+
+type Shared = typeof SHARED;
+type OfRemoteStorage = { [Name in keyof Shared as `${typeof REMOTE_STORAGE_PREFIX}${Name}`]: Shared[Name] };
+
+const OF_REMOTE_STORAGE = Object.fromEntries(
+  Object.entries(SHARED).map(([name, definition]) => {
+    const documentation = `As ${name}, for the backup and tiered topics alone. If any remote.storage.s3.* is set, they use no s3.*.`;
+    return [REMOTE_STORAGE_PREFIX + name, { ...definition, documentation }];
+  }),
+) as OfRemoteStorage;
+
+export const S3_PROPERTIES = { ...SHARED, ...OF_REMOTE_STORAGE };

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { parseBrokerConfig } from './broker-config.ts';
+import { remoteStoreSettings, storeSettings } from './store-settings.ts';
+
+function settingsOf(...properties: string[]) {
+  const lines = ['node.id=1', 'controller.quorum.voters=1@127.0.0.1:9192', 'log.dirs=/data', ...properties];
+  const { config } = parseBrokerConfig(lines.join('\n'));
+  return { tables: storeSettings(config), backup: remoteStoreSettings(config) };
+}
+
+it('gives the backup the shared settings, or its own and none of the shared ones', () => {
+  const shared = { 's3.region': 'eu-west-1' };
+  expect(settingsOf('s3.region=eu-west-1')).toEqual({ tables: shared, backup: shared });
+  const own = ['remote.storage.s3.endpoint=http://minio:9000', 'remote.storage.s3.secret-access-key=hush'];
+  const backup = { 's3.endpoint': 'http://minio:9000', 's3.secret-access-key': 'hush' };
+  expect(settingsOf('s3.region=eu-west-1', ...own)).toEqual({ tables: shared, backup });
+});
