@@ -88,6 +88,7 @@ export class S3Error extends ObjectStoreError {
 }
 
 const RETRY_MS_MAX = 10_000;
+const RETRY_AFTER_MS_MAX = 30_000;
 const TRANSIENT_STATUSES = [0, 408, 409, 429, 500, 502, 503, 504, 507];
 /** Sent with statuses that mean something else otherwise: the body came too slowly, or broken. */
 const TRANSIENT_CODES = ['RequestTimeout', 'BadDigest', 'SlowDown'];
@@ -130,14 +131,19 @@ export class S3Client {
     const { attemptsMax, retryMs } = this.limits;
     const payloadHash = this.#address.origin.protocol === 'https:' ? 'UNSIGNED-PAYLOAD' : await hashOf(request.body);
     let credentials = await this.#credentials(deadline);
+    let mayGuess = request.method === 'HEAD';
     for (let attempt = 1; ; attempt++) {
       const answer = await this.#attempt(request, { payloadHash, credentials, deadline, attempt });
       if ('body' in answer && isSettled(request, answer)) return { ...answer, attempts: attempt };
       const problem = 'body' in answer ? readProblem(answer) : answer;
       const isTransient = TRANSIENT_STATUSES.includes(problem.status) || TRANSIENT_CODES.includes(problem.code);
       if (attempt < attemptsMax && !deadline.isOver) {
-        if (problem.code === 'RequestTimeTooSkewed' && 'body' in answer && this.#setClock(answer)) continue;
-        if (STALE_CREDENTIALS.includes(problem.code)) {
+        // The answer to a HEAD has no body that would name a wrong clock or an expired token.
+        const isUnexplained = mayGuess && (problem.status === 400 || problem.status === 403);
+        const maySkew = isUnexplained || problem.code === 'RequestTimeTooSkewed';
+        if (maySkew && 'body' in answer && this.#setClock(answer)) continue;
+        if (isUnexplained || STALE_CREDENTIALS.includes(problem.code)) {
+          mayGuess = false;
           const others = await this.#credentials(deadline, credentials);
           const areNew = others !== credentials;
           credentials = others;
@@ -145,7 +151,9 @@ export class S3Client {
         }
         if (isTransient) {
           const meanMs = Math.min(RETRY_MS_MAX, retryMs * 2 ** (attempt - 1));
-          await deadline.pause(meanMs * (0.5 + nodeRandom.next()));
+          await deadline.pause(
+            Math.max(meanMs * (0.5 + nodeRandom.next()), 'body' in answer ? askedPauseMs(answer) : 0),
+          );
           if (!deadline.isOver) continue;
         }
       }
@@ -263,6 +271,13 @@ function outcomeOfPost({ query }: S3Request, answer: HttpAnswer): HttpAnswer | P
   }
   if (query?.uploadId === undefined || COMPLETED.test(text)) return answer;
   return { status: 0, code: '', message: 'the answer ended without the result of the upload' };
+}
+
+/** `Retry-After` has seconds or a date. */
+function askedPauseMs({ headers }: HttpAnswer): number {
+  const { 'retry-after': after = '', date = '' } = headers;
+  const pauseMs = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.parse(date);
+  return Math.min(pauseMs || 0, RETRY_AFTER_MS_MAX);
 }
 
 function isFull({ status, code }: Pick<Problem, 'status' | 'code'>): boolean {

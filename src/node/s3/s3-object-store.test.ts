@@ -1,8 +1,9 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { itKeepsTheObjectStoreContract } from '../../../test/contracts/object-store-contract.ts';
 import { FAKE_BUCKET, FAKE_KEYS, FakeS3, type FakeS3Fault, type FakeS3Request } from '../../../test/fakes/fake-s3.ts';
 import { probeObjectStore } from '../../std/probe-object-store.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
+import { Deadline } from '../deadline.ts';
 import { type Credentials, staticCredentials } from './credentials.ts';
 import type { S3Limits } from './s3-client.ts';
 import { S3ObjectStore } from './s3-object-store.ts';
@@ -227,6 +228,31 @@ describe('S3ObjectStore', () => {
     server.requests.length = 0;
     await expect(openStore({}, staticCredentials(old)).put('a', CONTENT)).rejects.toEqual(failure('denied'));
     expect(server.requests).toHaveLength(1);
+  });
+
+  it('renews credentials once, or sets its clock, when a HEAD is refused without a reason', async () => {
+    let renewals = 0;
+    const store = openStore({}, async (refused) => {
+      if (refused !== undefined) renewals++;
+      return { ...FAKE_KEYS };
+    });
+    fail('HEAD', { status: 400, code: 'ExpiredToken' });
+    expect([await store.sizeOf('a'), renewals]).toEqual([undefined, 1]);
+    fail('HEAD', { status: 403, headers: { date: new Date(Date.now() + 3_600_000).toUTCString() } });
+    expect([await store.sizeOf('a'), renewals]).toEqual([undefined, 1]);
+    server.onRequest = () => ({ status: 403, code: 'AccessDenied' });
+    await expect(store.sizeOf('a')).rejects.toEqual(failure('denied'));
+    expect(renewals).toBe(2);
+  });
+
+  it('waits as long as Retry-After says', async () => {
+    const pause = vi.spyOn(Deadline.prototype, 'pause').mockResolvedValue();
+    onTestFinished(() => pause.mockRestore());
+    const dates = { date: new Date(0).toUTCString(), 'retry-after': new Date(5_000).toUTCString() };
+    const asked = [{ 'retry-after': '2' }, dates, { 'retry-after': '86400' }];
+    fail('PUT', ...asked.map((headers) => ({ status: 503, headers })));
+    await openStore().put('a', CONTENT);
+    expect(pause.mock.calls.flat()).toEqual([2_000, 5_000, 30_000]);
   });
 
   it('goes by the clock of the store when its own is wrong', async () => {
