@@ -1,5 +1,6 @@
 /** Finds the store that an address means, as Iceberg's users write addresses and settings. */
 import { type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
+import { unservedStore } from '../std/unserved-store.ts';
 import { FolderObjectStore } from './folder-object-store.ts';
 import { type EncryptionSettings, encryptionHeaders } from './s3/encryption-headers.ts';
 import { type AwsSettings, type AwsSurroundings, findAwsAccess } from './s3/find-aws-access.ts';
@@ -30,8 +31,10 @@ export async function openObjectStore(
   // As it is written: readers of tables do not decode addresses either.
   if (folder !== undefined) return { store: await FolderObjectStore.open(folder), prefix: '' };
   const [, bucket, rest = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/.exec(address) ?? [];
-  if (bucket === undefined)
-    throw new ObjectStoreError('refused', `Not the address of a store: ${address}. Allowed: ${ALLOWED}`);
+  if (bucket === undefined) {
+    const problem = unservedStore(address) ?? 'Not the address of a store';
+    throw new ObjectStoreError('refused', `${problem}: ${address}. Allowed: ${ALLOWED}`);
+  }
   const prefix = rest.replace(/\/+$/, '');
   const { region, ...access } = await findAwsAccess(settings, surroundings);
   if (!region && access.endpoint === undefined) {

@@ -25,7 +25,9 @@ export async function probeObjectStore(store: ObjectStore, options: ProbeOptions
     if (outcomes[0] !== 'created') refuse('it says that a new object had been there before');
     if (size !== 1 && size !== 2) refuse('it accepts objects and does not keep them. Is s3.endpoint an S3 server?');
     if (outcomes[1] !== 'exists' || size !== 1) {
-      refuse('it overwrites objects that should only be created (it ignores If-None-Match: *)');
+      refuse(
+        'it overwrites objects that should only be created (it ignores If-None-Match: *, as Google Cloud Storage does)',
+      );
     }
     const { objects } = await store.list(key);
     if (objects.length !== 1 || objects[0]!.key !== key) refuse('it does not list an object that was just created');

@@ -1,4 +1,5 @@
 /** Where the backup of the cluster belongs, and how much of it is kept. */
+import { unservedStore } from '../../std/unserved-store.ts';
 import { boolean, long, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -12,7 +13,7 @@ export const BACKUP_PROPERTIES = {
     parse: (value) => {
       const trimmed = value.trim().replace(/\/+$/, '');
       if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(\/.*)?$/.test(trimmed) || /^file:\/\/\/./.test(trimmed)) return trimmed;
-      throw new RefusedConfigError('It is not the address of a bucket or folder');
+      throw new RefusedConfigError(unservedStore(trimmed) ?? 'It is not the address of a bucket or folder');
     },
   }),
   'backup.interval.ms': long({

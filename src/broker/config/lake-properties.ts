@@ -1,4 +1,5 @@
 /** Where the tables of exported topics belong, and how to get there. Names are those of Iceberg's own clients. */
+import { unservedStore } from '../../std/unserved-store.ts';
 import { boolean, long, type ParsedConfig, secret, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -14,7 +15,8 @@ export const LAKE_PROPERTIES = {
       if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(\/.*)?$/.test(trimmed)) return trimmed;
       if (/^(file:\/\/)?\/./.test(trimmed)) return trimmed;
       throw new RefusedConfigError(
-        /^\w+:\/\//.test(trimmed) ? `${trimmed} is of another kind of store` : 'It is not an absolute path',
+        unservedStore(trimmed) ??
+          (/^\w+:\/\//.test(trimmed) ? `${trimmed} is of another kind of store` : 'It is not an absolute path'),
       );
     },
   }),

@@ -15,3 +15,7 @@ it('gives the backup the shared settings, or its own and none of the shared ones
   const backup = { 's3.endpoint': 'http://minio:9000', 's3.secret-access-key': 'hush' };
   expect(settingsOf('s3.region=eu-west-1', ...own)).toEqual({ tables: shared, backup });
 });
+
+it.each(['remote.storage.url', 'iceberg.warehouse'])('names the cloud that %s does not support', (name) => {
+  expect(() => settingsOf(`${name}=gs://lake`)).toThrow('Google Cloud Storage is not supported');
+});
