@@ -8,7 +8,7 @@ import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { BrokerConfigError, parseBrokerConfig } from './broker/config/broker-config.ts';
 import { hasLake } from './broker/config/lake-properties.ts';
-import { storeSettings } from './broker/config/store-settings.ts';
+import { remoteStoreSettings } from './broker/config/store-settings.ts';
 import { type DescriptorShares, shareDescriptors } from './broker/descriptor-shares.ts';
 import { BrokerInstance, StoreError } from './broker-instance.ts';
 import { checkKeys } from './check-keys.ts';
@@ -137,11 +137,8 @@ async function run(path: string): Promise<void> {
       ...(lake === undefined ? {} : { createExports: await lake.openLake(config) }),
       async openStore(address) {
         // Loaded by nobody who restores nothing.
-        const { INSTANCE_METADATA, openObjectStore } = await import('./node/open-object-store.ts');
-        return openObjectStore(address, storeSettings(config), {
-          environment: process.env,
-          metadataEndpoint: INSTANCE_METADATA,
-        });
+        const { openObjectStore, THIS_MACHINE } = await import('./node/open-object-store.ts');
+        return openObjectStore(address, remoteStoreSettings(config), THIS_MACHINE);
       },
       readKeySet,
       ...(remote === undefined ? {} : { createRemoteStorage: await remote.openRemoteStorage(config) }),

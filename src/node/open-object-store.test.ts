@@ -16,7 +16,7 @@ function newFolder(): string {
 }
 
 /** Nothing of the machine that the test runs on. */
-const surroundings = { environment: { HOME: '/nowhere' }, metadataEndpoint: undefined };
+const surroundings = { environment: { HOME: '/nowhere' } };
 const keys = { 's3.access-key-id': FAKE_KEYS.accessKeyId, 's3.secret-access-key': FAKE_KEYS.secretAccessKey };
 
 describe('openObjectStore', () => {
@@ -44,6 +44,7 @@ describe('openObjectStore', () => {
     for (const address of ['gs://lake', 'lake', 's3:/lake', 'file://host/lake', '']) {
       await expect(open(address), address).rejects.toThrow(/Allowed: s3:\/\/BUCKET, .*file:\/\/\/FOLDER/);
     }
+    await expect(open('abfss://lake@account/x')).rejects.toThrow('Azure storage is not supported');
     await expect(open('s3://lake')).rejects.toThrow('s3.region is missing');
     await expect(open('s3://lake', { 's3.region': 'x', 's3.path-style-access': 'yes' })).rejects.toThrow(
       's3.path-style-access is "yes". Allowed: true, false',

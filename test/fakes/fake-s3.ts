@@ -1,6 +1,7 @@
 /** A bucket on a loopback port: as much of S3 as the client needs, strict about checksums, with faults that a test chooses. */
 import { createHash, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { crc32c } from '../../src/std/crc32c.ts';
 
@@ -40,6 +41,8 @@ interface Reply {
 export const FAKE_BUCKET = 'lake';
 export const FAKE_KEYS = { accessKeyId: 'TESTKEY', secretAccessKey: 'test-secret-of-the-fake' };
 const KEYS_PER_PAGE = 1000;
+const SSE = 'x-amz-server-side-encryption';
+const CUSTOMER_KEY = `${SSE}-customer-key-md5`;
 
 export class FakeS3 {
   readonly endpoint: string;
@@ -52,18 +55,20 @@ export class FakeS3 {
   ignoresConditions = false;
   /** A policy without s3:DeleteObject. */
   forbidsDeletes = false;
+  /** A policy that denies new objects without these headers. */
+  demandedEncryption: Record<string, string> = {};
   connections = 0;
   readonly #server: Server;
 
   private constructor(server: Server) {
     this.#server = server;
-    this.endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    this.endpoint = `${server instanceof SecureServer ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
     server.on('connection', () => this.connections++);
     server.on('request', (request, response) => void this.#serve(request, response));
   }
 
-  static async start(): Promise<FakeS3> {
-    const server = createServer();
+  static async start(tls?: { readonly cert: string; readonly key: string }): Promise<FakeS3> {
+    const server = tls === undefined ? createServer() : createSecureServer(tls);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return new FakeS3(server);
   }
@@ -108,8 +113,13 @@ export class FakeS3 {
     const refusal = this.#check(request, body);
     if (refusal !== undefined) return refusal;
     if (key === '') return this.#list(query);
-    if (method === 'GET' || method === 'HEAD') return this.#read(key, headers.range);
     const uploadId = query.get('uploadId');
+    const isRead = method === 'GET' || method === 'HEAD';
+    const accessed = isRead ? this.objects.get(key) : this.uploads.get(uploadId ?? '');
+    if (accessed && method !== 'DELETE' && accessed.metadata[CUSTOMER_KEY] !== headers[CUSTOMER_KEY]) {
+      return failure(400, 'InvalidRequest');
+    }
+    if (isRead) return this.#read(key, headers.range);
     if (method === 'DELETE') {
       if (uploadId === null) this.objects.delete(key);
       else if (!this.uploads.delete(uploadId)) return failure(404, 'NoSuchUpload');
@@ -146,7 +156,13 @@ export class FakeS3 {
       return failure(403, 'InvalidAccessKeyId');
     }
     if (this.forbidsDeletes && method === 'DELETE' && !query.has('uploadId')) return failure(403, 'AccessDenied');
-    const hash = createHash('sha256').update(body).digest('hex');
+    const isCreating = (method === 'PUT' || method === 'POST') && !query.has('uploadId');
+    if (!isCreating && headers[SSE] !== undefined) return failure(400, 'InvalidArgument');
+    const lacksEncryption = Object.entries(this.demandedEncryption).some(([name, value]) => headers[name] !== value);
+    if (isCreating && lacksEncryption) return failure(403, 'AccessDenied');
+    const hash = this.endpoint.startsWith('https:')
+      ? 'UNSIGNED-PAYLOAD'
+      : createHash('sha256').update(body).digest('hex');
     if (headers['x-amz-content-sha256'] !== hash) return failure(400, 'XAmzContentSHA256Mismatch');
     if (this.refusesChecksums && Object.keys(headers).some((name) => name.startsWith('x-amz-checksum'))) {
       return failure(501, 'NotImplemented');
@@ -218,7 +234,9 @@ function failure(status: number, code: string): Reply {
 
 function metadataOf(headers: IncomingMessage['headers']): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(headers).filter((entry): entry is [string, string] => entry[0].startsWith('x-amz-meta-')),
+    Object.entries(headers).filter(
+      (entry): entry is [string, string] => entry[0].startsWith('x-amz-meta-') || entry[0] === CUSTOMER_KEY,
+    ),
   );
 }
 

@@ -2,15 +2,17 @@
  * Owns requests to one bucket: their address, signature, attempts and end. What it gives back is settled; an
  * {@link S3Error} says what went wrong last, without any secret.
  */
-import { Agent as PlainAgent } from 'node:http';
-import { Agent as SecureAgent } from 'node:https';
+import type { SecureContext } from 'node:tls';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
 import type { Deadline } from '../deadline.ts';
 import { exchange, type HttpAnswer, type HttpRequest } from '../http-exchange.ts';
+import { HttpRoutes } from '../http-routes.ts';
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock } from '../node-time.ts';
+import { UntrustedServerError } from '../untrusted-server-error.ts';
 import { type BucketAddress, type BucketLocation, bucketAddress } from './bucket-address.ts';
 import { type Credentials, type CredentialsSource, withoutSecrets } from './credentials.ts';
+import type { EncryptionHeaders } from './encryption-headers.ts';
 import { RangeConnection } from './range-connection.ts';
 import { encodePath, encodeQuery, signRequest } from './sign-request.ts';
 import type { UploadBody } from './upload-body.ts';
@@ -18,6 +20,9 @@ import { textOf } from './xml.ts';
 
 export interface S3Settings extends BucketLocation {
   readonly credentials: CredentialsSource;
+  /** The CAs to trust; undefined: Node's. */
+  readonly secureContext?: SecureContext | undefined;
+  readonly encryption?: EncryptionHeaders | undefined;
   readonly limits?: Partial<S3Limits> | undefined;
 }
 
@@ -83,6 +88,7 @@ export class S3Error extends ObjectStoreError {
 }
 
 const RETRY_MS_MAX = 10_000;
+const RETRY_AFTER_MS_MAX = 30_000;
 const TRANSIENT_STATUSES = [0, 408, 409, 429, 500, 502, 503, 504, 507];
 /** Sent with statuses that mean something else otherwise: the body came too slowly, or broken. */
 const TRANSIENT_CODES = ['RequestTimeout', 'BadDigest', 'SlowDown'];
@@ -108,7 +114,7 @@ export class S3Client {
   readonly limits: S3Limits;
   readonly #settings: S3Settings;
   readonly #address: BucketAddress;
-  readonly #agent: PlainAgent;
+  readonly #routes: HttpRoutes;
   #unusedConnections: RangeConnection[] = [];
   /** What the store's clock is ahead of ours. It refuses signatures that are a quarter of an hour off. */
   #aheadMs = 0;
@@ -117,22 +123,27 @@ export class S3Client {
     this.#settings = settings;
     this.#address = bucketAddress(settings);
     this.limits = { ...DEFAULT_LIMITS, ...settings.limits };
-    const options = { keepAlive: true, maxSockets: this.limits.connectionsMax };
-    this.#agent = this.#address.origin.protocol === 'https:' ? new SecureAgent(options) : new PlainAgent(options);
+    const { secureContext } = settings;
+    this.#routes = new HttpRoutes({ connectionsMax: this.limits.connectionsMax, secureContext });
   }
 
   async send(request: S3Request, deadline: Deadline): Promise<S3Answer> {
     const { attemptsMax, retryMs } = this.limits;
     const payloadHash = this.#address.origin.protocol === 'https:' ? 'UNSIGNED-PAYLOAD' : await hashOf(request.body);
     let credentials = await this.#credentials(deadline);
+    let mayGuess = request.method === 'HEAD';
     for (let attempt = 1; ; attempt++) {
       const answer = await this.#attempt(request, { payloadHash, credentials, deadline, attempt });
       if ('body' in answer && isSettled(request, answer)) return { ...answer, attempts: attempt };
       const problem = 'body' in answer ? readProblem(answer) : answer;
       const isTransient = TRANSIENT_STATUSES.includes(problem.status) || TRANSIENT_CODES.includes(problem.code);
       if (attempt < attemptsMax && !deadline.isOver) {
-        if (problem.code === 'RequestTimeTooSkewed' && 'body' in answer && this.#setClock(answer)) continue;
-        if (STALE_CREDENTIALS.includes(problem.code)) {
+        // The answer to a HEAD has no body that would name a wrong clock or an expired token.
+        const isUnexplained = mayGuess && (problem.status === 400 || problem.status === 403);
+        const maySkew = isUnexplained || problem.code === 'RequestTimeTooSkewed';
+        if (maySkew && 'body' in answer && this.#setClock(answer)) continue;
+        if (isUnexplained || STALE_CREDENTIALS.includes(problem.code)) {
+          mayGuess = false;
           const others = await this.#credentials(deadline, credentials);
           const areNew = others !== credentials;
           credentials = others;
@@ -140,7 +151,9 @@ export class S3Client {
         }
         if (isTransient) {
           const meanMs = Math.min(RETRY_MS_MAX, retryMs * 2 ** (attempt - 1));
-          await deadline.pause(meanMs * (0.5 + nodeRandom.next()));
+          await deadline.pause(
+            Math.max(meanMs * (0.5 + nodeRandom.next()), 'body' in answer ? askedPauseMs(answer) : 0),
+          );
           if (!deadline.isOver) continue;
         }
       }
@@ -156,11 +169,13 @@ export class S3Client {
     const address = this.#address;
     const path = address.path + (key === undefined ? '' : `/${encodePath(key)}`) || '/';
     const query = encodeQuery(request.query ?? {});
+    const unsigned = { ...request.headers, ...this.#encryptionOf(request), host: address.host };
     const headers = signRequest(
-      { method, path, query, headers: { ...request.headers, host: address.host }, payloadHash: call.payloadHash },
+      { method, path, query, headers: unsigned, payloadHash: call.payloadHash },
       call.credentials,
       { region: this.#settings.region, service: 's3', timeMs: nodeClock.wallMs() + this.#aheadMs },
     );
+    const route = await this.#routes.to(address.origin);
     try {
       const answer = await this.#exchange(
         {
@@ -169,24 +184,36 @@ export class S3Client {
           path: query === '' ? path : `${path}?${query}`,
           headers,
           body: body?.pieces ?? [],
-          agent: this.#agent,
+          ...route,
           idleMs: this.limits.idleMs,
           deadline: call.deadline,
           answerBytesMax: READ_BYTES_MAX,
         },
-        call.attempt === 1 ? request.memory : undefined,
+        call.attempt === 1 && !route.isProxied ? request.memory : undefined,
       );
       return method === 'POST' && answer.status === 200 ? outcomeOfPost(request, answer) : answer;
     } catch (error) {
       if (error instanceof ObjectStoreError) throw error;
+      // After an earlier attempt the request may have taken place, which `refused` would deny.
+      if (error instanceof UntrustedServerError && call.attempt === 1) {
+        throw new ObjectStoreError('refused', `${address.host}: ${error.message}`);
+      }
       return { status: 0, code: '', message: error instanceof Error ? error.message : String(error) };
     }
+  }
+
+  #encryptionOf({ method, key, query }: S3Request): Readonly<Record<string, string>> {
+    const { encryption } = this.#settings;
+    if (encryption === undefined || key === undefined || method === 'DELETE') return {};
+    const isCreating = (method === 'PUT' || method === 'POST') && query?.uploadId === undefined;
+    return { ...(isCreating && encryption.creating), ...encryption.accessing };
   }
 
   async #exchange(request: HttpRequest, memory: Uint8Array | undefined): Promise<HttpAnswer> {
     if (memory === undefined || request.headers.range === undefined) return exchange(request);
     this.#unusedConnections = this.#unusedConnections.filter(({ isOpen }) => isOpen);
-    const connection = this.#unusedConnections.pop() ?? new RangeConnection(request.origin);
+    const connection =
+      this.#unusedConnections.pop() ?? new RangeConnection(request.origin, this.#settings.secureContext);
     const answer = await connection.get(request, memory);
     this.#unusedConnections.push(connection);
     return answer ?? exchange(request);
@@ -228,6 +255,7 @@ export class S3Client {
     const text = withoutSecrets(`${what}: ${details}${attempts}`, [
       credentials.secretAccessKey,
       credentials.sessionToken,
+      ...Object.values(this.#settings.encryption?.accessing ?? {}),
     ]);
     const isDenied = status === 401 || status === 403 || STALE_CREDENTIALS.includes(code);
     const kind = isDenied ? 'denied' : isTransient ? 'unavailable' : 'refused';
@@ -243,6 +271,13 @@ function outcomeOfPost({ query }: S3Request, answer: HttpAnswer): HttpAnswer | P
   }
   if (query?.uploadId === undefined || COMPLETED.test(text)) return answer;
   return { status: 0, code: '', message: 'the answer ended without the result of the upload' };
+}
+
+/** `Retry-After` has seconds or a date. */
+function askedPauseMs({ headers }: HttpAnswer): number {
+  const { 'retry-after': after = '', date = '' } = headers;
+  const pauseMs = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.parse(date);
+  return Math.min(pauseMs || 0, RETRY_AFTER_MS_MAX);
 }
 
 function isFull({ status, code }: Pick<Problem, 'status' | 'code'>): boolean {
