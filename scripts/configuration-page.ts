@@ -18,14 +18,16 @@ export function configurationPage(): string {
       definition.documentation,
     ]),
   );
-  const topicRows = Object.entries(TOPIC_CONFIGS).map(([name, definition]) =>
-    row([
-      code(name),
-      definition.synonyms.map(({ property }) => code(property)).join(', ') || defaultOf(definition),
-      definition.allowed,
-      definition.documentation,
-    ]),
-  );
+  const topicRows = Object.entries(TOPIC_CONFIGS)
+    .sort(([some], [other]) => (some < other ? -1 : 1))
+    .map(([name, definition]) =>
+      row([
+        code(name),
+        definition.synonyms.map(({ property }) => code(property)).join(', ') || defaultOf(definition),
+        definition.allowed,
+        definition.documentation,
+      ]),
+    );
   return `# Configuration
 
 A broker is started with one file in Java's properties format: \`flotilla-broker FILE.properties\`. Names are Kafka's where Kafka has one. A property that is not allowed stops the broker with its
@@ -41,8 +43,9 @@ ${brokerRows.join('\n')}
 
 ## Topic configs
 
-Set with CreateTopics and AlterConfigs. What is not set falls back to the broker property of the second column. What is not in this table is refused with INVALID_CONFIG, also if Kafka knows it: nothing
-is accepted that would have no effect.
+Set with CreateTopics and AlterConfigs. What is not set falls back to the broker property of the second column. Every topic config of Kafka 4.3 is accepted, with every value that Kafka accepts; other
+names are refused with INVALID_CONFIG, but may be deleted. A value that has no effect here is stored, and the broker's log and \`flotilla configs describe\` say so. Most such values need
+[feature level](replication.md) 10.
 
 | config | falls back to | allowed | meaning |
 |---|---|---|---|

@@ -168,6 +168,7 @@ export class ClientFront {
       timers,
       records: this.records,
       audit: this.#audit,
+      log,
       transactions,
       responseMemory: this.responseMemory,
       recordRefusal: () => remote?.ownership.refusal,

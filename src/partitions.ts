@@ -230,7 +230,7 @@ export class Partitions {
       machine: stateMachine,
       records,
       coordinated,
-      settings: this.#resolve(configs),
+      settings: this.#settingsOf(configs, coordinated !== undefined),
     };
     this.#byStateMachine.set(stateMachine, local);
     this.#targets.set(group.groupId, target);
@@ -282,7 +282,7 @@ export class Partitions {
   /** Resolves the topic's settings anew. */
   configure(log: PartitionLog, topic: TopicImage): void {
     const local = this.#byStateMachine.get(log.group.stateMachine);
-    if (local !== undefined) local.settings = this.#resolve(topic.configs);
+    if (local !== undefined) local.settings = this.#settingsOf(topic.configs, local.coordinated !== undefined);
   }
 
   close(log: PartitionLog): void {
@@ -351,6 +351,12 @@ export class Partitions {
   #requireTime(): ClusterTime {
     assert(this.#time !== undefined, 'Nothing is written before there is a driver');
     return this.#time;
+  }
+
+  /** A coordinator trims its own log, which a compacted partition would refuse. */
+  #settingsOf(configs: ReadonlyMap<string, string>, isCoordinated: boolean): TopicSettings {
+    const settings = this.#resolve(configs);
+    return isCoordinated ? { ...settings, cleanupPolicy: 'delete' } : settings;
   }
 
   #resolve(configs: ReadonlyMap<string, string>): TopicSettings {

@@ -6,6 +6,7 @@ import {
   type ConfigChange,
   type ConfigResource,
   describeConfigs,
+  expectKnownConfigs,
 } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
@@ -82,6 +83,8 @@ async function describe(client: KafkaClient, keys: readonly string[], options: C
   );
   if (shown.length === 0 && !options.json) print(`Nothing is set: ${others}`);
   else show(options, shown, CONFIGS);
+  const notes = shown.flatMap(({ name, noEffect }) => (noEffect ? [`${name} has no effect. ${noEffect}`] : []));
+  if (notes.length > 0 && !options.json) print(`\n${notes.join('\n')}`);
 }
 
 const CHANGES: readonly Column<Changed>[] = [
@@ -93,6 +96,7 @@ const CHANGES: readonly Column<Changed>[] = [
 async function change(client: KafkaClient, changes: readonly ConfigChange[], options: ConfigOptions): Promise<void> {
   const resource = resourceOf(options);
   const configs = await describeConfigs(client, resource);
+  if (!options.cluster) expectKnownConfigs(configs, changes);
   await alterConfigs(client, resource, changes, { validateOnly: options.dryRun ?? false });
   const changed = changes.map(({ name, value }) => {
     const config = configs.find((each) => each.name === name);

@@ -1,6 +1,6 @@
 /** `flotilla topics`: list, describe, create, alter, delete. */
 import { Argument, type Command } from 'commander';
-import { alterConfigs, type ConfigChange, ownConfigs } from '../client/configs.ts';
+import { alterConfigs, type ConfigChange, describeConfigs, expectKnownConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient, Metadata } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
 import { createTopic, deleteTopics, setPartitionCount } from '../client/topics.ts';
@@ -184,7 +184,9 @@ async function alter(
   if (configs.length === 0 && partitions === undefined) {
     throw new Error('There is nothing to change: give KEY=VALUE or --partitions N');
   }
-  if (configs.length > 0) await alterConfigs(client, { kind: 'topic', name }, configs);
+  const topic = { kind: 'topic', name } as const;
+  if (configs.some(({ value }) => value === null)) expectKnownConfigs(await describeConfigs(client, topic), configs);
+  if (configs.length > 0) await alterConfigs(client, topic, configs);
   if (partitions !== undefined) await setPartitionCount(client, name, partitions);
   print(`Changed ${name}`);
 }

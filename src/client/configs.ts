@@ -1,5 +1,7 @@
 /** The configs of topics and brokers, and where their values come from. */
+
 import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
+import { noEffectNoteIn } from '../kafka-protocol/config-note.ts';
 import { describeConfigsApi } from '../kafka-protocol/messages/describe-configs.ts';
 import { incrementalAlterConfigsApi } from '../kafka-protocol/messages/incremental-alter-configs.ts';
 import type { KafkaClient, Question } from './kafka-client.ts';
@@ -20,6 +22,8 @@ export interface Config {
   readonly isReadOnly: boolean;
   readonly isSensitive: boolean;
   readonly documentation: string | null;
+  /** Why the value, though stored, has no effect. */
+  readonly noEffect?: string | undefined;
 }
 
 export interface ConfigChange {
@@ -46,6 +50,7 @@ export async function describeConfigs(client: KafkaClient, resource: ConfigResou
       isReadOnly: readOnly,
       isSensitive,
       documentation,
+      noEffect: noEffectNoteIn(documentation),
     }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -66,6 +71,13 @@ export async function alterConfigs(
   const body = { resources: [{ ...wireForm(resource), configs }], validateOnly };
   const { responses } = await askAbout(client, resource, { api: incrementalAlterConfigsApi, body });
   for (const { errorCode, errorMessage } of responses) expectNone(subjectOf(resource), errorCode, errorMessage);
+}
+
+/** Brokers, as Kafka's, let any name be deleted. A person has more likely mistyped it. */
+export function expectKnownConfigs(known: readonly Config[], changes: readonly ConfigChange[]): void {
+  const unknown = changes.find(({ name, value }) => value === null && known.every((config) => config.name !== name));
+  if (unknown !== undefined)
+    throw new Error(`There is no config ${unknown.name}: flotilla configs describe --all shows them`);
 }
 
 /** A broker speaks only of itself. */

@@ -35,6 +35,22 @@ test('topics are created, described, altered, listed and deleted', async () => {
   await expect(flotilla('topics', 'describe', 'orders')).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION');
 });
 
+test('a config without effect is stored, and both the command and the log say so', async () => {
+  await flotilla('topics', 'create', 'mirrored', '--config', 'compression.type=lz4', '--config', 'retention.ms=-1');
+  await flotilla('configs', 'set', '--topic', 'mirrored', 'segment.jitter.ms=5');
+  const described = await flotilla('configs', 'describe', '--topic', 'mirrored');
+  expect(described.match(/^\S+(?= has no effect\. )/gm)).toEqual(['compression.type', 'segment.jitter.ms']);
+  expect(described).toMatch(/^compression.type +topic +lz4$/m);
+  for (const config of ['compression.type=lz4', 'segment.jitter.ms=5']) {
+    expect(cluster.lines.filter((line) => line.startsWith(`Config ${config} has no effect`))).toHaveLength(1);
+  }
+  await expect(flotilla('configs', 'reset', '--topic', 'mirrored', 'retention.mss')).rejects.toThrow(
+    'There is no config',
+  );
+  await expect(flotilla('topics', 'alter', 'mirrored', 'retention.mss=')).rejects.toThrow('There is no config');
+  await flotilla('topics', 'delete', 'mirrored');
+});
+
 test('clients of each listener are told the addresses of that listener', async () => {
   const addressesFrom = async (bootstrap: string): Promise<string[]> => {
     const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });

@@ -266,6 +266,7 @@ export class FakeBroker {
       timers: this.machine,
       records: { recordsIn: 0, recordBytesIn: 0, recordBytesOut: 0, fetchDurationMs: new Histogram() },
       audit: new AuditLog(SILENT_LOG, this.machine),
+      log: SILENT_LOG,
       responseMemory: new MemoryBudget(1_000_000),
       recordRefusal: () => this.recordRefusal,
       space: () => Promise.resolve({ freeBytes: 10, totalBytes: 100 }),

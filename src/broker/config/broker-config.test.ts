@@ -100,9 +100,9 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
     ['controller.quorum.voters=1@:9192', /needs a host and a port/],
     ['log.dirs=/a,/b', /Several directories are given/],
     ['log.dirs=', /log.dirs= is not allowed: It is empty/],
-    ['log.cleanup.policy=compact', /matter of single topics/],
-    ['compression.type=gzip', /Recompression is not served/],
-    ['message.max.bytes=200000000', /message.max.bytes=200000000 is not allowed: It is above socket.request.max.bytes/],
+    ['log.cleanup.policy=shrink', /no policy "shrink"/],
+    ['compression.type=brotli', /Allowed: producer or/],
+    ['socket.request.max.bytes=2000', /message.max.bytes=1048588 is not allowed: It is above socket.request.max.bytes/],
     ['raft.liveness.timeout.ms=200', /One lost heartbeat would end a leadership/],
     ['wal.segment.bytes=100000000', /wal.max.bytes=268435456 is not allowed/],
     ['iceberg.catalog.scope=all', /iceberg.catalog.scope=all is not allowed: There is no catalog/],
@@ -282,4 +282,16 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
       'Property s3.secret-access-key is set more than once; the last value holds',
     ]);
   });
+});
+
+test("takes the lines of Kafka's tuning guides, and warns of those without effect", () => {
+  const { config, warnings } = parseBrokerConfig(
+    'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:9192\nlog.dirs=/d\ncompression.type=lz4\nlog.cleanup.policy=compact,delete\n' +
+      'message.max.bytes=400000000\nsocket.request.max.bytes=300000000\nqueued.max.request.bytes=-1',
+  );
+  expect(config['queued.max.request.bytes']).toBe(300_000_000);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^Property compression.type=lz4 has no effect/),
+    expect.stringMatching(/^Property message.max.bytes=400000000 has no effect. Batches are limited to 67108864/),
+  ]);
 });

@@ -2,9 +2,11 @@
  * A broker's configuration: a properties file → one frozen object of parsed values. The first bad property stops the broker with its name, its value and what is allowed; an unknown one is
  * reported with the name it was probably meant to be.
  */
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import { BROKER_PROPERTIES, type BrokerProperties, type BrokerPropertyName } from './broker-properties.ts';
 import { BrokerConfigError, refusal } from './broker-property.ts';
 import type { ConfigDefinition } from './config-definition.ts';
+import { withoutEffect } from './config-effects.ts';
 import { type Endpoint, isLoopback, isWildcard } from './endpoint.ts';
 import { lakeProblem } from './lake-properties.ts';
 import { HTTP_LISTENER, type NamedEndpoint, RAFT_LISTENER, refuseProtocol, securityOf } from './listener.ts';
@@ -58,6 +60,10 @@ export function parseBrokerConfig(
   const config: BrokerConfig = Object.freeze({
     ...properties,
     ...factorsOfVoters(properties, fileValues),
+    'queued.max.request.bytes': Math.max(
+      properties['queued.max.request.bytes'],
+      properties['socket.request.max.bytes'],
+    ),
     fileValues,
     listenerValues,
     references,
@@ -72,6 +78,7 @@ export function parseBrokerConfig(
       ...propertiesOfNoListener(config),
       ...replicasThatMayBeMissing(config),
       ...valuesThatAreCapped(config),
+      ...withoutEffect(BROKER_PROPERTIES, fileValues).map((sentence) => `Property ${sentence}`),
       ...openListeners(config).map(({ warning }) => warning),
     ],
   };
@@ -228,8 +235,8 @@ function checkTogether(config: BrokerConfig): void {
     throw refusal(problem.name, textOf(config, problem.name), problem.why, problem.allowed);
   }
   atMost(config, 'group.min.session.timeout.ms', 'group.max.session.timeout.ms');
-  atMost(config, 'message.max.bytes', 'socket.request.max.bytes');
-  atMost(config, 'socket.request.max.bytes', 'queued.max.request.bytes');
+  if (config['socket.request.max.bytes'] < BATCH_BYTES_MAX)
+    atMost(config, 'message.max.bytes', 'socket.request.max.bytes');
   if (config['raft.liveness.timeout.ms'] < 3 * config['raft.heartbeat.interval.ms']) {
     throw refusal(
       'raft.liveness.timeout.ms',

@@ -2,11 +2,21 @@
  * Every property of a broker: Kafka's name, type and default where Kafka has one, and ours where the architecture differs (raft.*, wal.*, http.*, disk.*).
  * A property that is not in this table does nothing, and the broker says so at start.
  */
-import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
+
 import { AUTHORIZER_PROPERTIES } from './authorizer-properties.ts';
 import { BACKUP_PROPERTIES } from './backup-properties.ts';
 import { CLEANER_PROPERTIES } from './cleaner-properties.ts';
-import { boolean, CONFIG_TYPE, int, long, oneOf, type ParsedConfig, secret, text } from './config-definition.ts';
+import {
+  boolean,
+  CONFIG_TYPE,
+  int,
+  KAFKA_CONFIGS_LEVEL,
+  long,
+  oneOf,
+  type ParsedConfig,
+  secret,
+  text,
+} from './config-definition.ts';
 import { CONNECTION_PROPERTIES } from './connection-properties.ts';
 import { isWildcard, parseEndpoint, parseVoters } from './endpoint.ts';
 import { GATEWAY_PROPERTIES } from './gateway-properties.ts';
@@ -19,10 +29,24 @@ import { RAFT_TLS_PROPERTIES } from './raft-tls-properties.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
 import { SSL_PROPERTIES } from './ssl-properties.ts';
+import {
+  CLEANUP_POLICY,
+  type CleanupPolicy,
+  COMPRESSION_TYPE,
+  MESSAGE_BYTES_MAX,
+  RETENTION_BYTES,
+} from './storage-configs.ts';
 import { TIER_PROPERTIES } from './tier-properties.ts';
 import { TRANSACTION_PROPERTIES } from './transaction-properties.ts';
 
 const MIB = 2 ** 20;
+
+const QUEUED_BYTES_MAX = long({
+  default: 256 * MIB,
+  min: MIB,
+  documentation:
+    'Bytes of requests being read or served at a time; above, sockets are not read. It is never less than socket.request.max.bytes. -1, which is no limit in Kafka, counts as the default.',
+});
 
 export const BROKER_PROPERTIES = {
   // Identity and addresses
@@ -162,25 +186,13 @@ export const BROKER_PROPERTIES = {
     documentation: 'Creates a topic when a client asks for its metadata.',
   }),
   'delete.topic.enable': boolean({ default: true, documentation: 'Allows DeleteTopics.' }),
-  'message.max.bytes': int({
-    default: 1_048_588,
-    min: 0,
-    settableMax: BATCH_BYTES_MAX,
-    documentation: 'Largest record batch.',
-  }),
-  'compression.type': oneOf({
-    words: ['producer'],
-    default: 'producer',
-    documentation: 'Batches stay as the producer compressed them.',
-    unserved: recompression(),
-  }),
-  'log.cleanup.policy': oneOf({
-    words: ['delete'],
-    default: 'delete',
-    type: CONFIG_TYPE.list,
-    documentation: 'What happens to old records.',
-    unserved: compaction(),
-  }),
+  'message.max.bytes': MESSAGE_BYTES_MAX,
+  'compression.type': COMPRESSION_TYPE,
+  'log.cleanup.policy': {
+    ...CLEANUP_POLICY,
+    documentation: 'The cleanup.policy of topics that have none. Tiered and internal topics are never compacted by it.',
+    levelOf: (policy: CleanupPolicy): number => (policy === 'delete' ? 1 : KAFKA_CONFIGS_LEVEL),
+  },
   'log.retention.ms': long({
     min: -1,
     documentation: 'Age at which records are deleted; -1: never. Goes before log.retention.minutes.',
@@ -190,11 +202,7 @@ export const BROKER_PROPERTIES = {
     documentation: 'Age at which records are deleted; -1: never. Goes before log.retention.hours.',
   }),
   'log.retention.hours': int({ default: 168, min: -1, documentation: 'Age at which records are deleted; -1: never.' }),
-  'log.retention.bytes': long({
-    default: -1,
-    min: -1,
-    documentation: 'Size of a partition above which its oldest segments are deleted; -1: none.',
-  }),
+  'log.retention.bytes': RETENTION_BYTES,
   'log.retention.check.interval.ms': long({
     default: 300_000,
     min: 1,
@@ -248,12 +256,12 @@ export const BROKER_PROPERTIES = {
     documentation: 'A connection without a request for so long is closed.',
   }),
   ...CONNECTION_PROPERTIES,
-  'queued.max.request.bytes': long({
-    default: 256 * MIB,
-    min: MIB,
-    documentation:
-      'Bytes of requests being read or served at a time; above, sockets are not read. Kafka has no limit here.',
-  }),
+  'queued.max.request.bytes': {
+    ...QUEUED_BYTES_MAX,
+    allowed: `-1, or ${QUEUED_BYTES_MAX.allowed}`,
+    parse: (value: string): number =>
+      QUEUED_BYTES_MAX.parse(value.trim() === '-1' ? QUEUED_BYTES_MAX.defaultText! : value),
+  },
   'connection.max.in.flight.requests': int({
     default: 256,
     min: 1,
@@ -456,20 +464,6 @@ export const BROKER_PROPERTIES = {
 
 export type BrokerPropertyName = keyof typeof BROKER_PROPERTIES;
 export type BrokerProperties = ParsedConfig<typeof BROKER_PROPERTIES>;
-
-/** Sentences for what Kafka can do to old records and this broker can not yet. */
-export function compaction(): { readonly [word: string]: string } {
-  const sentence = 'Compaction is a matter of single topics: set cleanup.policy=compact where it is wanted';
-  return { compact: sentence, 'compact,delete': sentence, 'delete,compact': sentence };
-}
-
-export function recompression(): { readonly [word: string]: string } {
-  const sentence =
-    'Recompression is not served by this broker: batches stay as their producer compressed them (compression.type=producer)';
-  return Object.fromEntries(
-    ['uncompressed', 'none', 'gzip', 'snappy', 'lz4', 'zstd'].map((codec) => [codec, sentence]),
-  );
-}
 
 function parseToken(value: string): string {
   const trimmed = value.trim();

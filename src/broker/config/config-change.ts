@@ -65,19 +65,16 @@ function change(
     }
   }
   for (const { name, operation, value } of operations) {
+    // Whatever its name: tools such as MirrorMaker delete every config that should have its default.
+    if (operation === 'delete' || value === null) {
+      configs.delete(name);
+      continue;
+    }
     try {
       const definition = definitionOf(name);
-      if (operation === 'delete' || value === null) {
-        configs.delete(name);
-        continue;
-      }
       const next = operation === 'set' ? value : edited(name, definition, configs.get(name), operation, value);
       try {
-        const parsed = definition.parse(next);
-        const { settableMax } = definition;
-        if (settableMax !== undefined && (parsed as number) > settableMax) {
-          throw new RefusedConfigError(`${next} is more than this cluster can store`);
-        }
+        definition.parse(next);
       } catch (error) {
         if (!(error instanceof RefusedConfigError)) throw error;
         throw new RefusedConfigError(
@@ -137,5 +134,5 @@ function brokerDefinition(name: string): ConfigDefinition<unknown> {
 function unknownConfig(kind: string, name: string, known: Iterable<string>): RefusedConfigError {
   const closest = closestName(name, known);
   const hint = closest === undefined ? '' : `; the closest known one is ${closest}`;
-  return new RefusedConfigError(`Unknown ${kind} config name, or one that this broker does not serve: ${name}${hint}`);
+  return new RefusedConfigError(`Unknown ${kind} config name: ${name}${hint}`);
 }

@@ -11,6 +11,9 @@ import { RefusedConfigError } from './refused-config-error.ts';
 export const CONFIG_TYPE = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7, password: 9 } as const;
 export type ConfigType = (typeof CONFIG_TYPE)[keyof typeof CONFIG_TYPE];
 
+/** The feature level from which every config and value that Kafka takes is stored. */
+export const KAFKA_CONFIGS_LEVEL = 10;
+
 export interface ConfigDefinition<Value> {
   readonly type: ConfigType;
   /** As text; null if there is none: then the parsed value is undefined, unless the property is required. */
@@ -19,7 +22,7 @@ export interface ConfigDefinition<Value> {
   /** For people: completes the sentence "Allowed: …". */
   readonly allowed: string;
   readonly documentation: string;
-  /** Most that can be set now. An earlier version may have stored more, which is still read. */
+  /** Most that counts. More is taken with a warning, as an earlier version took it. */
   readonly settableMax?: number | undefined;
   /** Its value is shown to nobody. */
   readonly isSecret?: true;
@@ -27,6 +30,10 @@ export interface ConfigDefinition<Value> {
   readonly perListener?: true;
   /** Throws {@link RefusedConfigError} saying what is wrong with the text. */
   parse(text: string): Value;
+  /** The feature level from which this value may be stored: older brokers would stop at it, or not do what it says. */
+  levelOf?(value: Value): number;
+  /** Why this value does not do here what it does in Kafka; undefined if it does. */
+  whyNoEffect?(value: Value): string | undefined;
 }
 
 const INT_MAX = 2 ** 31 - 1;
@@ -121,13 +128,12 @@ export function boolean(options: { default: boolean; documentation: string }): C
   };
 }
 
-/** One of a few words. With `unserved`, words that Kafka knows and this broker does not do yet: they are refused with that sentence. */
+/** One of a few words. */
 export function oneOf<const Word extends string>(options: {
   words: readonly Word[];
   default: Word;
   documentation: string;
   type?: ConfigType;
-  unserved?: { readonly [word: string]: string };
   /** Capitals are taken for small letters. Not for what is stored: older brokers would refuse it. */
   anyCase?: boolean;
 }): ConfigDefinition<Word> {
@@ -142,7 +148,7 @@ export function oneOf<const Word extends string>(options: {
       const given = options.anyCase === true ? text.trim().toLowerCase() : text.trim();
       const word = options.words.find((candidate) => candidate === given);
       if (word !== undefined) return word;
-      throw new RefusedConfigError(options.unserved?.[text.trim()] ?? 'There is no such value');
+      throw new RefusedConfigError('There is no such value');
     },
   };
 }

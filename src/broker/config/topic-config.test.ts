@@ -10,7 +10,68 @@ const brokerConfig = (lines = '') =>
 const NONE = new Map<string, never>();
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
+const [INT, LONG] = [`${2 ** 31 - 1}`, `${2n ** 63n - 1n}`];
+/** Every key of `LogConfig.configKeys()` in Kafka 4.3.1, with its words or the ends of its range. */
+const KAFKA_VALUES = `
+  cleanup.policy delete compact compact,delete delete,delete ""
+  compression.gzip.level -1 1 9
+  compression.lz4.level 1 17
+  compression.type uncompressed zstd lz4 snappy gzip producer
+  compression.zstd.level -131072 22
+  delete.retention.ms 0 ${LONG}
+  file.delete.delay.ms 0 ${LONG}
+  flush.messages 1 ${LONG}
+  flush.ms 0 ${LONG}
+  follower.replication.throttled.replicas "" * 0:1,1:2
+  index.interval.bytes 0 ${INT}
+  internal.segment.bytes -2147483648 ${INT}
+  leader.replication.throttled.replicas "" * 0:1,1:2
+  local.retention.bytes -2 ${LONG}
+  local.retention.ms -2 ${LONG}
+  max.compaction.lag.ms 1 ${LONG}
+  max.message.bytes 0 ${INT}
+  message.timestamp.after.max.ms 0 ${LONG}
+  message.timestamp.before.max.ms 0 ${LONG}
+  message.timestamp.type CreateTime LogAppendTime
+  min.cleanable.dirty.ratio 0 1
+  min.compaction.lag.ms 0 ${LONG}
+  min.insync.replicas 1 ${INT}
+  preallocate true false
+  remote.log.copy.disable true false
+  remote.log.delete.on.disable true false
+  remote.storage.enable true false
+  retention.bytes -9223372036854775808 ${LONG}
+  retention.ms -1 ${LONG}
+  segment.bytes 1048576 ${INT}
+  segment.index.bytes 4 ${INT}
+  segment.jitter.ms 0 ${LONG}
+  segment.ms 1 ${LONG}
+  unclean.leader.election.enable true false
+`
+  .trim()
+  .split('\n')
+  .map(
+    (line) =>
+      line
+        .trim()
+        .split(' ')
+        .map((word) => word.replace('""', '')) as [string, ...string[]],
+  );
+
 describe('resolveTopicSettings()', () => {
+  test('keeps everything with an empty cleanup.policy, or a negative retention.bytes', () => {
+    const settingsOf = (configs: Record<string, string>) => resolveTopicSettings(map(configs), NONE, brokerConfig());
+    const limits = { 'retention.ms': '1', 'retention.bytes': '1' };
+    expect(settingsOf({ ...limits, 'cleanup.policy': '' })).toMatchObject({ retentionMs: -1, retentionBytes: -1 });
+    expect(settingsOf({ 'retention.bytes': '-5' }).retentionBytes).toBe(-1);
+  });
+
+  test('compacts by the default of the brokers, but not what is tiered', () => {
+    const file = brokerConfig('log.cleanup.policy=compact,delete\n');
+    expect(resolveTopicSettings(NONE, NONE, file).cleanupPolicy).toBe('compact,delete');
+    expect(resolveTopicSettings(map({ 'remote.storage.enable': 'true' }), NONE, file).cleanupPolicy).toBe('delete');
+  });
+
   test("has Kafka's defaults", () => {
     expect(resolveTopicSettings(NONE, NONE, brokerConfig())).toEqual({
       cleanupPolicy: 'delete',
@@ -78,6 +139,7 @@ describe('topicConfigCandidates()', () => {
   test('has a value that its own definition accepts for every config', () => {
     const layers = { topicConfigs: NONE, dynamicBrokerConfigs: NONE, brokerConfig: brokerConfig() };
     for (const name of Object.keys(TOPIC_CONFIGS) as (keyof typeof TOPIC_CONFIGS)[]) {
+      if (TOPIC_CONFIGS[name].defaultText === null) continue;
       const [effective] = topicConfigCandidates(name, layers);
       expect(() => TOPIC_CONFIGS[name].parse(effective!.value), name).not.toThrow();
     }
@@ -95,15 +157,20 @@ describe('changeTopicConfigs()', () => {
     expect(outcome).toEqual({ kind: 'configs', configs: map({ 'segment.bytes': '100', 'max.message.bytes': '5' }) });
   });
 
-  test('refuses batches above what can be stored, and reads what an earlier version took', () => {
-    expect(changeTopicConfigs(NONE, set('max.message.bytes', `${BATCH_BYTES_MAX}`)).kind).toBe('configs');
-    expect(changeTopicConfigs(NONE, set('max.message.bytes', `${BATCH_BYTES_MAX + 1}`))).toMatchObject({
-      kind: 'refused',
-      message: expect.stringMatching(
-        /67108865 is more than this cluster can store. Allowed: an integer from 0 to 67108864/,
-      ),
-    });
-    expect(changeBrokerConfigs(NONE, set('message.max.bytes', '100000000')).kind).toBe('refused');
+  test.each(KAFKA_VALUES)('takes what Kafka takes for %s', (name, ...values) => {
+    for (const value of values) {
+      expect(changeTopicConfigs(NONE, set(name, value))).toEqual({ kind: 'configs', configs: map({ [name]: value }) });
+      expect(() => resolveTopicSettings(map({ [name]: value }), NONE, brokerConfig())).not.toThrow();
+    }
+  });
+
+  test('deletes what is not set, whatever its name, and does the rest', () => {
+    const operations = [{ name: 'of.kafka.5', operation: 'delete' as const, value: null }, ...set('retention.ms', '1')];
+    expect(changeTopicConfigs(NONE, operations)).toEqual({ kind: 'configs', configs: map({ 'retention.ms': '1' }) });
+  });
+
+  test('takes a limit on batches above what can be stored, which counts as the most', () => {
+    expect(changeBrokerConfigs(NONE, set('message.max.bytes', '100000000')).kind).toBe('configs');
     const settings = resolveTopicSettings(map({ 'max.message.bytes': '100000000' }), NONE, brokerConfig());
     expect(settings.maxMessageBytes).toBe(BATCH_BYTES_MAX);
   });
@@ -127,14 +194,14 @@ describe('changeTopicConfigs()', () => {
 
   test.each([
     [set('cleanup.policy', 'shrink'), /no policy "shrink"/],
-    [set('compression.type', 'zstd'), /Recompression is not served/],
-    [set('unclean.leader.election.enable', 'true'), /A leader always has every acknowledged record/],
+    [set('compression.type', 'none'), /Allowed: producer or uncompressed or gzip/],
+    [set('compression.gzip.level', '0'), /no such level/],
     [
       set('retention.ms', '-2'),
       /Invalid value -2 for configuration retention.ms: It is too small. Allowed: an integer from -1/,
     ],
     [set('retention.mss', '1'), /Unknown topic config name.*: retention.mss; the closest known one is retention.ms/],
-    [set('segment.jitter.ms', '5'), /one that this broker does not serve/],
+    [set('segment.jitter.ms', '-1'), /too small/],
     [set('__proto__', '1'), /Unknown topic config name/],
   ])('refuses %j and changes nothing', (operations, message) => {
     expect(changeTopicConfigs(map({ 'segment.bytes': '100' }), operations)).toEqual({

@@ -1,15 +1,15 @@
 /**
  * The configs of a topic: which exist, what they allow, and what holds for a topic given its own configs, the cluster's dynamic broker configs and the broker's properties.
  *
- * Nothing pretends: a config is in this table if it has an effect, or if it describes what the broker always does (then it has one allowed value, or any value asks for less than what is done
- * anyway). Everything else is refused with INVALID_CONFIG, also what Kafka knows.
+ * Every config and value that Kafka takes is taken. One that has no effect here says why (`whyNoEffect`).
  */
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { BROKER_PROPERTIES, type BrokerPropertyName, recompression } from './broker-properties.ts';
-import { boolean, CONFIG_TYPE, type ConfigDefinition, int, long, oneOf, ratio, text } from './config-definition.ts';
+import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
+import { boolean, type ConfigDefinition, int, long, oneOf, ratio } from './config-definition.ts';
+import { INERT_TOPIC_CONFIGS } from './inert-topic-configs.ts';
 import { throttledReplicas } from './own-configs.ts';
-import { RefusedConfigError } from './refused-config-error.ts';
+import { CLEANUP_POLICY, COMPRESSION_TYPE, MESSAGE_BYTES_MAX, RETENTION_BYTES } from './storage-configs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
 /** Codes of DescribeConfigs: where a value comes from. */
@@ -30,8 +30,6 @@ interface Synonym {
 
 interface TopicConfigDefinition<Value> extends ConfigDefinition<Value> {
   readonly synonyms: readonly Synonym[];
-  /** It can not be set below this feature level: older brokers would not do what it says. */
-  readonly sinceLevel?: number;
 }
 
 const PARTITION_SPECS = {
@@ -51,26 +49,8 @@ export const TOPIC_CONFIGS = {
         'Whether records are in the backup of the cluster. Without, a restored topic has its configs and is empty: for what is easily produced again.',
     }),
   ),
-  'cleanup.policy': topic(
-    text({
-      default: 'delete',
-      type: CONFIG_TYPE.list,
-      allowed: 'delete, compact, or both with a comma between them',
-      documentation:
-        'What happens to old records: `delete` removes them by retention, `compact` all but the last one of each key, which every record then must have.',
-      parse: parseCleanupPolicy,
-    }),
-    'log.cleanup.policy',
-  ),
-  'compression.type': topic(
-    oneOf({
-      words: ['producer'],
-      default: 'producer',
-      documentation: 'Batches stay as the producer compressed them.',
-      unserved: recompression(),
-    }),
-    'compression.type',
-  ),
+  'cleanup.policy': topic(CLEANUP_POLICY, 'log.cleanup.policy'),
+  'compression.type': topic(COMPRESSION_TYPE, 'compression.type'),
   'delete.retention.ms': topic(
     long({
       default: 86_400_000,
@@ -78,22 +58,6 @@ export const TOPIC_CONFIGS = {
       documentation: 'How long a record that deletes its key can still be read in a compacted topic.',
     }),
     'log.cleaner.delete.retention.ms',
-  ),
-  'flush.messages': topic(
-    long({
-      default: 1,
-      min: 1,
-      documentation:
-        'Every record is flushed on a quorum before it is acknowledged; a larger number asks for less and changes nothing.',
-    }),
-  ),
-  'flush.ms': topic(
-    long({
-      default: 0,
-      min: 0,
-      documentation:
-        'Every record is flushed on a quorum before it is acknowledged; a larger number asks for less and changes nothing.',
-    }),
   ),
   'follower.replication.throttled.replicas': since(7, throttledReplicas),
   'iceberg.commit.interval.ms': since(
@@ -169,10 +133,7 @@ export const TOPIC_CONFIGS = {
     }),
     'log.cleaner.max.compaction.lag.ms',
   ),
-  'max.message.bytes': topic(
-    int({ default: 1_048_588, min: 0, settableMax: BATCH_BYTES_MAX, documentation: 'Largest record batch.' }),
-    'message.max.bytes',
-  ),
+  'max.message.bytes': topic(MESSAGE_BYTES_MAX, 'message.max.bytes'),
   'message.timestamp.after.max.ms': topic(
     long({
       default: 2n ** 63n - 1n,
@@ -216,7 +177,6 @@ export const TOPIC_CONFIGS = {
     }),
     'min.insync.replicas',
   ),
-  preallocate: topic(fixed(false, 'Segment files of partitions are written in large pieces and never preallocated.')),
   'remote.log.copy.disable': since(
     5,
     boolean({
@@ -240,14 +200,7 @@ export const TOPIC_CONFIGS = {
         'Copies records to the bucket of remote.storage.url, so that brokers need not keep them: see local.retention.ms. Consumers read both alike.',
     }),
   ),
-  'retention.bytes': topic(
-    long({
-      default: -1,
-      min: -1,
-      documentation: 'Size of a partition above which its oldest segments are deleted; -1: none.',
-    }),
-    'log.retention.bytes',
-  ),
+  'retention.bytes': topic(RETENTION_BYTES, 'log.retention.bytes'),
   'retention.ms': topic(
     long({ default: 604_800_000, min: -1, documentation: 'Age at which records are deleted; -1: never.' }),
     'log.retention.ms',
@@ -263,9 +216,7 @@ export const TOPIC_CONFIGS = {
     'log.roll.ms',
     { property: 'log.roll.hours', factor: 3_600_000 },
   ),
-  'unclean.leader.election.enable': topic(
-    fixed(false, 'A leader always has every acknowledged record; there is no way around that.'),
-  ),
+  ...INERT_TOPIC_CONFIGS,
 };
 
 /** Whether the records of a topic belong there. */
@@ -278,7 +229,7 @@ export type TopicConfigName = keyof typeof TOPIC_CONFIGS;
 /** Broker properties that may be changed at run time for the whole cluster: those that topics fall back to, and a few more. */
 export const DYNAMIC_BROKER_PROPERTIES: ReadonlySet<BrokerPropertyName> = new Set([
   ...Object.values(TOPIC_CONFIGS)
-    .flatMap((definition) => definition.synonyms)
+    .flatMap((definition): readonly Synonym[] => definition.synonyms)
     .filter((synonym) => synonym.factor === undefined)
     .map((synonym) => synonym.property),
   'log.cleaner.io.max.bytes.per.second',
@@ -309,6 +260,11 @@ export function topicConfigCandidates(name: TopicConfigName, layers: ConfigLayer
   const candidates: ConfigCandidate[] = [];
   const own = layers.topicConfigs.get(name);
   if (own !== undefined) candidates.push({ name, value: own, source: CONFIG_SOURCE.topic });
+  // A default that changes later must not start to compact records that are in the bucket.
+  const isTiered = TOPIC_CONFIGS['remote.storage.enable'].parse(
+    layers.topicConfigs.get('remote.storage.enable') ?? 'false',
+  );
+  const isInherited = (value: string): boolean => !(isTiered && name === 'cleanup.policy' && value.includes('compact'));
   const clusterDefault = layers.dynamicBrokerConfigs.get('');
   for (const [configs, source] of [
     [clusterDefault, CONFIG_SOURCE.dynamicClusterDefault],
@@ -316,7 +272,7 @@ export function topicConfigCandidates(name: TopicConfigName, layers: ConfigLayer
   ] as const) {
     for (const { property, factor } of definition.synonyms) {
       const value = configs?.get(property);
-      if (value !== undefined) candidates.push(candidate(property, value, source, factor));
+      if (value !== undefined && isInherited(value)) candidates.push(candidate(property, value, source, factor));
     }
   }
   const { property, factor } = definition.synonyms.findLast((synonym) => defaultOf(synonym) !== null) ?? {};
@@ -340,16 +296,17 @@ export function resolveTopicSettings(
     TOPIC_CONFIGS[name].parse(topicConfigCandidates(name, layers)[0]!.value) as ReturnType<
       (typeof TOPIC_CONFIGS)[Name]['parse']
     >;
+  const policy = value('cleanup.policy');
   return Object.freeze({
-    cleanupPolicy: value('cleanup.policy'),
+    cleanupPolicy: policy === 'none' ? 'delete' : policy,
     compaction: {
       dirtyShareMin: value('min.cleanable.dirty.ratio'),
       deleteRetentionMs: value('delete.retention.ms'),
       lagMinMs: value('min.compaction.lag.ms'),
       lagMaxMs: value('max.compaction.lag.ms'),
     },
-    retentionMs: value('retention.ms'),
-    retentionBytes: value('retention.bytes'),
+    retentionMs: policy === 'none' ? -1 : value('retention.ms'),
+    retentionBytes: policy === 'none' ? -1 : Math.max(-1, value('retention.bytes')),
     segmentBytes: value('segment.bytes'),
     segmentMs: value('segment.ms'),
     indexIntervalBytes: value('index.interval.bytes'),
@@ -375,14 +332,6 @@ export function resolveTopicSettings(
   });
 }
 
-function parseCleanupPolicy(value: string): TopicSettings['cleanupPolicy'] {
-  const words = new Set(value.split(',').map((word) => word.trim()));
-  const stranger = [...words].find((word) => word !== 'delete' && word !== 'compact');
-  if (stranger !== undefined) throw new RefusedConfigError(`There is no policy "${stranger}"`);
-  if (!words.has('compact')) return 'delete';
-  return words.has('delete') ? 'compact,delete' : 'compact';
-}
-
 function topic<Value>(
   definition: ConfigDefinition<Value>,
   ...synonyms: (BrokerPropertyName | Synonym)[]
@@ -398,19 +347,7 @@ function since<Value>(
   definition: ConfigDefinition<Value>,
   ...synonyms: BrokerPropertyName[]
 ): TopicConfigDefinition<Value> {
-  return { ...topic(definition, ...synonyms), sinceLevel };
-}
-
-function fixed(value: boolean, documentation: string): ConfigDefinition<boolean> {
-  const definition = boolean({ default: value, documentation });
-  return {
-    ...definition,
-    allowed: String(value),
-    parse(text) {
-      if (definition.parse(text) !== value) throw new RefusedConfigError(documentation.replace(/\.$/, ''));
-      return value;
-    },
-  };
+  return { ...topic(definition, ...synonyms), levelOf: () => sinceLevel };
 }
 
 function defaultOf(synonym: Synonym): string | null {

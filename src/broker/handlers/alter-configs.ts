@@ -2,8 +2,9 @@
  * IncrementalAlterConfigs (44) and AlterConfigs (33): change configs of topics, or broker configs for the whole cluster, at run time.
  *
  * Behaviour: each resource is changed as a whole or not at all, and answered for itself. AlterConfigs replaces everything that is set; what it does not name goes back to its default.
- * Broker configs can be changed for the whole cluster (empty name), and the rates of moving partitions for single brokers: all else of one broker is in its properties file. A config that would have no effect is refused (40), one that is named twice or without a value with 42.
+ * Broker configs can be changed for the whole cluster (empty name), and the rates of moving partitions for single brokers: all else of one broker is in its properties file. An unknown config or a wrong value is refused (40), one that is named twice or without a value with 42.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterConfigsApi } from '../../kafka-protocol/messages/alter-configs.ts';
 import { incrementalAlterConfigsApi } from '../../kafka-protocol/messages/incremental-alter-configs.ts';
@@ -18,6 +19,7 @@ import { type AnyHandler, defineHandler, type RequestContext } from '../network/
 import { CLUSTER, TOPIC } from '../security/rights.ts';
 import { CONFIG_RESOURCE } from './config-resource.ts';
 import type { HandlerServices } from './handler-services.ts';
+import { logInertConfigs } from './log-inert-configs.ts';
 
 const TIMEOUT_MS = 10_000;
 const OPERATIONS = ['set', 'delete', 'append', 'subtract'] as const;
@@ -72,7 +74,7 @@ export function alterConfigsHandler(services: HandlerServices): AnyHandler {
 }
 
 async function alter(
-  { cluster, audit }: HandlerServices,
+  { cluster, audit, log }: HandlerServices,
   resources: readonly ResourceChange[],
   validateOnly: boolean,
   context: RequestContext,
@@ -105,6 +107,10 @@ async function alter(
     const changed = accepted.filter((_, position) => results[position]!.errorCode === ErrorCode.NONE);
     if (changed.length > 0 && !validateOnly) {
       audit.changed(context, 'configs', { configs: changed.map(({ change }) => describeChange(change)) });
+      for (const { resource, resourceName, operations } of changed.map(({ change }) => change)) {
+        const set = operations.filter(({ operation }) => operation === 'set');
+        logInertConfigs(log, resource === 'topic' ? resourceName : undefined, set);
+      }
     }
   }
   const responses = resources.map((resource) => {

@@ -1,8 +1,10 @@
 /** Configs as DescribeConfigs and CreateTopics show them: every one, with its effective value, where that comes from, and what it would fall back to. */
+import { withNoEffectNote } from '../../kafka-protocol/config-note.ts';
 import type { DescribeConfigsResponse } from '../../kafka-protocol/messages/describe-configs.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-properties.ts';
 import { definitionOf } from '../config/broker-property.ts';
 import type { ConfigDefinition } from '../config/config-definition.ts';
+import { whyNoEffect } from '../config/config-effects.ts';
 import { OWN_CONFIGS } from '../config/own-configs.ts';
 import { defaultReplicationFactor, isReplicationFactor } from '../config/replication-factor.ts';
 import {
@@ -23,7 +25,10 @@ export function describeTopicConfigs(
   topicConfigs: ReadonlyMap<string, string>,
 ): ConfigEntry[] {
   const layers = { topicConfigs, dynamicBrokerConfigs: cluster.image.brokerConfigs, brokerConfig: config };
-  return (Object.keys(TOPIC_CONFIGS) as TopicConfigName[]).map((name) =>
+  // Those without a default are internal in Kafka, or gone from it.
+  const isShown = (name: TopicConfigName): boolean =>
+    TOPIC_CONFIGS[name].defaultText !== null || topicConfigs.has(name);
+  return (Object.keys(TOPIC_CONFIGS) as TopicConfigName[]).filter(isShown).map((name) =>
     toEntry(name, TOPIC_CONFIGS[name], topicConfigCandidates(name, layers), {
       readOnly: false,
       ownSource: CONFIG_SOURCE.topic,
@@ -92,6 +97,9 @@ function toEntry(
   options: { readOnly: boolean; ownSource: number },
 ): ConfigEntry {
   const effective = candidates[0];
+  const isSet = effective !== undefined && effective.source !== CONFIG_SOURCE.default;
+  // A value from a file may be a reference to another place, which cannot be parsed.
+  const why = isSet && !effective.value.includes('${') ? whyNoEffect(definition, effective.value) : undefined;
   const isSensitive = definition.isSecret === true;
   return {
     name,
@@ -105,6 +113,6 @@ function toEntry(
       .filter(({ isConverted }) => isConverted !== true && !isSensitive)
       .map(({ name, value, source }) => ({ name, value, source })),
     configType: definition.type,
-    documentation: definition.documentation,
+    documentation: withNoEffectNote(definition.documentation, why),
   };
 }

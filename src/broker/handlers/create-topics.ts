@@ -6,6 +6,7 @@
  *
  * Version notes: 4+ takes −1 for the broker's defaults (accepted in all versions, kafkajs relies on it). 5+ returns the configs that hold; 7 the topic id.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
   type CreateTopicsRequest,
@@ -19,6 +20,7 @@ import { type AnyHandler, defineHandler, type RequestContext } from '../network/
 import { CLUSTER, TOPIC } from '../security/rights.ts';
 import { describeTopicConfigs } from './config-entries.ts';
 import type { HandlerServices } from './handler-services.ts';
+import { logInertConfigs } from './log-inert-configs.ts';
 import { holdBackFor, mutationPayer } from './mutation-payer.ts';
 
 type TopicRequest = CreateTopicsRequest['topics'][number];
@@ -56,6 +58,9 @@ export function createTopicsHandler(services: HandlerServices): AnyHandler {
       const created = [...outcomes.values()].filter(({ errorCode }) => errorCode === ErrorCode.NONE);
       if (created.length > 0 && !validateOnly) {
         services.audit.changed(context, 'topics', { created: created.map(({ name }) => name) });
+        for (const { name, configs } of accepted) {
+          if (outcomes.get(name)?.errorCode === ErrorCode.NONE) logInertConfigs(services.log, name, configs);
+        }
       }
       const topics: TopicResponse[] = [];
       for (const topic of request.topics) {

@@ -1,7 +1,9 @@
 /** What handlers work with. One object per broker, made by main.ts. */
+
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Histogram } from '../../std/histogram.ts';
+import type { Log } from '../../std/log.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PreferredLeaders } from '../cluster/preferred-leaders.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -27,6 +29,7 @@ export interface HandlerServices {
   readonly timers: Timers;
   readonly records: RecordCounters;
   readonly audit: AuditLog;
+  readonly log: Log;
   readonly transactions: TransactionCoordinator;
   /** Bytes of responses made and not yet sent, of all connections. */
   readonly responseMemory: MemoryBudget;

@@ -2,7 +2,9 @@ import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
+import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
 import { changeBrokerConfigs, changeOwnConfigs, changeTopicConfigs } from '../../config/config-change.ts';
+import { levelRefusal } from '../../config/config-effects.ts';
 import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../../config/gateway-properties.ts';
 import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
@@ -130,7 +132,9 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
       `Config ${EXEMPT_CLIENT_IDS} needs feature level ${GATEWAY_FEATURE_LEVEL}, the cluster is at ${state.featureLevel}: flotilla cluster raise`,
     );
   }
-  const flaw = localRetentionFlaw(resolveTopicSettings(new Map(), new Map([['', next.configs]]), context.defaults));
+  const flaw =
+    levelRefusal(BROKER_PROPERTIES, next.configs, state.featureLevel) ??
+    localRetentionFlaw(resolveTopicSettings(new Map(), new Map([['', next.configs]]), context.defaults));
   if (flaw !== undefined) return refuse(ErrorCode.INVALID_CONFIG, flaw);
   return { resource: 'broker', name: '', configs: [...next.configs] };
 }

@@ -65,3 +65,26 @@ describe('a tiered topic', () => {
     expect(refusal({ ...readOnly, 'local.retention.ms': '5' }, TIERED)).toContain('must be set to the identical value');
   });
 });
+
+test.each([
+  ['cleanup.policy', ''],
+  ['retention.bytes', '-2'],
+  ['compression.type', 'lz4'],
+  ['preallocate', 'true'],
+  ['segment.jitter.ms', '0'],
+])('%s=%s, which older brokers do not know, waits for feature level 10', (name, value) => {
+  expect(refusal({ [name]: value }, {}, { featureLevel: 9 })).toContain(`${name} needs feature level 10`);
+  expect(refusal({ [name]: value }, {}, { featureLevel: 10 })).toBe('');
+});
+
+test('what every version took needs no feature level', () => {
+  const configs = { 'compression.type': 'producer', preallocate: 'false', 'flush.ms': '5', 'retention.bytes': '-1' };
+  expect(refusal(configs, {}, { featureLevel: 1 })).toBe('');
+});
+
+test('a topic that the brokers compact by default is tiered only with a policy of its own', () => {
+  const given = { featureLevel: 10, file: { 'log.cleanup.policy': 'compact' } };
+  expect(refusal(TIERED, undefined, given)).toContain('unsupported for the compacted topics');
+  expect(refusal({ ...TIERED, 'cleanup.policy': 'delete' }, undefined, given)).toBe('');
+  expect(refusal({ ...TIERED, 'segment.ms': '9' }, TIERED, given)).toBe('');
+});

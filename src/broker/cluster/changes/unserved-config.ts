@@ -1,6 +1,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { levelRefusal } from '../../config/config-effects.ts';
 import { remoteStorageFlaw } from '../../config/remote-storage-rules.ts';
-import { resolveTopicSettings, TOPIC_CONFIGS, type TopicConfigName } from '../../config/topic-config.ts';
+import { resolveTopicSettings, TOPIC_CONFIGS } from '../../config/topic-config.ts';
 import { refuse } from '../change-outcomes.ts';
 import type { Outcome } from '../cluster.ts';
 import { isInternalTopic } from '../topic-name.ts';
@@ -24,15 +25,8 @@ export function unservedConfig(
   configs: ReadonlyMap<string, string>,
 ): Outcome | undefined {
   const { state, hasLake } = context;
-  for (const name of configs.keys()) {
-    // Set by a newer version, or no longer known.
-    const sinceLevel = TOPIC_CONFIGS[name as TopicConfigName]?.sinceLevel ?? 1;
-    if (state.featureLevel >= sinceLevel) continue;
-    return refuse(
-      ErrorCode.INVALID_CONFIG,
-      `Config ${name} needs feature level ${sinceLevel}, the cluster is at ${state.featureLevel}: kafka-features.sh upgrade --feature flotilla.level=${sinceLevel}, or ./cluster.sh start`,
-    );
-  }
+  const tooNew = levelRefusal(TOPIC_CONFIGS, configs, state.featureLevel);
+  if (tooNew !== undefined) return refuse(ErrorCode.INVALID_CONFIG, tooNew);
   const compaction = unservedCompaction(context, topic, configs);
   if (compaction !== undefined) return refuse(ErrorCode.INVALID_CONFIG, compaction);
   const remoteStorage = unservedRemoteStorage(context, topic, configs);
@@ -52,12 +46,14 @@ function unservedCompaction(
   configs: ReadonlyMap<string, string>,
 ): string | undefined {
   const settingsOf = (own: ReadonlyMap<string, string>) => resolveTopicSettings(own, state.brokerConfigs, defaults);
-  const { cleanupPolicy, remoteStorage } = settingsOf(configs);
-  if (cleanupPolicy === 'delete') return undefined;
+  const { remoteStorage } = settingsOf(configs);
+  const wasTiered = topic.configs !== undefined && settingsOf(topic.configs).remoteStorage.isEnabled;
+  // A tiered topic does not inherit compaction, so one that becomes tiered would silently lose that policy.
+  const { cleanupPolicy } = settingsOf(wasTiered ? configs : new Map([...configs, ['remote.storage.enable', 'false']]));
+  if (cleanupPolicy === 'delete' || (isInternalTopic(topic.name) && !configs.has('cleanup.policy'))) return undefined;
   if (state.featureLevel < COMPACTION_FEATURE_LEVEL) {
     return `Config cleanup.policy=compact needs feature level ${COMPACTION_FEATURE_LEVEL}, the cluster is at ${state.featureLevel}: flotilla cluster raise`;
   }
-  const wasTiered = topic.configs !== undefined && settingsOf(topic.configs).remoteStorage.isEnabled;
   if (!remoteStorage.isEnabled && !wasTiered) return undefined;
   return 'Remote log storage is unsupported for the compacted topics: a topic has either remote.storage.enable=true or cleanup.policy=compact';
 }

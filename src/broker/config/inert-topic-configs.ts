@@ -1,0 +1,75 @@
+/** Kafka's topic configs that change nothing here. Programs send them, so they are checked as Kafka does and stored. */
+import { boolean, type ConfigDefinition, int, KAFKA_CONFIGS_LEVEL, long, text } from './config-definition.ts';
+import { RefusedConfigError } from './refused-config-error.ts';
+import { NOT_RECOMPRESSED } from './storage-configs.ts';
+
+const ALWAYS_FLUSHED = 'Every record is flushed on a quorum before it is acknowledged';
+const REMOVED = 'Kafka 4 has removed it, and it is accepted for copies of older topics';
+const GZIP_LEVEL = int({ default: -1, min: -1, max: 9, documentation: '' });
+
+export const INERT_TOPIC_CONFIGS = {
+  'compression.gzip.level': inert(NOT_RECOMPRESSED, (documentation) => ({
+    ...GZIP_LEVEL,
+    documentation,
+    allowed: '-1, or an integer from 1 to 9',
+    parse(value: string): number {
+      if (GZIP_LEVEL.parse(value) === 0) throw new RefusedConfigError('There is no such level');
+      return GZIP_LEVEL.parse(value);
+    },
+  })),
+  'compression.lz4.level': inert(NOT_RECOMPRESSED, (documentation) =>
+    int({ default: 9, min: 1, max: 17, documentation }),
+  ),
+  'compression.zstd.level': inert(NOT_RECOMPRESSED, (documentation) =>
+    int({ default: 3, min: -131_072, max: 22, documentation }),
+  ),
+  'file.delete.delay.ms': inert('A file is deleted as soon as it is no longer read', (documentation) =>
+    long({ default: 60_000, min: 0, documentation }),
+  ),
+  'flush.messages': released(inert(ALWAYS_FLUSHED, (documentation) => long({ default: 1, min: 1, documentation }))),
+  'flush.ms': released(inert(ALWAYS_FLUSHED, (documentation) => long({ default: 0, min: 0, documentation }))),
+  'internal.segment.bytes': inert('Use segment.bytes, which may be as small', (documentation) =>
+    int({ documentation }),
+  ),
+  'message.downconversion.enable': inert(REMOVED, anyText),
+  'message.format.version': inert(REMOVED, anyText),
+  'message.timestamp.difference.max.ms': inert(REMOVED, (documentation) => long({ min: 0, documentation })),
+  preallocate: onlyFalse('Segment files are written in large pieces and never preallocated'),
+  'segment.index.bytes': inert('Indexes grow as needed and never end a segment', (documentation) =>
+    int({ default: 10_485_760, min: 4, documentation }),
+  ),
+  'segment.jitter.ms': inert('Segments end at segment.ms, without jitter', (documentation) =>
+    long({ default: 0, min: 0, documentation }),
+  ),
+  'unclean.leader.election.enable': onlyFalse(
+    'A leader always has every acknowledged record. After a majority is lost for good, use flotilla recover',
+  ),
+};
+
+type Inert = ConfigDefinition<unknown> & { readonly synonyms: readonly [] };
+
+function inert(why: string, define: (documentation: string) => ConfigDefinition<unknown>): Inert {
+  return {
+    ...define(`Stored, without effect. ${why}.`),
+    synonyms: [],
+    levelOf: () => KAFKA_CONFIGS_LEVEL,
+    whyNoEffect: () => why,
+  };
+}
+
+/** Every version has accepted it. */
+function released(definition: Inert): Inert {
+  return { ...definition, levelOf: () => 1 };
+}
+
+function onlyFalse(why: string): Inert {
+  return {
+    ...inert(why, (documentation) => boolean({ default: false, documentation })),
+    levelOf: (isOn) => (isOn ? KAFKA_CONFIGS_LEVEL : 1),
+    whyNoEffect: (isOn) => (isOn ? why : undefined),
+  };
+}
+
+function anyText(documentation: string): ConfigDefinition<unknown> {
+  return text({ allowed: 'text', documentation, parse: (value) => value });
+}

@@ -1,0 +1,62 @@
+/** Configs that a topic and a broker both have, under different names. */
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
+import {
+  CONFIG_TYPE,
+  type ConfigDefinition,
+  int,
+  KAFKA_CONFIGS_LEVEL,
+  long,
+  oneOf,
+  text,
+} from './config-definition.ts';
+import { RefusedConfigError } from './refused-config-error.ts';
+
+/** `none` is the empty list: nothing is ever removed. */
+export type CleanupPolicy = 'delete' | 'compact' | 'compact,delete' | 'none';
+
+export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
+  ...text({
+    default: 'delete',
+    type: CONFIG_TYPE.list,
+    allowed: 'delete, compact, both with a comma between them, or empty',
+    documentation:
+      'What happens to old records: `delete` removes them by retention, `compact` all but the last one of each key, which every record then must have. If it is empty, all are kept.',
+    parse: parseCleanupPolicy,
+  }),
+  levelOf: (policy) => (policy === 'none' ? KAFKA_CONFIGS_LEVEL : 1),
+};
+
+export const NOT_RECOMPRESSED = 'Batches stay as their producer compressed them';
+
+export const COMPRESSION_TYPE: ConfigDefinition<string> = {
+  ...oneOf({
+    words: ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'],
+    default: 'producer',
+    documentation: `${NOT_RECOMPRESSED}. A codec is stored, and has no effect.`,
+  }),
+  levelOf: (codec) => (codec === 'producer' ? 1 : KAFKA_CONFIGS_LEVEL),
+  whyNoEffect: (codec) => (codec === 'producer' ? undefined : NOT_RECOMPRESSED),
+};
+
+export const MESSAGE_BYTES_MAX: ConfigDefinition<number> = {
+  ...int({ default: 1_048_588, min: 0, documentation: `Largest record batch. More counts as ${BATCH_BYTES_MAX}.` }),
+  whyNoEffect: (bytes) =>
+    bytes > BATCH_BYTES_MAX ? `Batches are limited to ${BATCH_BYTES_MAX} bytes, whatever more is set` : undefined,
+};
+
+export const RETENTION_BYTES: ConfigDefinition<number> = {
+  ...long({
+    default: -1,
+    documentation: 'Size of a partition above which its oldest segments are deleted; negative: no limit.',
+  }),
+  levelOf: (bytes) => (bytes < -1 ? KAFKA_CONFIGS_LEVEL : 1),
+};
+
+function parseCleanupPolicy(value: string): CleanupPolicy {
+  if (value.trim() === '') return 'none';
+  const words = new Set(value.split(',').map((word) => word.trim()));
+  const stranger = [...words].find((word) => word !== 'delete' && word !== 'compact');
+  if (stranger !== undefined) throw new RefusedConfigError(`There is no policy "${stranger}"`);
+  if (!words.has('compact')) return 'delete';
+  return words.has('delete') ? 'compact,delete' : 'compact';
+}
