@@ -42,6 +42,7 @@ import { restoredTransactions } from './restored-transactions.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
+import { explainedStalls } from './stalls/explained-stalls.ts';
 import { startWithoutSpace } from './start-without-space.ts';
 import { supersededRows } from './superseded-rows.ts';
 import { swallowedUploads } from './swallowed-uploads.ts';
@@ -60,6 +61,7 @@ export const STORIES = {
   deletedUser,
   diskStaysFull,
   earlyCoordinator,
+  explainedStalls,
   firstPointOfTopic,
   followerAhead,
   frozenLeader,
