@@ -6,12 +6,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openConnection } from '../../scripts/bench/raw-client.ts';
 import { backupApi } from '../../src/kafka-protocol/messages/backup.ts';
 import { placementApi } from '../../src/kafka-protocol/messages/placement.ts';
+import { recoveryApi } from '../../src/kafka-protocol/messages/recovery.ts';
 import { restoreApi } from '../../src/kafka-protocol/messages/restore.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster } from './test-cluster.ts';
 
-const FIELDS = ['broker', 'point', 'as', 'topicId', 'asOfMs', 'replicationFactor', 'clusterId', 'insteadOf'];
-const VALUES: unknown[] = [null, -1, 0, 1.5, '../x', {}, { toString: 0 }];
+const FIELDS = ['broker', 'point', 'as', 'topicId', 'asOfMs', 'replicationFactor', 'clusterId', 'insteadOf', 'brokers', 'directoryIds'];
+const VALUES: unknown[] = [null, -1, 0, 1.5, '../x', {}, { toString: 0 }, [null], [1.5]];
 const OPTIONS = [
   ...['', '{', 'null', '7', '[]', '{}'],
   ...FIELDS.flatMap((field) =>
@@ -35,6 +36,7 @@ afterAll(async () => {
 test.each([
   { api: placementApi, commands: ['undrain'] },
   { api: backupApi, commands: ['verify', 'deletedTopics'] },
+  { api: recoveryApi, commands: ['plan', 'step', 'endTransactions'] },
   { api: restoreApi, commands: ['start', 'takeOver', 'startTopic', 'topicStatus', 'topicGroups'] },
 ])('$api.name', async ({ api, commands }) => {
   const connection = await openConnection({ host: '127.0.0.1', port: cluster.kafkaPort(1) });

@@ -9,7 +9,15 @@ import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messag
 import { ask } from './known-data.ts';
 
 /** Feature levels from which on there are these. */
-export const SINCE = { bucket: 5, security: 6, compaction: 6, transactions: 8, digests: 9 };
+export const SINCE = {
+  bucket: 5,
+  security: 6,
+  compaction: 6,
+  transactions: 8,
+  digests: 9,
+  kafkaConfigs: 10,
+  recovery: 10,
+};
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -29,11 +37,21 @@ export async function writeLater(
     await fill(kafka, 'tiered', { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.ms': '1' });
   }
   if (level >= SINCE.compaction) await fill(kafka, 'compacted', { ...SMALL_SEGMENTS, 'cleanup.policy': 'compact' });
+  if (level >= SINCE.kafkaConfigs) {
+    const configs = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '100', 'compression.type': 'lz4' };
+    await fill(kafka, 'compacted-gzip', configs, kafkajs.CompressionTypes.GZIP);
+    await fill(kafka, 'kept', { 'cleanup.policy': '', 'segment.jitter.ms': '5' });
+  }
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
 }
 
-async function fill(kafka: Kafka, topic: string, configs: Record<string, string>): Promise<void> {
+export async function fill(
+  kafka: Kafka,
+  topic: string,
+  configs: Record<string, string>,
+  compression = kafkajs.CompressionTypes.None,
+): Promise<void> {
   const [admin, producer] = [kafka.admin(), kafka.producer(PRODUCER)];
   await Promise.all([admin.connect(), producer.connect()]);
   const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
@@ -43,7 +61,7 @@ async function fill(kafka: Kafka, topic: string, configs: Record<string, string>
       { key: `key ${number % 9}`, value: number === 9 ? null : `${number}`.padEnd(2_000, '.') },
       { key: 'newest', value: `${number}` },
     ];
-    await producer.send({ topic, messages });
+    await producer.send({ topic, messages, compression });
   }
   await Promise.all([admin.disconnect(), producer.disconnect()]);
 }

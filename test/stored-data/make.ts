@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { packDirectory } from './data-archive.ts';
 import { readData, type SentBatch, sendIdempotent, writeFirst, writeLast } from './known-data.ts';
-import { AUTHORIZER, endTransactions, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
+import { AUTHORIZER, endTransactions, fill, readSecurity, SINCE, USER, writeLater } from './later-data.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
 /** For copies into the bucket, and compaction. */
@@ -23,14 +23,8 @@ const level = Number(process.argv[3]);
 if (build === undefined || !(level >= 1)) throw new Error('Usage: make.ts BUILD LEVEL');
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-stored-'));
-const file = join(directory, 'broker.properties');
 const properties = {
-  'node.id': 1,
-  listeners: `PLAINTEXT://127.0.0.1:${PORT}`,
-  'raft.listener': `127.0.0.1:${PORT + 100}`,
-  'http.listener': `127.0.0.1:${PORT + 200}`,
   'controller.quorum.voters': `1@127.0.0.1:${PORT + 100}`,
-  'log.dirs': join(directory, 'data'),
   'default.replication.factor': 1,
   'offsets.topic.replication.factor': 1,
   'offsets.topic.num.partitions': 1,
@@ -48,19 +42,24 @@ const properties = {
     'sasl.bootstrap.credentials': `SCRAM-SHA-512=[name=${USER.username},password=${USER.password}]`,
   }),
 };
-writeFileSync(
-  file,
-  Object.entries(properties)
-    .map(([key, value]) => `${key}=${value}`)
-    .join('\n'),
-);
 const kafka = new kafkajs.Kafka({
   brokers: [`127.0.0.1:${PORT}`],
   logLevel: kafkajs.logLevel.NOTHING,
   retry: { retries: 20 },
 });
 
-async function start(): Promise<ChildProcess> {
+async function start(id = 1): Promise<ChildProcess> {
+  const port = PORT + id - 1;
+  const file = join(directory, `broker-${id}.properties`);
+  const own = {
+    'node.id': id,
+    listeners: `PLAINTEXT://127.0.0.1:${port}`,
+    'raft.listener': `127.0.0.1:${port + 100}`,
+    'http.listener': `127.0.0.1:${port + 200}`,
+    'log.dirs': join(directory, id === 1 ? 'data' : `data-${id}`),
+  };
+  const lines = Object.entries({ ...own, ...properties }).map(([key, value]) => `${key}=${value}`);
+  writeFileSync(file, lines.join('\n'));
   const program = join(build!, 'dist', 'src', 'flotilla-broker.js');
   const broker = spawn(process.execPath, [program, file], {
     env: { ...process.env, UV_THREADPOOL_SIZE: '8' },
@@ -68,7 +67,7 @@ async function start(): Promise<ChildProcess> {
   });
   process.once('exit', () => broker.kill('SIGKILL'));
   const isReady = (): Promise<boolean> =>
-    fetch(`http://127.0.0.1:${PORT + 200}/readyz`).then(
+    fetch(`http://127.0.0.1:${port + 200}/readyz`).then(
       ({ status }) => status === 200,
       () => false,
     );
@@ -82,6 +81,24 @@ async function end(broker: ChildProcess, signal: NodeJS.Signals): Promise<void> 
   await ended;
 }
 
+function flotilla(...words: string[]): void {
+  const program = join(build!, 'dist', 'src', 'flotilla.cjs');
+  execFileSync(process.execPath, [program, ...words, '--bootstrap-server', `127.0.0.1:${PORT}`]);
+}
+
+/** A broker joins and is lost for good, with one of the two replicas of a topic. */
+async function loseBroker(id: number): Promise<void> {
+  if (level < SINCE.recovery) return;
+  const broker = await start(id);
+  const topic = `recovered-${id}`;
+  flotilla('topics', 'create', topic, '--replication-factor', '2', '--config', 'retention.ms=-1');
+  await fill(kafka, topic, {});
+  await end(broker, 'SIGKILL');
+  await setTimeout(HOUSEKEEPING_MS);
+  flotilla('recover', '--lost', `${id}`, '--execute');
+  await fill(kafka, topic, {});
+}
+
 /** Once for the checkpoint and once for the WAL. */
 const digested: SentBatch[] = [];
 async function sendDigested(): Promise<void> {
@@ -91,16 +108,17 @@ async function sendDigested(): Promise<void> {
 const first = await start();
 const sent = await writeFirst(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'first' });
+await loseBroker(2);
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
 await end(first, 'SIGTERM');
 const second = await start();
 await writeLast(kafka, PORT);
 await writeLater(kafka, PORT, { level, part: 'last' });
+await loseBroker(3);
 await sendDigested();
 await setTimeout(HOUSEKEEPING_MS);
-const backUp = [join(build, 'dist', 'src', 'flotilla.cjs'), 'backup', 'now', '--bootstrap-server', `127.0.0.1:${PORT}`];
-if (level >= SINCE.bucket) execFileSync(process.execPath, backUp);
+if (level >= SINCE.bucket) flotilla('backup', 'now');
 await end(second, 'SIGKILL');
 
 const name = fileURLToPath(new URL(`version-${level}`, import.meta.url));
