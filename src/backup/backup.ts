@@ -198,7 +198,8 @@ export class Backup {
   async #now({ broker, wanted }: { readonly broker?: unknown; readonly wanted?: unknown }): Promise<object> {
     const { brokerId } = this.#options.cluster;
     const number = broker === brokerId && typeof wanted === 'number' ? wanted : this.#keeper.want({ isPoint: true });
-    const isDone = await this.#until(() => this.#keeper.isDone(number));
+    // A broker that lost the backup meanwhile does not know the newest point: the client asks the next one.
+    const isDone = (await this.#until(() => this.#keeper.isDone(number))) && this.#keeper.kept !== undefined;
     return { broker: brokerId, wanted: number, isDone, ...this.#status() };
   }
 

@@ -4,7 +4,7 @@ import type { CapturedLog, TieredObjects } from './questions.ts';
 
 export interface PartitionCapture extends CapturedLog {
   /** A function where encoding takes long, so that it is not done while commits of transactions wait. */
-  readonly state: Uint8Array | (() => Uint8Array);
+  readonly state: Uint8Array | (() => Promise<Uint8Array>);
   /** Undefined: there are none. */
   readonly tiered?: TieredRecords | undefined;
   /** Undefined: compaction goes on regardless. */

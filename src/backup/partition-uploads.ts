@@ -36,7 +36,7 @@ export interface PartitionUploadsOptions extends DataUploadsOptions {
 
 interface Captured {
   readonly log: CapturedLog;
-  readonly state: Place | (() => Uint8Array);
+  readonly state: Place | (() => Promise<Uint8Array>);
   readonly tiered: TieredRecords | undefined;
   readonly hold: RecordsHold | undefined;
 }
@@ -174,7 +174,8 @@ export class PartitionUploads {
     const capture = round.captured.get(nameOf({ topicId, partition }));
     if (source === undefined || capture === undefined) return 'Its replica moved away';
     const { log } = capture;
-    const state = await this.#placeOf(round, capture.state);
+    const state =
+      typeof capture.state === 'function' ? await round.uploads.addSmall([await capture.state()]) : capture.state;
     const { logStartOffset, logEndOffset: to } = log;
     if (logStartOffset === to) return { state, extents: [] };
     const { objectBytes } = this.#options.rules;
@@ -201,13 +202,6 @@ export class PartitionUploads {
       if (error instanceof UnreadableError) return error.message;
       throw error;
     }
-  }
-
-  async #placeOf({ uploads }: Round, state: Captured['state']): Promise<Place> {
-    if (typeof state !== 'function') return state;
-    // Clients get a turn between two large states.
-    await new Promise<void>((resolve) => this.#options.environment.timers.soon(resolve));
-    return uploads.addSmall([state()]);
   }
 
   /**

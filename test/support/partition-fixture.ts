@@ -168,10 +168,11 @@ export class PartitionFixture {
     return this.machine.apply({ index: logIndex(this.machine.appliedIndex + 1), term: term(entryTerm), payload });
   }
 
-  /** What a backup has of the partition. */
+  /** What a backup has of a partition without a coordinator. */
   capture(): { readonly state: Uint8Array; readonly logStartOffset: number } {
     const { state, logStartOffset } = this.machine.capture();
-    return { state: typeof state === 'function' ? state() : state, logStartOffset };
+    if (typeof state === 'function') throw new Error('The state of a coordinator is encoded in steps');
+    return { state, logStartOffset };
   }
 
   checkpoint(): Promise<StateCheckpoint> {

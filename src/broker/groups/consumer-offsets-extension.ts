@@ -6,7 +6,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from '../partition/partition-extension.ts';
 import type { RestoredLogs } from '../partition/restored-partition.ts';
-import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot } from './group-command.ts';
+import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot, groupSnapshotPieces } from './group-command.ts';
 import { encodeGroupRecords } from './group-records.ts';
 import { type GroupApplyResult, GroupState } from './group-state.ts';
 import { restoredGroups } from './restored-groups.ts';
@@ -30,12 +30,11 @@ export class ConsumerOffsetsExtension implements PartitionExtension {
   }
 
   encodeState(): Uint8Array {
-    return this.freezeState()();
+    return encodeGroupSnapshot(this.state.snapshot());
   }
 
-  freezeState(): () => Uint8Array {
-    const snapshot = this.state.snapshot();
-    return () => encodeGroupSnapshot(snapshot);
+  freezeState(): Iterable<Uint8Array> {
+    return groupSnapshotPieces(this.state.snapshot());
   }
 
   restoreState(bytes: Uint8Array): void {

@@ -8,6 +8,7 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { Message } from '../../kafka-protocol/codec.ts';
 import { array, bool, bytes, type Fields, int8, int32, int64, string, uuid } from '../../kafka-protocol/schema.ts';
 import { assert } from '../../std/assert.ts';
+import { snapshotPieces } from '../coordinator/snapshot-pieces.ts';
 import type { GroupSnapshot } from './group-state.ts';
 
 export interface CommittedOffset {
@@ -212,11 +213,24 @@ const SNAPSHOT_FORMAT = 0;
 /** Only there are pending offsets. Brokers that know no transactions can not read it. */
 const SNAPSHOT_FORMAT_PENDING = 1;
 
-export function encodeGroupSnapshot(groups: readonly GroupSnapshot[]): Uint8Array {
-  const formatVersion = groups.some(({ pending }) => pending.length > 0) ? SNAPSHOT_FORMAT_PENDING : SNAPSHOT_FORMAT;
+function formatOf(groups: readonly GroupSnapshot[]): number {
+  return groups.some(({ pending }) => pending.length > 0) ? SNAPSHOT_FORMAT_PENDING : SNAPSHOT_FORMAT;
+}
+
+export function groupSnapshotPieces(groups: readonly GroupSnapshot[]): Iterable<Uint8Array> {
+  const version = formatOf(groups);
+  const encode = (some: readonly GroupSnapshot[]): Uint8Array => encodeGroupSnapshot(some, version);
+  return snapshotPieces(groups, { version, isFlexible: snapshot.isFlexible(version), itemsPerPiece: 50, encode });
+}
+
+export function encodeGroupSnapshot(groups: readonly GroupSnapshot[], formatVersion = formatOf(groups)): Uint8Array {
   const flat = groups.map(({ group, offsets, pending }) => ({
     ...group,
-    offsets: offsets.map(({ value, ...place }) => ({ ...place, ...value })),
+    // Spreading two objects takes several times as long, and there may be millions.
+    offsets: offsets.map(({ topic, partition, value }) => {
+      const { offset, leaderEpoch, metadata, topicId, commitTimestampMs } = value;
+      return { topic, partition, offset, leaderEpoch, metadata, topicId, commitTimestampMs };
+    }),
     pending: pending.map(({ value, ...place }) => ({ ...place, ...value })),
   }));
   return Buffer.concat(snapshot.encode({ formatVersion, groups: flat }, formatVersion));

@@ -99,7 +99,7 @@ export class GroupState {
   snapshot(): GroupSnapshot[] {
     return [...this.#groups.values()]
       .sort(byKey((group) => group.groupId))
-      .map((group) => ({ group, offsets: [...sortedOffsets(group)], pending: this.#pending.ofGroup(group.groupId) }));
+      .map((group) => ({ group, offsets: sortedOffsets(group), pending: this.#pending.ofGroup(group.groupId) }));
   }
 
   restore(snapshot: readonly GroupSnapshot[]): void {
@@ -263,14 +263,15 @@ function tombstones(group: MutableGroup): GroupRecord[] {
 }
 
 /** In an order of its own: that of the maps depends on whether this replica restarted from a checkpoint, and what is derived from the state has to be the same on all. */
-function* sortedOffsets(
-  group: MutableGroup,
-): Generator<{ topic: string; partition: number; value: CommittedOffset }, void, undefined> {
-  for (const [topic, partitions] of [...group.offsets].sort(byKey(([name]) => name))) {
-    for (const [partition, value] of [...partitions].sort(([left], [right]) => left - right)) {
-      yield { topic, partition, value };
+function sortedOffsets(group: MutableGroup): { topic: string; partition: number; value: CommittedOffset }[] {
+  const sorted: { topic: string; partition: number; value: CommittedOffset }[] = [];
+  for (const topic of [...group.offsets.keys()].sort()) {
+    const partitions = group.offsets.get(topic)!;
+    for (const partition of [...partitions.keys()].sort((left, right) => left - right)) {
+      sorted.push({ topic, partition, value: partitions.get(partition)! });
     }
   }
+  return sorted;
 }
 
 function setOffset(group: MutableGroup, topic: string, partition: number, value: CommittedOffset): void {

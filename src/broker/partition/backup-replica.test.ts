@@ -30,8 +30,8 @@ it('BackupReplica reads no state that the backup has, and encodes a captured one
   expect(await replica.capture(replica.index)).toBe('same');
   expect(snapshots).not.toHaveBeenCalled();
 
-  const { state } = (await replica.capture(-1)) as { state: () => Uint8Array };
+  const { state } = (await replica.capture(-1)) as { state: () => Promise<Uint8Array> };
   init('second');
-  const ids = decodeTransactionalIds(decodePartitionState(state()).extension);
+  const ids = decodeTransactionalIds(decodePartitionState(await fixture.time.settle(state())).extension);
   expect(ids.map(({ transactionalId }) => transactionalId)).toEqual(['first']);
 });

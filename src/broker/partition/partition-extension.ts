@@ -44,8 +44,8 @@ export interface PartitionExtension {
   endTransaction?(producerId: number, isCommitted: boolean, context: ExtensionContext): ExtensionEffects;
   /** The whole state, called synchronously at a checkpoint or catch-up; equal states should have equal bytes. Large ones become a file. */
   encodeState(): Uint8Array;
-  /** Like {@link encodeState}, but only the cheap part is done now. The function gives the bytes of the present state, whenever it is called. */
-  freezeState?(): () => Uint8Array;
+  /** Like {@link encodeState}, but only the cheap part is done now. The pieces are encoded as they are read, once, and are those of the present state. */
+  freezeState?(): Iterable<Uint8Array>;
   /** Replaces the state; empty bytes: the initial one. The bytes must not be kept. */
   restoreState(bytes: Uint8Array): void;
   /**

@@ -92,7 +92,7 @@ export interface StateCapture {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   /** A function where encoding takes long: it gives the state of this index, whenever it is called. */
-  readonly state: Uint8Array | (() => Uint8Array);
+  readonly state: Uint8Array | (() => Promise<Uint8Array>);
 }
 
 export interface CompactionHold {
@@ -366,11 +366,17 @@ export class PartitionStateMachine implements StateMachine {
       term: this.#term,
       logStartOffset: this.#extension === undefined ? cut.startOffset : cut.endOffset,
       logEndOffset: cut.endOffset,
-      state:
-        frozen === undefined
-          ? encodePartitionState(state)
-          : () => encodePartitionState({ ...state, extension: frozen() }),
+      state: frozen === undefined ? encodePartitionState(state) : () => this.#encodeInSteps(state, frozen),
     };
+  }
+
+  async #encodeInSteps(state: PartitionState, extension: Iterable<Uint8Array>): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = [];
+    for (const piece of extension) {
+      pieces.push(piece);
+      await new Promise<void>((resolve) => this.#resources.timers.soon(resolve));
+    }
+    return encodePartitionState({ ...state, extension: Buffer.concat(pieces) });
   }
 
   installCatchUp(stream: CatchUpStream): Promise<StateCheckpoint> {

@@ -2,7 +2,7 @@
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from '../partition/partition-extension.ts';
 import { decodeTransactionCommand } from './transaction-command.ts';
 import { TransactionState } from './transaction-state.ts';
-import { decodeTransactionalIds, encodeTransactionalIds } from './transactional-id.ts';
+import { decodeTransactionalIds, encodeTransactionalIds, transactionalIdPieces } from './transactional-id.ts';
 
 export class TransactionExtension implements PartitionExtension {
   readonly state = new TransactionState();
@@ -19,12 +19,11 @@ export class TransactionExtension implements PartitionExtension {
   }
 
   encodeState(): Uint8Array {
-    return this.freezeState()();
+    return encodeTransactionalIds(this.state.snapshot());
   }
 
-  freezeState(): () => Uint8Array {
-    const snapshot = this.state.snapshot();
-    return () => encodeTransactionalIds(snapshot);
+  freezeState(): Iterable<Uint8Array> {
+    return transactionalIdPieces(this.state.snapshot());
   }
 
   restoreState(bytes: Uint8Array): void {

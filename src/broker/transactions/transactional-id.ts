@@ -2,6 +2,7 @@
 import { Message } from '../../kafka-protocol/codec.ts';
 import { array, bool, int8, int32, int64, string } from '../../kafka-protocol/schema.ts';
 import { assert } from '../../std/assert.ts';
+import { snapshotPieces } from '../coordinator/snapshot-pieces.ts';
 import {
   identityFields,
   type ProducerIdentity,
@@ -88,6 +89,11 @@ export function encodeTransactionalIds(transactionalIds: readonly TransactionalI
     before: listOf(before),
   }));
   return Buffer.concat(snapshot.encode({ formatVersion: FORMAT, transactionalIds: flat }, FORMAT));
+}
+
+export function transactionalIdPieces(transactionalIds: readonly TransactionalId[]): Iterable<Uint8Array> {
+  const format = { version: FORMAT, isFlexible: snapshot.isFlexible(FORMAT), itemsPerPiece: 500 };
+  return snapshotPieces(transactionalIds, { ...format, encode: encodeTransactionalIds });
 }
 
 export function decodeTransactionalIds(encoded: Uint8Array): TransactionalId[] {

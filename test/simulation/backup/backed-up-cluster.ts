@@ -250,7 +250,7 @@ export class BackedUpCluster {
           logStartOffset: isCoordinator ? now.end : now.start,
           logEndOffset: now.end,
           compacted: now.compaction.to === 0 ? undefined : now.compaction,
-          state: isCoordinator ? encode : encode(),
+          state: isCoordinator ? async () => encode() : encode(),
           tiered: tieredRecords(partition, tier.extents),
         };
       },
