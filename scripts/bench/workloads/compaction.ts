@@ -120,7 +120,6 @@ function cleanerMetric(context: Context, name: string): Promise<(number | undefi
 async function runManyKeys(context: Context, keys: number): Promise<Outcome> {
   await context.system.start(PROMPT);
   const partition = await KeyedPartition.create(context, 10);
-  // The last key comes last and once, because the last record of a log is never compacted.
   await partition.write(keys / 10, (index) => 10 * index, 1);
   await partition.write(keys, (index) => index, 2);
   const rssBefore = Math.max(...rssMegabytesOf(context.pids));

@@ -1,5 +1,6 @@
 /** All workloads, in the order in which they run: those that share warm clusters stand together. */
 import type { Workload } from '../workload.ts';
+import { backup } from './backup.ts';
 import { clients, connections, fanOut } from './clients.ts';
 import { compaction } from './compaction.ts';
 import { consume } from './consume.ts';
@@ -35,6 +36,7 @@ export const WORKLOADS: readonly Workload[] = [
   logSize,
   transactions,
   compaction,
+  backup,
   lake,
   start,
   failover,
