@@ -3,7 +3,8 @@
  *
  * Exit codes: 0 after a graceful stop, 1 if something broke while running, 2 if the broker must not start as it is configured. The last line says why.
  */
-import { readFileSync } from 'node:fs';
+
+import { existsSync, readFileSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { BrokerConfigError, parseBrokerConfig } from './broker/config/broker-config.ts';
@@ -17,6 +18,7 @@ import { DataDirectoryError, dataDirectory } from './node/data-directory.ts';
 import { DirectoryLock, DirectoryLockedError } from './node/directory-lock.ts';
 import { LogFile } from './node/log-file.ts';
 import { LogOutput } from './node/log-output.ts';
+import { NodeDisk } from './node/node-disk.ts';
 import { openNodeEnvironment } from './node/node-environment.ts';
 import { NodeHttpServer } from './node/node-http.ts';
 import { NodeNetwork } from './node/node-network.ts';
@@ -29,6 +31,8 @@ import { TlsFilesError } from './node/tls/tls-material.ts';
 import { openPeerSecurity } from './open-peer-security.ts';
 import { GrpcPeerNetwork } from './raft/grpc/grpc-peer-network.ts';
 import { IdentityError } from './raft/identity/identity-error.ts';
+import { Store } from './raft/identity/store.ts';
+import { brokerId } from './std/brands.ts';
 import { VERSION } from './std/version.ts';
 
 const EXIT = { stopped: 0, failed: 1, refused: 2 } as const;
@@ -64,8 +68,18 @@ async function check(path: string): Promise<void> {
   const { config, warnings } = readConfig(path);
   warnings.push(...(await checkKeys(config, path)));
   const directory = dataDirectory(config['log.dirs']);
+  await checkDirectory(directory, config).catch((error: unknown) => {
+    if (error instanceof IdentityError) throw error;
+    // Who checks a file need not be the user that the broker runs as.
+    warnings.push(`The data directory ${directory} was not checked: ${messageOf(error)}`);
+  });
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
   process.stdout.write(`${path} is correct: broker ${config['node.id']} with its data in ${directory}\n`);
+}
+
+/** Before anything in it is locked or made private: it may be somebody's project or home. */
+async function checkDirectory(directory: string, config: BrokerConfig): Promise<void> {
+  if (existsSync(directory)) await Store.check(await NodeDisk.open(directory), brokerId(config['node.id']));
 }
 
 async function run(path: string): Promise<void> {
@@ -104,6 +118,7 @@ async function run(path: string): Promise<void> {
   const descriptorLimit = descriptorsMax();
   const descriptors = readDescriptorShares(descriptorLimit, config, log);
   const directory = dataDirectory(config['log.dirs']);
+  await checkDirectory(directory, config);
   const lock = await DirectoryLock.acquire(directory);
   log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Flotilla ${VERSION} starts`);
   if (lock.warning !== undefined) log.warn(lock.warning);

@@ -1,11 +1,24 @@
 /** The broker as a process: how it starts, how it refuses to, how it ends, and what kill -9 leaves. */
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { makePrivate } from '../../src/node/private-files.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { until } from './test-cluster.ts';
 
@@ -167,3 +180,34 @@ function freePort(): Promise<number> {
     });
   });
 }
+
+describe('a directory with files of others', () => {
+  function project(name: string, file: string): { path: string; modes(): string[] } {
+    const path = join(directory, name);
+    mkdirSync(join(path, '.git'), { recursive: true });
+    for (const each of [file, '.git/hook']) writeFileSync(join(path, each), '');
+    const all = (): string[] => ['.', ...readdirSync(path, { recursive: true, encoding: 'utf8' })];
+    for (const each of all()) chmodSync(join(path, each), 0o755);
+    return {
+      path,
+      modes: () => all().map((each) => `${each} ${(statSync(join(path, each)).mode & 0o777).toString(8)}`),
+    };
+  }
+
+  test('is refused by the start and by --check, and stays as it was', async () => {
+    const { path, modes } = project('project', 'deploy.sh');
+    const before = modes();
+    const broker = start({ 'log.dirs': path });
+    expect(await broker.ended()).toBe(2);
+    const file = join(directory, `broker-${processes.length - 1}.properties`);
+    const checked = spawnSync(process.execPath, ['--import', 'tsx', MAIN, '--check', file], { encoding: 'utf8' });
+    for (const said of [broker.lastLine, checked.stderr]) expect(said).toContain('but holds deploy.sh');
+    expect([checked.status, modes()]).toEqual([2, before]);
+  });
+
+  test('keeps the modes of hidden files and lock files, which are no reason to refuse it', async () => {
+    const { path, modes } = project('hidden', 'yarn.lock');
+    await makePrivate(path);
+    expect(modes().sort()).toEqual(['. 700', '.git 755', '.git/hook 755', 'yarn.lock 755']);
+  });
+});

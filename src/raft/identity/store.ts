@@ -67,11 +67,14 @@ export class Store {
     this.#cluster = cluster;
   }
 
+  /** Throws what {@link open} would throw for this directory, and writes nothing. */
+  static async check(disk: Disk, brokerId: BrokerId): Promise<void> {
+    await readOwn(disk, brokerId);
+  }
+
   /** Opens the store of the data directory, or formats an empty one, and begins a session. Throws an {@link IdentityError} if this broker must not use the directory. */
   static async open(disk: Disk, random: Random, brokerId: BrokerId): Promise<Store> {
-    const properties = await readProperties(disk, META_FILE, REMEDY);
-    if (properties === undefined) await refuseForeignData(disk);
-    else refuseOther(properties, brokerId);
+    const properties = await readOwn(disk, brokerId);
     const identity = {
       brokerId,
       storeId: properties === undefined ? toHex(random.bytes(STORE_ID_BYTES)) : storeIdIn(properties),
@@ -119,6 +122,14 @@ export class Store {
     if (refusedReason !== undefined) properties.set(KEY.refused, refusedReason);
     await writeProperties(this.#disk, META_FILE, properties);
   }
+}
+
+/** Undefined: the directory is empty. */
+async function readOwn(disk: Disk, brokerId: BrokerId): Promise<ReadonlyMap<string, string> | undefined> {
+  const properties = await readProperties(disk, META_FILE, REMEDY);
+  if (properties === undefined) await refuseForeignData(disk);
+  else refuseOther(properties, brokerId);
+  return properties;
 }
 
 async function refuseForeignData(disk: Disk): Promise<void> {
