@@ -1,5 +1,5 @@
-/** A file of client properties, as Kafka's own tools take it with `--command-config`: how to log in, and whom to trust. Properties about anything else are left alone. */
-import { parse } from 'dot-properties';
+/** A file of client properties, as Kafka's own tools or librdkafka take it: where the cluster is, how to log in, and whom to trust. Other properties are left alone. */
+import { parseLines } from 'dot-properties';
 import { CLIENT_MECHANISMS, type Credentials } from '../client/log-in.ts';
 import { parseJaasConfig } from '../kafka-protocol/sasl/jaas-config.ts';
 import { type CheckedTls, readClientTls, type StoreFile } from '../node/client-tls.ts';
@@ -20,6 +20,18 @@ export interface ListenerSecurity extends Pick<ClientSecurity, 'tls'> {
 
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
 
+/** librdkafka's names for Java's properties. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['metadata.broker.list', 'bootstrap.servers'],
+  ['sasl.mechanisms', 'sasl.mechanism'],
+  ['ssl.ca.location', 'ssl.truststore.location'],
+  ['ssl.ca.pem', 'ssl.truststore.certificates'],
+  ['ssl.key.pem', 'ssl.keystore.key'],
+  ['ssl.certificate.pem', 'ssl.keystore.certificate.chain'],
+]);
+/** Passing over one of these would send a command to another cluster, or without TLS. */
+const DECISIVE = ['bootstrap.servers', 'security.protocol'];
+
 type Properties = Readonly<Record<string, string | undefined>>;
 
 /** Throws an error for people, which names the property and the file. */
@@ -29,7 +41,36 @@ export function readClientProperties(path: string): ClientSecurity {
 
 /** For a program that asks people who they are: the file needs no user, and one that it has is left alone. */
 export function readListenerSecurity(path: string): ListenerSecurity {
-  return readWith(path, (text) => listenerSecurityOf(parse(text) as Properties));
+  return readWith(path, (text) => listenerSecurityOf(propertiesOf(text)));
+}
+
+/** HOST:PORT with commas between them, given to `interpret`. Undefined if the file names no cluster. */
+export function readBootstrapServers<T>(path: string, interpret: (servers: string) => T): T | undefined {
+  return readWith(path, (text) => {
+    const servers = (propertiesOf(text)['bootstrap.servers'] ?? '')
+      .split(',')
+      .map((server) => server.trim().replace(/^\w+:\/\//, ''));
+    const named = servers.filter((server) => server !== '');
+    return named.length === 0 ? undefined : interpret(named.join());
+  });
+}
+
+function propertiesOf(text: string): Properties {
+  const properties: Record<string, string | undefined> = {};
+  for (const line of parseLines(text)) {
+    if (typeof line === 'string') continue;
+    // Text that was pasted from a web page has spaces and marks that nobody sees.
+    const [name = '', value = ''] = line;
+    const visible = name.replace(/[\p{Cf}\s]/gu, '');
+    properties[ALIASES.get(visible) ?? visible] = value;
+  }
+  for (const name of DECISIVE.filter((each) => properties[each] === undefined)) {
+    // As in JSON, in a file of environment variables, or with a capital.
+    const lookalike = new RegExp(`^\\W*(kafka_)?${name.replace('.', '.?')}\\W*$`, 'i');
+    const written = Object.keys(properties).find((each) => lookalike.test(each));
+    if (written !== undefined) throw new Error(`${written} is not a property. Write ${name}=VALUE, without quotes`);
+  }
+  return properties;
 }
 
 function readWith<T>(path: string, interpret: (text: string) => T): T {
@@ -42,7 +83,7 @@ function readWith<T>(path: string, interpret: (text: string) => T): T {
 }
 
 export function parseClientProperties(text: string): ClientSecurity {
-  const properties = parse(text) as Properties;
+  const properties = propertiesOf(text);
   const { mechanism, tls } = listenerSecurityOf(properties);
   return { credentials: mechanism === undefined ? undefined : credentialsOf(properties, mechanism), tls };
 }
@@ -69,11 +110,17 @@ function mechanismOf(properties: Properties): string {
 
 function credentialsOf(properties: Properties, mechanism: string): Credentials {
   const jaas = properties['sasl.jaas.config'];
-  if (jaas === undefined) throw new Error('sasl.jaas.config is not set, and has user and password');
-  const options = optionsOf(jaas);
-  const user = options.get('username');
-  const password = options.get('password');
-  if (!user || !password) throw new Error('sasl.jaas.config needs username="…" and password="…"');
+  const options = jaas === undefined ? undefined : optionsOf(jaas);
+  const [user, password] = ['username', 'password'].map((name) =>
+    options === undefined ? properties[`sasl.${name}`]?.trim() : options.get(name),
+  );
+  if (!user || !password) {
+    throw new Error(
+      options === undefined
+        ? 'sasl.jaas.config is not set, and neither are both sasl.username and sasl.password'
+        : 'sasl.jaas.config needs username="…" and password="…"',
+    );
+  }
   return { mechanism, user, password: new Secret(password) };
 }
 
@@ -91,18 +138,22 @@ function tlsOf(properties: Properties): CheckedTls {
     trustStore: storeOf(properties, 'ssl.truststore', properties['ssl.truststore.certificates']),
     keyStore: withKeyPassword(storeOf(properties, 'ssl.keystore', ownPem(properties)), keyPassword),
   });
-  // Kafka's way to say that certificates may be for other hosts.
-  const checksHost = properties['ssl.endpoint.identification.algorithm']?.trim() !== '';
+  // Java's and librdkafka's ways to say that certificates may be for other hosts.
+  const checksHost = !['', 'none'].includes(properties['ssl.endpoint.identification.algorithm']?.trim() ?? 'https');
   return checksHost ? tls : { ...tls, checkServerIdentity: () => undefined };
 }
 
 function ownPem(properties: Properties): string | undefined {
-  const key = properties['ssl.keystore.key'];
-  return key === undefined ? undefined : `${key}\n${properties['ssl.keystore.certificate.chain'] ?? ''}`;
+  const [keyFile, chainFile] = ['key', 'certificate'].map((part) => {
+    const path = properties[`ssl.${part}.location`]?.trim();
+    return path === undefined ? undefined : readTextFile(path);
+  });
+  const key = properties['ssl.keystore.key'] ?? keyFile;
+  return key === undefined ? undefined : `${key}\n${properties['ssl.keystore.certificate.chain'] ?? chainFile ?? ''}`;
 }
 
 function storeOf(properties: Properties, name: string, pem: string | undefined): StoreFile | undefined {
-  const path = properties[`${name}.location`];
+  const path = properties[`${name}.location`]?.trim();
   const password = secretOf(properties[`${name}.password`]);
   if (path !== undefined) return { source: path, isText: false, password };
   return pem === undefined ? undefined : { source: pem, isText: true, password };

@@ -8,7 +8,7 @@ import { localClusterPorts } from '../node/local-cluster.ts';
 import { connectSocket } from '../node/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
-import { type ClientSecurity, readClientProperties } from './client-properties.ts';
+import { type ClientSecurity, readBootstrapServers, readClientProperties } from './client-properties.ts';
 import { positiveNumber } from './option-values.ts';
 import { printableLines } from './terminal.ts';
 import { unansweredNotices } from './unanswered-notices.ts';
@@ -44,10 +44,20 @@ export function addConnectionOptions(command: Command): Command {
     )
     .option(
       '--command-config <FILE>',
-      "how to log in, and whom to trust, in the properties of Kafka's clients (env: FLOTILLA_COMMAND_CONFIG)",
+      "where the cluster is, how to log in and whom to trust, in the properties of Kafka's clients (env: FLOTILLA_COMMAND_CONFIG)",
       process.env.FLOTILLA_COMMAND_CONFIG,
     )
-    .option('--timeout <SECONDS>', 'how long to wait for answers', positiveNumber, 15);
+    .option('--timeout <SECONDS>', 'how long to wait for answers', positiveNumber, 15)
+    .hook('preAction', takeServersOfFile);
+}
+
+/** The file's cluster counts, unless one is named as directly as the file is: by a flag, or both by variables. */
+function takeServersOfFile(command: Command): void {
+  const { commandConfig } = command.opts<ConnectionOptions>();
+  const [servers, file] = ['bootstrapServer', 'commandConfig'].map((name) => command.getOptionValueSource(name));
+  if (!commandConfig || servers === 'cli' || (servers === 'env' && file !== 'cli')) return;
+  const ofFile = readBootstrapServers(commandConfig, parseEndpoints);
+  if (ofFile !== undefined) command.setOptionValueWithSource('bootstrapServer', ofFile, 'config');
 }
 
 export function parseEndpoints(text: string): Endpoint[] {

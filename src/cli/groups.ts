@@ -1,4 +1,5 @@
 /** `flotilla groups`: list, describe, delete, and where a group that does not run begins when it runs again. */
+
 import { type Command, Option } from 'commander';
 import { groupPositions, type Position } from '../client/group-positions.ts';
 import {
@@ -12,6 +13,7 @@ import {
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { applyReset, planReset, type ResetTarget } from '../client/reset-plan.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
+import { confirmDeletion, type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { addResetCommand } from './reset-group.ts';
 import { type Column, print, show, style, table } from './terminal.ts';
@@ -43,8 +45,10 @@ export function addGroupCommands(program: Command): void {
     );
   command('delete', 'deletes groups that have no members, with their positions')
     .argument('<GROUP...>')
-    .action((names: string[], options: ConnectionOptions) =>
+    .option(...YES_OPTION)
+    .action((names: string[], options: DeletionOptions) =>
       withClient(options, async (client) => {
+        await confirmDeletion(`${names.join(', ')}, with the committed offsets,`, options);
         for (const name of names) await deleteGroup(client, name);
         print(`Deleted ${names.join(', ')}`);
       }),

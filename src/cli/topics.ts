@@ -1,10 +1,12 @@
 /** `flotilla topics`: list, describe, create, alter, delete. */
+
 import { Argument, type Command } from 'commander';
 import { alterConfigs, type ConfigChange, describeConfigs, expectKnownConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient, Metadata } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
 import { createTopic, deleteTopics, setPartitionCount } from '../client/topics.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { confirmDeletion, type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { collectConfig, wholeNumber } from './option-values.ts';
 import { type Column, counted, print, show, style, table } from './terminal.ts';
@@ -50,8 +52,10 @@ export function addTopicCommands(program: Command): void {
     );
   command('delete', 'deletes topics with all their records')
     .argument('<TOPIC...>')
-    .action((names: string[], options: ConnectionOptions) =>
+    .option(...YES_OPTION)
+    .action((names: string[], options: DeletionOptions) =>
       withClient(options, async (client) => {
+        await confirmDeletion(`${names.join(', ')}, with all records,`, options);
         await deleteTopics(client, names);
         print(`Deleted ${names.join(', ')}`);
       }),

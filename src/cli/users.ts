@@ -1,4 +1,5 @@
 /** `flotilla users`: who can log in with SCRAM. Passwords come from a terminal or a file, as those of a command line are in the list of processes, and leave this machine salted. */
+
 import type { Command } from 'commander';
 import { findUsers, type User } from '../client/find-users.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
@@ -9,6 +10,7 @@ import { PRINTABLE_RANDOM_BYTES, printableRandom } from '../kafka-protocol/sasl/
 import { SCRAM_MECHANISMS, type ScramMechanism, saltPassword } from '../kafka-protocol/sasl/scram-keys.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { readTextFile } from '../node/read-text-file.ts';
+import { confirmDeletion, type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { oneMechanism, wholeNumber } from './option-values.ts';
 import { askSecret, type Column, print, show } from './terminal.ts';
@@ -59,8 +61,10 @@ export function addUserCommands(program: Command): void {
     users.command('delete').description('ends all connections of users and lets them log in no more'),
   )
     .argument('<USER...>')
-    .action((names: readonly string[], options: ConnectionOptions) =>
+    .option(...YES_OPTION)
+    .action((names: readonly string[], options: DeletionOptions) =>
       withClient(options, async (client) => {
+        await confirmDeletion(names.join(', '), options);
         const known = (await Promise.all(names.map((name) => findUsers(client, name)))).flat();
         const stranger = names.find((name) => !known.some(({ user }) => user === name));
         if (stranger !== undefined) throw new RequestError(`User ${stranger}`, ErrorCode.RESOURCE_NOT_FOUND);

@@ -1,16 +1,13 @@
 /** The bytes of a properties file → its lines, whatever editor saved it. */
+
 import { parseLines } from 'dot-properties';
+import { decodeText, NOT_TEXT } from '../../std/decode-text.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
-/** UTF-8, or UTF-16 that says so in its first bytes, as some editors write it. */
 export function decodeProperties(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  if (first === 0xff && second === 0xfe) return new TextDecoder('utf-16le').decode(bytes);
-  if (first === 0xfe && second === 0xff) return new TextDecoder('utf-16be').decode(bytes);
-  if (bytes.includes(0)) {
-    throw new RefusedConfigError('The properties file is not text, or it is UTF-16. Save it as UTF-8');
-  }
-  return new TextDecoder().decode(bytes);
+  const text = decodeText(bytes);
+  if (text === undefined) throw new RefusedConfigError(`The properties file ${NOT_TEXT}`);
+  return text;
 }
 
 export interface PropertyLines {
