@@ -11,7 +11,18 @@ import { restoreApi } from '../../src/kafka-protocol/messages/restore.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster } from './test-cluster.ts';
 
-const FIELDS = ['broker', 'point', 'as', 'topicId', 'asOfMs', 'replicationFactor', 'clusterId', 'insteadOf', 'brokers', 'directoryIds'];
+const FIELDS = [
+  'broker',
+  'point',
+  'as',
+  'topicId',
+  'asOfMs',
+  'replicationFactor',
+  'clusterId',
+  'insteadOf',
+  'brokers',
+  'directoryIds',
+];
 const VALUES: unknown[] = [null, -1, 0, 1.5, '../x', {}, { toString: 0 }, [null], [1.5]];
 const OPTIONS = [
   ...['', '{', 'null', '7', '[]', '{}'],

@@ -94,7 +94,7 @@ describe.each(levels)('version %i', (level) => {
   if (level < SINCE.bucket) return;
   test('everything comes back from its backup', async () => {
     const { cluster, bucket } = await start();
-    await runFlotilla(cluster, 'restore', '--from', bucket);
+    await runFlotilla(cluster, 'restore', '--from', bucket, '--replication-factor', '1');
     if (level >= SINCE.transactions) await endTransactions(clientOf(cluster));
     await expectEverything(cluster);
   });
