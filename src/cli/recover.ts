@@ -113,7 +113,7 @@ function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
   }
   const waitsFor = [...new Set(rows.flatMap((row) => row.waitsFor))].sort((a, b) => a - b);
   const allLost = [...new Set([...named, ...waitsFor])].sort((a, b) => a - b);
-  const fenced = lost.map(({ broker }) => broker);
+  const fenced = lost.map(({ broker }) => broker).sort((a, b) => a - b);
   const notes = [
     fenced.length > 0 && `Lost for good: the data of ${brokers(fenced)}. It is refused if it ever comes back.`,
     raisesLevelTo !== null && `The cluster moves to feature level ${raisesLevelTo}, which older versions cannot run.`,
@@ -155,9 +155,8 @@ function lossOf({ action, isComplete, endOffset, lastWriteMs, damagedOn }: Row):
   if (action !== 'continue') return '-';
   if (isComplete) return 'nothing';
   const since = lastWriteMs === null ? '' : ` after ${new Date(lastWriteMs).toISOString().slice(0, 19)}Z`;
-  return endOffset === null || endOffset === 0
-    ? `what was written${since}`
-    : `offsets from ${endOffset}, written${since}`;
+  if (endOffset === 0) return 'everything: the survivor is empty';
+  return endOffset === null ? `what was written${since}` : `offsets from ${endOffset}, written${since}`;
 }
 
 const COLUMNS: readonly Column<Row>[] = [

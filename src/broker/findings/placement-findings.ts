@@ -89,8 +89,8 @@ function* singleVoter({ cluster, groups }: Sources): Generator<Finding> {
     code: 'single-voter',
     severity: 'notice',
     problem: `Only broker ${voters[0]!.brokerId} votes on the metadata of the cluster`,
-    cause: 'It formed the cluster alone, and three brokers are needed to share the vote',
+    cause: 'It formed or recovered the cluster alone, and three running brokers are needed to share the vote',
     consequence: 'If its disk is lost, the metadata is lost',
-    remedy: 'Start a third broker',
+    remedy: 'Start more brokers, until three run',
   };
 }
