@@ -171,8 +171,8 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     bug: 'Compaction goes on between the capture of a partition and its upload, and points are partial',
     harness: 'story',
     story: 'pointsBesideCompaction',
-    file: 'src/backup/partition-uploads.ts',
-    find: 'capture.hold?.isKept() === true',
-    replace: 'false',
+    file: 'src/broker/partition/backup-replica.ts',
+    find: 'holdCompaction(HOLD_MS)',
+    replace: 'holdCompaction(0)',
   },
 ];
