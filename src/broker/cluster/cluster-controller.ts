@@ -240,9 +240,10 @@ export class ClusterController implements Cluster {
         outcomes = applied.map((outcome) => ({ ...outcome, waitMs: executed.waitMs }));
       }
     }
+    let next = 0;
     return resolved.map(({ name, topicId }, position) => {
       if (topicId === undefined) return { ...unknownName, name, topicId: ZERO_UUID };
-      const outcome = outcomes.shift() ?? unknownName;
+      const outcome = outcomes[next++] ?? unknownName;
       // Deleted by somebody else in between.
       const isGone = outcome.errorCode === ErrorCode.UNKNOWN_TOPIC_ID && topics[position]?.name !== null;
       return { ...(isGone ? unknownName : outcome), name, topicId };

@@ -5,6 +5,8 @@
  * Iteration order depends on the keys and on the order of insertion within a shard; whatever must be equal on all brokers is sorted by whoever writes it.
  */
 const SHARDS = 256;
+/** A request may look one name of 32 KB up for each of its partitions. */
+const HASHED_LENGTH_MAX = 256;
 
 type Shards<K, V> = readonly (ReadonlyMap<K, V> | undefined)[];
 
@@ -100,6 +102,7 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
 function shardOf(key: string | number): number {
   if (typeof key === 'number') return key % SHARDS;
   let hash = 0x811c9dc5;
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
+  for (let i = Math.max(0, key.length - HASHED_LENGTH_MAX); i < key.length; i++)
+    hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   return ((hash >>> 16) ^ hash) & (SHARDS - 1);
 }
