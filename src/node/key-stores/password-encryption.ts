@@ -1,12 +1,13 @@
-/** How PKCS12 files and private keys in them are encrypted with a password: PBES2 (RFC 8018), and triple DES with the key derivation of PKCS12 (RFC 7292). */
+/** How PKCS12 files and private keys in them are encrypted with a password: PBES2 (RFC 8018), and triple DES or RC2 with the key derivation of PKCS12 (RFC 7292). */
+
 import { createDecipheriv, createHash, pbkdf2Sync } from 'node:crypto';
 import { type BerElement, childrenOf, integerOf, objectIdOf, octetsOf } from './ber.ts';
 import { KeyStoreError } from './key-store-error.ts';
+import { decryptRc2 } from './rc2.ts';
 
 const PBES2 = '1.2.840.113549.1.5.13';
 const PKCS12_TRIPLE_DES = '1.2.840.113549.1.12.1.3';
-/** What Java wrote until version 8u301 and 11.0.12. */
-const RC2: ReadonlySet<string> = new Set(['1.2.840.113549.1.12.1.5', '1.2.840.113549.1.12.1.6']);
+const RC2_KEY_BYTES: Readonly<Record<string, number>> = { '1.2.840.113549.1.12.1.5': 16, '1.2.840.113549.1.12.1.6': 5 };
 
 const CIPHERS: Readonly<Record<string, { name: string; keyBytes: number }>> = {
   '2.16.840.1.101.3.4.1.2': { name: 'aes-128-cbc', keyBytes: 16 },
@@ -39,7 +40,8 @@ export function decryptWithPassword(algorithm: BerElement, encrypted: Buffer, pa
   const [id, parameters] = childrenOf(algorithm);
   const name = id === undefined ? '' : objectIdOf(id);
   if (parameters !== undefined && name === PBES2) return decryptPbes2(parameters, encrypted, password);
-  if (parameters !== undefined && name === PKCS12_TRIPLE_DES) {
+  const rc2KeyBytes = RC2_KEY_BYTES[name];
+  if (parameters !== undefined && (name === PKCS12_TRIPLE_DES || rc2KeyBytes !== undefined)) {
     const [salt, iterations] = childrenOf(parameters);
     const derive = (purpose: number, length: number) =>
       derivePkcs12({
@@ -50,15 +52,14 @@ export function decryptWithPassword(algorithm: BerElement, encrypted: Buffer, pa
         purpose,
         length,
       });
-    return decrypt('des-ede3-cbc', {
-      key: derive(PKCS12_PURPOSE.key, 24),
-      iv: derive(PKCS12_PURPOSE.iv, 8),
-      encrypted,
-    });
+    const [key, iv] = [derive(PKCS12_PURPOSE.key, rc2KeyBytes ?? 24), derive(PKCS12_PURPOSE.iv, 8)];
+    if (rc2KeyBytes === undefined) return decrypt('des-ede3-cbc', { key, iv, encrypted });
+    const plain = decryptRc2(key, iv, encrypted);
+    if (plain === undefined) throw new KeyStoreError('the password is wrong');
+    return plain;
   }
-  const what = RC2.has(name) ? 'with RC2, as older versions of Java do' : `in a way that is not known here (${name})`;
   throw new KeyStoreError(
-    `it is encrypted ${what}. Write it anew: keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12`,
+    `it is encrypted in a way that is not known here (${name}). Convert it: keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12`,
   );
 }
 

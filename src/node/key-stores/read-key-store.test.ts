@@ -18,6 +18,7 @@ describe('readKeyStore()', () => {
     ['old-form.pem', undefined, 1],
     ['openssl.p12', undefined, 2],
     ['triple-des.p12', undefined, 2],
+    ['rc2.p12', undefined, 2],
     ['java.p12', undefined, 2],
     ['java.jks', 'other1', 2],
   ])('reads the key of %s, and its certificates in order', (name, key, length) => {
@@ -49,7 +50,7 @@ describe('readKeyStore()', () => {
     ['java.p12', { store: undefined, key: undefined }, /it is encrypted, and no password is set/],
     ['encrypted.pem', { store: undefined, key: undefined }, /no ssl.key.password is set/],
     ['encrypted.pem', { store: undefined, key: 'wrong' }, /the password is wrong/],
-    ['rc2.p12', PASSWORDS, /RC2, as older versions of Java do. Write it anew: keytool -importkeystore/],
+    ['rc2.p12', { store: 'wrong', key: undefined }, /the password is wrong/],
   ])('refuses %s with %j', (name, passwords, message) => {
     expect(() => readKeyStore(read(name), passwords)).toThrow(message);
   });
