@@ -26,6 +26,10 @@ export interface CertificateOptions {
   readonly hosts?: readonly string[];
   /** Undefined: it signs itself and is a CA. */
   readonly issuer?: Issued;
+  /** With an issuer, makes an intermediate CA. */
+  readonly isCa?: boolean;
+  /** It does not serve as a client's certificate. */
+  readonly isServerOnly?: boolean;
   readonly validFromMs: number;
   readonly validToMs: number;
 }
@@ -80,9 +84,11 @@ function signWith(key: string, signed: Buffer): Buffer {
   return sequence(signed, sequence(objectId(ECDSA_WITH_SHA256)), der(0x03, Buffer.from([0]), signature));
 }
 
-function extensions({ hosts = [], issuer }: CertificateOptions, publicKeyInfo: Buffer): Buffer[] {
-  const isCa = issuer === undefined;
-  const issuerKey = isCa ? publicKeyInfo : createPublicKey(issuer.certificate).export({ type: 'spki', format: 'der' });
+function extensions(options: CertificateOptions, publicKeyInfo: Buffer): Buffer[] {
+  const { hosts = [], issuer, isCa = issuer === undefined, isServerOnly } = options;
+  const purposes = ['1.3.6.1.5.5.7.3.1', ...(isServerOnly ? [] : ['1.3.6.1.5.5.7.3.2'])];
+  const issuerKey =
+    issuer === undefined ? publicKeyInfo : createPublicKey(issuer.certificate).export({ type: 'spki', format: 'der' });
   const critical = der(0x01, Buffer.from([0xff]));
   const extension = (id: string, value: Buffer, ...flags: Buffer[]) =>
     sequence(objectId(id), ...flags, der(0x04, value));
@@ -93,7 +99,7 @@ function extensions({ hosts = [], issuer }: CertificateOptions, publicKeyInfo: B
     extension('2.5.29.15', der(0x03, usage), critical),
     extension('2.5.29.14', der(0x04, keyId(publicKeyInfo))),
     extension('2.5.29.35', sequence(tagged(0x80, keyId(issuerKey)))),
-    ...(isCa ? [] : [extension('2.5.29.37', sequence(objectId('1.3.6.1.5.5.7.3.1'), objectId('1.3.6.1.5.5.7.3.2')))]),
+    ...(isCa ? [] : [extension('2.5.29.37', sequence(...purposes.map(objectId)))]),
     ...(hosts.length === 0 ? [] : [extension('2.5.29.17', sequence(...hosts.map(host)))]),
   ];
 }

@@ -1,9 +1,11 @@
 /** The files by which a client of brokers knows whom to trust and who it is, in the formats that brokers take, too. */
+
 import { readFileSync } from 'node:fs';
 import type { Secret } from '../std/secret.ts';
 import { KeyStoreError } from './key-stores/key-store-error.ts';
 import { readKeyStore } from './key-stores/read-key-store.ts';
 import type { ClientTls } from './node-network.ts';
+import { trustAnchors } from './tls/trust-anchors.ts';
 
 export interface StoreFile {
   /** Path of a file; or, with `isText`, PEM text itself. */
@@ -28,7 +30,7 @@ export interface CheckedTls extends ClientTls {
 
 /** Throws an error for people. */
 export function readClientTls({ trustStore, keyStore }: ClientStores): CheckedTls {
-  const ca = trustStore && read(trustStore).trusted.map((certificate) => certificate.toString());
+  const ca = trustStore && trustAnchors(read(trustStore).trusted);
   if (ca?.length === 0) throw new Error(`${nameOf(trustStore!)} has no certificates to trust`);
   const own = keyStore && read(keyStore).keys[0];
   if (keyStore !== undefined && own === undefined) throw new Error(`${nameOf(keyStore)} has no private key`);

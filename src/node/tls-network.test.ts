@@ -5,11 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
+import { type Issued, issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
 import type { Listener, Socket } from '../std/network.ts';
+import { Secret } from '../std/secret.ts';
 import type { TlsSettings } from '../std/tls-settings.ts';
+import { readClientTls } from './client-tls.ts';
 import { NodeHttpServer } from './node-http.ts';
 import { connectSocket, NodeNetwork } from './node-network.ts';
+import { readTlsMaterial } from './tls/tls-material.ts';
 
 const DAY_MS = 86_400_000;
 const nowMs = Date.now();
@@ -266,4 +269,36 @@ test('NodeHttpServer does not take a resumed session for a certificate', async (
   expect(await get({})).toBe('401');
   expect(await get({ session: sessions[0] })).toBe('401');
   expect(await get(as(alice))).toBe('200');
+});
+
+describe('a trust store with only an intermediate CA', () => {
+  const [ours, theirs] = ['ours', 'theirs'].map((name) => issue(name, { isCa: true })) as [Issued, Issued];
+  const [app, stranger] = [ours, theirs].map((issuer): Issued => {
+    const { key, certificate } = issue('app', { issuer });
+    return { key, certificate: certificate + issuer.certificate };
+  }) as [Issued, Issued];
+  const trustStore = { kind: 'pem', pieces: [{ text: new Secret(ours.certificate) }] } as const;
+
+  test('lets the clients of that CA in, and neither those of its sibling nor of the root', async () => {
+    await listen({ trustStore });
+    const answers = await Promise.all([app, stranger, alice].map(async (client) => (await ask(as(client))).answer));
+    expect(answers).toEqual(['you are CN=app,O=Flotilla', 'closed', 'closed']);
+  });
+
+  test('serves our own clients too', async () => {
+    const keyStore = { kind: 'pem', pieces: [{ text: new Secret(app.key + app.certificate) }] } as const;
+    await listen({ keyStore, clientAuth: 'none' });
+    const connectTrusting = ({ certificate: source }: Issued) => {
+      const tls = readClientTls({ trustStore: { source, isText: true, password: undefined }, keyStore: undefined });
+      return connectSocket({ host: 'localhost', port: listener.port }, 60_000, tls);
+    };
+    (await connectTrusting(ours)).destroy();
+    await expect(connectTrusting(theirs)).rejects.toThrow('issuer certificate');
+  });
+
+  test('is refused beside revocation lists, which OpenSSL checks up to the root', async () => {
+    await listen();
+    const revocationList = join(directory, 'crl.pem');
+    await expect(readTlsMaterial({ ...settings, trustStore, revocationList })).rejects.toThrow('Add the root');
+  });
 });

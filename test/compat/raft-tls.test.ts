@@ -110,3 +110,20 @@ test.each([
   expect(linksOf(one)[0]!.link).toBe(link);
   expect(cluster.failures).toEqual([]);
 });
+
+test('brokers link with a trust store that has only their intermediate CA', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const root = issueCertificate({ subject: [['CN', 'root']], ...span });
+  const issuer = issueCertificate({ subject: [['CN', 'issuing']], issuer: root, isCa: true, ...span });
+  const { key, certificate } = issueCertificate({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'], issuer, ...span });
+  writeFileSync(join(directory, 'broker.pem'), key + certificate);
+  writeFileSync(join(directory, 'ca.pem'), issuer.certificate);
+  const cluster = await TestCluster.start(3, {
+    'raft.tls.mode': 'required',
+    'listener.name.raft.ssl.keystore.location': join(directory, 'broker.pem'),
+    'listener.name.raft.ssl.truststore.location': join(directory, 'ca.pem'),
+  });
+  onTestFinished(() => cluster.close());
+  await until(() => [...cluster.driver(1).peers.values()].filter(({ link }) => link?.isEncrypted).length === 2);
+});

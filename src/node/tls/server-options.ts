@@ -36,7 +36,7 @@ export function protocolOptions(
   { resumes }: Resumption,
 ): SecureContextOptions {
   return {
-    // An intermediate CA that is trusted is enough, as for Java.
+    // A certificate that is trusted itself is enough, as for Java. Only clients heed this: see trust-anchors.ts.
     allowPartialTrustChain: true,
     minVersion: protocols.includes('TLSv1.2') ? 'TLSv1.2' : 'TLSv1.3',
     maxVersion: protocols.includes('TLSv1.3') ? 'TLSv1.3' : 'TLSv1.2',

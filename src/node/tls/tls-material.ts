@@ -1,4 +1,5 @@
 /** Reads the keys and certificates that a listener is configured with, and finds out whether they can be used together. */
+
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { KeyStoreSource, TlsSettings } from '../../std/tls-settings.ts';
@@ -6,6 +7,7 @@ import type { KeyStore } from '../key-stores/key-store.ts';
 import { KeyStoreError } from '../key-stores/key-store-error.ts';
 import { readKeyStore } from '../key-stores/read-key-store.ts';
 import { expiryOf } from './revocation-list.ts';
+import { trustAnchors } from './trust-anchors.ts';
 
 /** PEM texts for Node, and what is known of them. */
 export interface TlsMaterial {
@@ -43,12 +45,19 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
   }
   const revocationLists =
     settings.revocationList === undefined ? [] : await readRevocationLists(settings.revocationList);
+  const hasRoot = trusted.some((certificate) => certificate.checkIssued(certificate));
+  const intermediate = hasRoot ? undefined : trusted.find(({ ca }) => ca);
+  if (intermediate !== undefined && revocationLists.length > 0 && settings.clientAuth !== 'none') {
+    throw new TlsFilesError(
+      `ssl.crl.location can not be used with ${nameOf(settings.trustStore!, 'ssl.truststore')}: revocation is checked up to the root, and the issuer of ${intermediate.subject.replaceAll('\n', ',')} is missing there. Add the root and its revocation list`,
+    );
+  }
   const leaf = first.chain[0]!;
   return {
     key: first.key.export({ type: 'pkcs8', format: 'pem' }).toString(),
     certificate: first.chain.map(String).join(''),
     leaf,
-    authorities: trusted.map(String),
+    authorities: trustAnchors(trusted),
     revocationLists,
     expiresMs: Date.parse(leaf.validTo),
     revocationListExpiresMs: revocationLists.length === 0 ? undefined : Math.min(...revocationLists.map(expiryOf)),
