@@ -35,7 +35,7 @@ class FakeSocket implements Socket {
 }
 
 /** Handlers that answer at once; each of their requests keeps the event loop for `handlingMs`. */
-function setUp(limits: ClientQuota['limits'], handlingMs = 0) {
+function setUp(limits: ClientQuota['limits'], handlingMs = 0, committed?: Promise<void>) {
   const time = new SimulatedTime();
   let spentMs = 0;
   const clock = { monotonicMs: () => time.monotonicMs() + spentMs, wallMs: () => 0 };
@@ -55,6 +55,7 @@ function setUp(limits: ClientQuota['limits'], handlingMs = 0) {
         isPipelined: true,
         handle: ({ acks }) => {
           note();
+          if (committed !== undefined) return committed.then(() => ({ responses: [] }));
           return acks === 0 ? undefined : { responses: [] };
         },
       }),
@@ -129,6 +130,13 @@ describe('a client above its quota', () => {
     expect(connection.reasonToClose(time.monotonicMs())).toBeUndefined();
     await time.runFor(100);
     expect([handled.length, socket.answers.length, socket.isPaused]).toEqual([3, 3, false]);
+  });
+
+  test('is not read while the requests that took it there still wait for their commit', () => {
+    const { handled, connect } = setUp([['producer_byte_rate', 1_000]], 0, new Promise(() => {}));
+    const { socket } = connect();
+    for (let sent = 0; sent < 4; sent++) produce(socket, 6_000);
+    expect([handled.length, socket.isPaused]).toEqual([2, true]);
   });
 
   test('still has taken what it sent before it closed', () => {

@@ -35,6 +35,15 @@ export class ClientThrottle {
     return this.#accountOf(request).consumer?.burst ?? Number.POSITIVE_INFINITY;
   }
 
+  /**
+   * Counts a Produce request when it is handed over, and gives the wait before the next one. Its response comes too late
+   * for that: by then a client has pipelined all that it has.
+   */
+  admit(request: InFlightRequest, nowMs: number): number {
+    if (!this.#quotas.isActive || request.handler.api.key !== ApiKey.Produce) return 0;
+    return this.#accountOf(request).producer?.record(request.sizeBytes, nowMs) ?? 0;
+  }
+
   /** Counts a request that was answered with so many bytes; undefined: the client need not wait. */
   settle(request: InFlightRequest, answerBytes: number, nowMs: number): Wait | undefined {
     if (!this.#quotas.isActive) return undefined;
@@ -45,7 +54,7 @@ export class ClientThrottle {
     let isWithheld = false;
     let cause: keyof typeof waitedMs = 'request';
     if (key === ApiKey.Produce && producer !== undefined) {
-      ms = producer.record(request.sizeBytes, nowMs);
+      ms = producer.waitMs(nowMs);
       cause = 'produce';
     } else if (key === ApiKey.Fetch && consumer !== undefined) {
       ms = consumer.waitMs(nowMs);

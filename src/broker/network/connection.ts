@@ -139,6 +139,11 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     return this.#isClosed;
   }
 
+  /** Before their logins all clients would share one account, and any of them could hold up the rest. */
+  get #hasAccount(): boolean {
+    return this.session === undefined || this.principal !== ANONYMOUS;
+  }
+
   /** Nobody sends much before it is known who it is. */
   get #frameBytesMax(): number {
     const { sasl, limits } = this.#environment;
@@ -308,6 +313,8 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     const request = new InFlightRequest(this, handler, decoded.header, sizeBytes, arrivedMs);
     request.isBareToken = isBareToken;
     this.#inFlight.push(request);
+    const waitMs = this.#hasAccount ? this.throttle.admit(request, arrivedMs) : 0;
+    if (waitMs >= 1) this.#mute(arrivedMs + waitMs);
     let result: unknown;
     try {
       result = handler.handle(decoded.body, request);
@@ -348,9 +355,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
       return this.#fail(request, error.within(`the response to ${request.handler.api.name}`));
     }
     const nowMs = clock.monotonicMs();
-    // Before their logins all clients would share one account, and any of them could hold up the rest.
-    const isKnown = this.session === undefined || this.principal !== ANONYMOUS;
-    const wait = isKnown ? this.throttle.settle(request, sizeOf(request.answer), nowMs) : undefined;
+    const wait = this.#hasAccount ? this.throttle.settle(request, sizeOf(request.answer), nowMs) : undefined;
     if (wait !== undefined) {
       if (isAnswered) request.answer = encodeAnswer(request, throttledResponse(response, wait));
       this.#mute(nowMs + wait.ms);
