@@ -189,6 +189,12 @@ describe('tools', () => {
     expect(producers.topics[0]!.partitions[0]!.activeProducers).toMatchObject([
       { producerId: found!.producerId, lastSequence: 0, currentTxnStartOffset: 0 },
     ]);
+    // kafka-transactions find-hanging --broker-id asks followers too.
+    for (const id of cluster.ids) {
+      const ask = () =>
+        client.askBroker(id, { api: describeProducersApi, body: { topics: [{ name: topic, partitionIndexes: [1] }] } });
+      await expect.poll(async () => (await ask()).topics, { timeout: 30_000 }).toEqual(producers.topics);
+    }
     client.close();
     await transaction.abort();
   });

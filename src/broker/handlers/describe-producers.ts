@@ -1,4 +1,4 @@
-/** DescribeProducers (61): the producers that the leader of a partition remembers, and where their open transactions begin. The epoch of a coordinator is not remembered: −1. */
+/** DescribeProducers (61): the producers that a replica remembers, and where their open transactions begin. A follower answers from what it has applied: tools ask one by its broker id. The epoch of a coordinator is not remembered: −1. */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeProducersApi } from '../../kafka-protocol/messages/describe-producers.ts';
@@ -6,9 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import { distinctPartitions } from './distinct.ts';
-import { confirmed, ledPartition } from './partition-access.ts';
-
-const ANY_EPOCH = -1;
+import { confirmed, localPartition } from './partition-access.ts';
 
 export function describeProducersHandler(cluster: Cluster): AnyHandler {
   return defineHandler({
@@ -18,9 +16,9 @@ export function describeProducersHandler(cluster: Cluster): AnyHandler {
       const describe = async (name: string, partitionIndex: number) => {
         const failed = (errorCode: ErrorCode) => ({ partitionIndex, errorCode, activeProducers: [] });
         if (!context.isAllowed(TOPIC.read, name)) return failed(TOPIC.read.errorCode);
-        const access = ledPartition(cluster, cluster.image.topics.get(name), partitionIndex, ANY_EPOCH);
+        const access = localPartition(cluster, cluster.image.topics.get(name), partitionIndex);
         if (access.kind === 'error') return failed(access.errorCode);
-        if (!(await confirmed(access.log))) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+        if (access.log.isLeader && !(await confirmed(access.log))) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER);
         const activeProducers = access.log.describeProducers().map((producer) => ({
           producerId: producer.producerId,
           producerEpoch: producer.producerEpoch,
