@@ -22,7 +22,12 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
     return `Property ${name} is set more than once; the last value holds${value}`;
   });
   const isProtected = asksForProtection(values);
-  if (isProtected) refuseUnserved(values.keys());
+  refuseUnserved(values.keys(), isProtected);
+  if (isProtected && values.get('super.users')?.trim() && !values.has('authorizer.class.name')) {
+    throw new BrokerConfigError(
+      'Property super.users is set without an authorizer, so every user may do everything. Allowed: authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer; or the file without super.users',
+    );
+  }
   warnings.push(...unknownProperties(values.keys()));
   const fileValues = new Map<string, string>();
   const references = new Map<string, string>();
@@ -63,9 +68,9 @@ export function unknownProperties(names: Iterable<string>): string[] {
     .map((name) => unknownProperty(name, knownNames()));
 }
 
-function refuseUnserved(names: Iterable<string>): void {
+function refuseUnserved(names: Iterable<string>, isProtected: boolean): void {
   for (const name of names) {
-    const reason = definitionOf(name) === undefined ? refuseUnknown(name, knownNames()) : undefined;
+    const reason = definitionOf(name) === undefined ? refuseUnknown(name, knownNames(), isProtected) : undefined;
     if (reason !== undefined) throw new BrokerConfigError(reason);
   }
 }

@@ -1,3 +1,4 @@
+import { parseBrokerConfig } from './broker-config.ts';
 import { expect, test } from 'vitest';
 import { definitionOf } from './broker-property.ts';
 import { refuseUnknown, unknownProperty } from './unserved-properties.ts';
@@ -46,4 +47,24 @@ test('what Kafka protects with is served, or protects nothing here, or stops the
   const harmless = unserved.filter((name) => !refused.includes(name));
   for (const name of harmless) expect(unknownProperty(name, [])).toMatch(/does nothing here: ./);
   expect(KAFKA.length - unserved.length).toBeGreaterThan(25);
+});
+
+const BASE = 'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:9192\nlog.dirs=/d\n';
+const LOGIN = 'listeners=SASL_PLAINTEXT://127.0.0.1:9092\nsasl.enabled.mechanisms=SCRAM-SHA-512\n';
+
+test.each([
+  ['autorizer.class.name=x', 'authorizer.class.name'],
+  ['http.tokn=0123456789abcdef', 'http.token'],
+  ['HTTP_TOKEN=0123456789abcdef', 'http.token'],
+  ['raft.tls.mod=required', 'raft.tls.mode'],
+  [`${LOGIN}sl.client.auth=required`, 'ssl.client.auth'],
+  [`${LOGIN}listner.name.sasl_plaintext.ssl.client.auth=required`, 'ssl.client.auth'],
+  [`${LOGIN}super.user.listeners=ADMIN`, 'super.users.listeners'],
+  [`${LOGIN}super.users=User:admin`, 'authorizer.class.name='],
+])('a slip that would leave the broker open stops it: %j', (lines, meant) => {
+  expect(() => parseBrokerConfig(BASE + lines)).toThrow(`Allowed: ${meant}`);
+});
+
+test('other slips are warnings', () => {
+  expect(parseBrokerConfig(`${BASE}${LOGIN}log.retention.hour=1\nnum.io.threads=8`).warnings).toHaveLength(2);
 });

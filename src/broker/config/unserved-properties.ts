@@ -45,6 +45,10 @@ const INSTEAD: Readonly<Record<string, string>> = {
 };
 const PROTECTS = /^(ssl|sasl)\.|authorizer|^principal\.builder\./;
 
+/** One of these may be the only line that protects anything, so a slip in its name stops the broker in any file. */
+const SWITCHES = ['authorizer.class.name', 'http.token', 'http.security.protocol', 'raft.tls.mode'];
+const GUARDS = /^(super\.users|allow\.everyone\.|raft\.tls\.|audit\.|connections\.max\.reauth\.)/;
+
 /** Whether a file wants clients to be kept out or apart: then nothing that it says of this may be passed over. */
 export function asksForProtection(values: ReadonlyMap<string, string>): boolean {
   if ((values.get('authorizer.class.name') ?? '').trim() !== '') return true;
@@ -76,10 +80,14 @@ export function unknownProperty(name: string, known: readonly string[]): string 
 }
 
 /** Why the broker must not start with a property that it does not serve; undefined if it may. */
-export function refuseUnknown(name: string, known: readonly string[]): string | undefined {
-  if (!protects(name) || harmlessBecause(name) !== undefined) return undefined;
-  const property = parseListenerPropertyName(name)?.property ?? name;
-  const closest = closestName(property, known);
+export function refuseUnknown(name: string, known: readonly string[], isProtected = true): string | undefined {
+  if (harmlessBecause(name) !== undefined) return undefined;
+  const [first, second, , ...rest] = name.split('.');
+  const hasPrefix = rest.length > 0 && closestName(`${first}.${second}`, ['listener.name']) !== undefined;
+  const property = parseListenerPropertyName(name)?.property ?? (hasPrefix ? rest.join('.') : name);
+  const closest = closestName(property.toLowerCase(), known);
+  const mayGuard = [property, closest ?? ''].some((each) => PROTECTS.test(each) || GUARDS.test(each));
+  if (!SWITCHES.includes(closest ?? '') && !(isProtected && (mayGuard || protects(name)))) return undefined;
   const instead =
     INSTEAD[property] ?? (closest === undefined ? undefined : `${closest}, which is the closest known one`);
   return `Property ${name} is not served, and passing it over could open the broker. Allowed: ${instead === undefined ? '' : `${instead}; or `}the file without it`;
