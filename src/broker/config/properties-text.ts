@@ -1,6 +1,6 @@
 /** The bytes of a properties file → its lines, whatever editor saved it. */
 
-import { parseLines } from 'dot-properties';
+import { type Pair, parseLines } from 'dot-properties';
 import { decodeText, NOT_TEXT } from '../../std/decode-text.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -15,17 +15,25 @@ export interface PropertyLines {
   readonly values: ReadonlyMap<string, string>;
   /** Names that have several. */
   readonly ambiguous: ReadonlySet<string>;
+  /** The numbers of the lines that were left out. */
+  readonly strayLines: readonly number[];
 }
 
-/** Reads them as Java does. */
-export function readProperties(text: string): PropertyLines {
+/** Reads them as Java does. Lines for whose name `isName` fails are left out. */
+export function readProperties(text: string, isName: (name: string) => boolean = () => true): PropertyLines {
   const values = new Map<string, string>();
   const ambiguous = new Set<string>();
-  for (const line of parseLines(text.replace(/^\uFEFF/, ''))) {
-    if (typeof line === 'string') continue;
-    const [name = '', value = ''] = line;
+  const strayLines: number[] = [];
+  const plain = text.replace(/^\uFEFF/, '');
+  for (const line of parseLines(plain, true)) {
+    if (line.type !== 'PAIR') continue;
+    const { key: name, value, range } = line as Required<Pair>;
+    if (!isName(name)) {
+      strayLines.push(plain.slice(0, range[0]).split(/\r\n?|\n/).length);
+      continue;
+    }
     if (values.has(name) && values.get(name) !== value) ambiguous.add(name);
     values.set(name, value);
   }
-  return { values, ambiguous };
+  return { values, ambiguous, strayLines };
 }

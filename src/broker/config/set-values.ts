@@ -1,6 +1,8 @@
 /** What a properties file sets: each known property with its text, wherever that stands. What it asks for in vain is a warning, or stops the broker. */
+
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, definitionOf, refusal, shown } from './broker-property.ts';
+import { closestName } from './closest-name.ts';
 import { decodeProperties, type PropertyLines, readProperties } from './properties-text.ts';
 import { REFERENCE_FORMS, type ReferencedValues, resolveReferences } from './references.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -16,11 +18,16 @@ export interface SetValues {
 
 /** Throws {@link BrokerConfigError}. */
 export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedValues | undefined): SetValues {
-  const { values, ambiguous } = readLines(file);
+  const { values, ambiguous, strayLines } = readLines(file);
   const warnings = Array.from(ambiguous, (name) => {
     const value = shown(name, ': ', values.get(name)!);
     return `Property ${name} is set more than once; the last value holds${value}`;
   });
+  if (strayLines.length > 0) {
+    warnings.push(
+      `These lines are no properties and do nothing: ${strayLines.join(', ')}. A value that has several lines, such as a key, needs a backslash at the end of each but the last`,
+    );
+  }
   const isProtected = asksForProtection(values);
   refuseUnserved(values.keys(), isProtected);
   if (isProtected && values.get('super.users')?.trim() && !values.has('authorizer.class.name')) {
@@ -79,9 +86,16 @@ function knownNames(): string[] {
   return Object.keys(BROKER_PROPERTIES);
 }
 
+/** Anything else may be a line of a pasted key or password, which no message may quote. */
+function looksLikeName(text: string): boolean {
+  if (/^[a-z][a-z0-9-]*(\.[\w-]{1,40})+$|^[A-Z]+(_[A-Z0-9]+)+$/.test(text) || definitionOf(text) !== undefined)
+    return true;
+  return closestName(text.toLowerCase(), knownNames()) !== undefined;
+}
+
 function readLines(file: string | Uint8Array): PropertyLines {
   try {
-    return readProperties(typeof file === 'string' ? file : decodeProperties(file));
+    return readProperties(typeof file === 'string' ? file : decodeProperties(file), looksLikeName);
   } catch (error) {
     if (!(error instanceof RefusedConfigError)) throw error;
     throw new BrokerConfigError(error.message);

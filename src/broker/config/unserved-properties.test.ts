@@ -1,5 +1,5 @@
-import { parseBrokerConfig } from './broker-config.ts';
 import { expect, test } from 'vitest';
+import { parseBrokerConfig } from './broker-config.ts';
 import { definitionOf } from './broker-property.ts';
 import { refuseUnknown, unknownProperty } from './unserved-properties.ts';
 
@@ -67,4 +67,13 @@ test.each([
 
 test('other slips are warnings', () => {
   expect(parseBrokerConfig(`${BASE}${LOGIN}log.retention.hour=1\nnum.io.threads=8`).warnings).toHaveLength(2);
+});
+
+test('the lines of a key or a password that was pasted without backslashes are not quoted', () => {
+  const pasted = ['MIIEvQIBADANBgkqhkiG9w0BAQEFAASC', 'c2VjcmV0+/A==', 'c2VjcmV0+/A=x', 'user_alice="s3cret";'];
+  const { warnings } = parseBrokerConfig(`${BASE}# A comment\n${pasted.join('\r\n')}\nlistners=x`);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^These lines are no properties and do nothing: 5, 6, 7, 8\. /),
+    'Unknown property listners does nothing; the closest known one is listeners',
+  ]);
 });
