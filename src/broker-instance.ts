@@ -5,6 +5,7 @@
  * the cluster; HTTP answers from the beginning, too, so that a broker that waits for the others can be seen waiting.
  * Stop: no new requests → leaderships move away → checkpoints → links, WAL and files close.
  */
+
 import { AdminHttp } from './broker/admin-http.ts';
 import { BackgroundTask } from './broker/cluster/background-task.ts';
 import type { Cluster } from './broker/cluster/cluster.ts';
@@ -50,6 +51,7 @@ import { sumOf } from './broker/metrics/sum-of.ts';
 import { tieredTopics } from './broker/metrics/tiered-topics.ts';
 import type { ClientListener } from './broker/network/client-listener.ts';
 import type { MemoryBudget } from './broker/network/memory-budget.ts';
+import type { ReadKeySet } from './broker/network/sasl-servers.ts';
 import { firstUsersOf } from './broker/network/sasl-servers.ts';
 import { dropIndexes } from './broker/partition/log/drop-indexes.ts';
 import { RetentionHold } from './broker/partition/retention-hold.ts';
@@ -126,7 +128,7 @@ export interface BrokerMachine extends Environment {
   /** Undefined: tables have no place (`hasLake`), and nothing of the export is loaded. */
   createExports?(options: TopicExportsOptions): Lake;
   /** The public keys at an address, with which logins by tokens are checked. */
-  readonly readKeySet?: (address: string) => Promise<Uint8Array>;
+  readonly readKeySet?: ReadKeySet;
   /** Where backups are that a restore asks for; undefined: this broker reads none. */
   readonly openStore?: OpenStore;
   /** Undefined: without remote.storage.url, and nothing of it is loaded. */

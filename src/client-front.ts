@@ -1,4 +1,5 @@
 /** What clients see of a broker: who gets in, which handler answers, and what is limited and counted on the way. */
+import type { ReadKeySet } from './broker/network/sasl-servers.ts';
 import type { ClusterServices } from './broker/cluster/cluster-services.ts';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import type { DescriptorShares } from './broker/descriptor-shares.ts';
@@ -50,7 +51,7 @@ export interface ClientFrontOptions {
     readonly log: Log;
     readonly auditLog?: Log | undefined;
     readonly descriptors?: DescriptorShares;
-    readonly readKeySet?: (address: string) => Promise<Uint8Array>;
+    readonly readKeySet?: ReadKeySet;
   };
   readonly onFailure: (error: unknown) => void;
 }

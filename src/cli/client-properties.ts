@@ -2,7 +2,8 @@
 import { parseLines } from 'dot-properties';
 import { CLIENT_MECHANISMS, type Credentials } from '../client/log-in.ts';
 import { parseJaasConfig } from '../kafka-protocol/sasl/jaas-config.ts';
-import { type CheckedTls, readClientTls, type StoreFile } from '../node/client-tls.ts';
+import type { CheckedTls } from '../node/client-tls.ts';
+import { clientTlsOf } from '../node/client-tls-properties.ts';
 import { readTextFile } from '../node/read-text-file.ts';
 import { Secret } from '../std/secret.ts';
 
@@ -95,7 +96,7 @@ function listenerSecurityOf(properties: Properties): ListenerSecurity {
   }
   return {
     mechanism: protocol.startsWith('SASL_') ? mechanismOf(properties) : undefined,
-    tls: protocol.endsWith('SSL') ? tlsOf(properties) : undefined,
+    tls: protocol.endsWith('SSL') ? clientTlsOf(properties) : undefined,
   };
 }
 
@@ -130,39 +131,4 @@ function optionsOf(jaas: string): ReadonlyMap<string, string> {
   } catch (error) {
     throw new Error(`sasl.jaas.config: ${(error as Error).message}`);
   }
-}
-
-function tlsOf(properties: Properties): CheckedTls {
-  const keyPassword = secretOf(properties['ssl.key.password']);
-  const tls = readClientTls({
-    trustStore: storeOf(properties, 'ssl.truststore', properties['ssl.truststore.certificates']),
-    keyStore: withKeyPassword(storeOf(properties, 'ssl.keystore', ownPem(properties)), keyPassword),
-  });
-  // Java's and librdkafka's ways to say that certificates may be for other hosts.
-  const checksHost = !['', 'none'].includes(properties['ssl.endpoint.identification.algorithm']?.trim() ?? 'https');
-  return checksHost ? tls : { ...tls, checkServerIdentity: () => undefined };
-}
-
-function ownPem(properties: Properties): string | undefined {
-  const [keyFile, chainFile] = ['key', 'certificate'].map((part) => {
-    const path = properties[`ssl.${part}.location`]?.trim();
-    return path === undefined ? undefined : readTextFile(path);
-  });
-  const key = properties['ssl.keystore.key'] ?? keyFile;
-  return key === undefined ? undefined : `${key}\n${properties['ssl.keystore.certificate.chain'] ?? chainFile ?? ''}`;
-}
-
-function storeOf(properties: Properties, name: string, pem: string | undefined): StoreFile | undefined {
-  const path = properties[`${name}.location`]?.trim();
-  const password = secretOf(properties[`${name}.password`]);
-  if (path !== undefined) return { source: path, isText: false, password };
-  return pem === undefined ? undefined : { source: pem, isText: true, password };
-}
-
-function withKeyPassword(store: StoreFile | undefined, keyPassword: Secret | undefined): StoreFile | undefined {
-  return store && { ...store, keyPassword };
-}
-
-function secretOf(text: string | undefined): Secret | undefined {
-  return text === undefined ? undefined : new Secret(text);
 }

@@ -1,33 +1,53 @@
 /** Real clients log in with tokens that somebody else signed. */
+
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { Admin } from '@platformatic/kafka';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
+import { readKeySet } from '../../src/node/read-key-set.ts';
 import { TestCluster } from './test-cluster.ts';
 
 let directory: string;
 let cluster: TestCluster;
+let provider: Server;
 let keys: Awaited<ReturnType<typeof generateKeyPair>>;
 
 beforeAll(async () => {
   keys = await generateKeyPair('RS256');
   directory = mkdtempSync(join(tmpdir(), 'flotilla-keys-'));
-  const file = join(directory, 'keys.json');
-  writeFileSync(file, JSON.stringify({ keys: [await exportJWK(keys.publicKey)] }));
+  // The provider's certificate is of a company's own CA.
+  const span = { validFromMs: 0, validToMs: Date.now() + 3_600_000 };
+  const issuer = issueCertificate({ subject: [['CN', 'Company']], ...span });
+  const { key, certificate: cert } = issueCertificate({
+    subject: [['CN', 'id']],
+    hosts: ['127.0.0.1'],
+    issuer,
+    ...span,
+  });
+  const keySet = JSON.stringify({ keys: [await exportJWK(keys.publicKey)] });
+  provider = createServer({ key, cert }, (_, response) => response.end(keySet));
+  await once(provider.listen(0, '127.0.0.1'), 'listening');
+  const trustStore = join(directory, 'ca.pem');
+  writeFileSync(trustStore, issuer.certificate);
   cluster = await TestCluster.start(1, {
     'listener.security.protocol.map': 'EXTERNAL:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
-    'sasl.oauthbearer.jwks.endpoint.url': pathToFileURL(file).href,
+    'sasl.oauthbearer.jwks.endpoint.url': `https://127.0.0.1:${(provider.address() as AddressInfo).port}/keys`,
+    'listener.name.external.oauthbearer.sasl.jaas.config': `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ssl.truststore.location="${trustStore}" ssl.truststore.type="PEM";`,
     'sasl.oauthbearer.expected.issuer': 'https://id.example',
     'sasl.oauthbearer.expected.audience': 'kafka',
   });
 });
 afterAll(async () => {
   await cluster.close();
+  provider.close();
   rmSync(directory, { recursive: true });
   expect(cluster.failures).toEqual([]);
 });
@@ -62,4 +82,9 @@ test.each(['kafka', 'mail'])('kafkajs and @platformatic/kafka with a token for %
   expect([topics.status, others.status]).toEqual(Array(2).fill(isAccepted ? 'fulfilled' : 'rejected'));
   if (topics.status === 'rejected') expect(String(topics.reason)).toMatch(/Authentication failed/);
   await Promise.all([admin.disconnect(), other.close()]);
+});
+
+test('keys may be in a file', async () => {
+  writeFileSync(join(directory, 'keys.json'), '{}');
+  expect(Buffer.from(await readKeySet(`file://${directory}/keys.json`)).toString()).toBe('{}');
 });

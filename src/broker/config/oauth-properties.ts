@@ -1,4 +1,5 @@
 /** Logins with tokens of an identity provider, by Kafka's names. */
+import { parseJaasConfig } from '../../kafka-protocol/sasl/jaas-config.ts';
 import type { TokenRules } from '../security/sasl/token-verifier.ts';
 import type { BrokerProperties } from './broker-properties.ts';
 import { CONFIG_TYPE, int, long, text } from './config-definition.ts';
@@ -57,7 +58,7 @@ export function oauthProblem(config: BrokerProperties & ListenerValues, listener
   const name = needed.find(
     (each) => listenerProperty(config, each, { listener, mechanism: 'OAUTHBEARER' }) === undefined,
   );
-  if (name === undefined) return undefined;
+  if (name === undefined) return jaasProblem(config, listener);
   return { name, why: `Listener ${listener} takes tokens (OAUTHBEARER)`, allowed: OAUTH_PROPERTIES[name].allowed };
 }
 
@@ -71,6 +72,30 @@ export function tokenRulesOf(config: BrokerProperties & ListenerValues, listener
     skewSeconds: listenerProperty(config, 'sasl.oauthbearer.clock.skew.seconds', scope),
     refreshMs: Number(listenerProperty(config, 'sasl.oauthbearer.jwks.endpoint.refresh.ms', scope)),
   };
+}
+
+/** The `ssl.*` options of the listener's login module, which are for the connection to the identity provider. */
+export function providerSslOptions(
+  config: BrokerProperties & ListenerValues,
+  listener: string,
+): Record<string, string> {
+  const jaas = listenerProperty(config, 'sasl.jaas.config', { listener, mechanism: 'OAUTHBEARER' })?.reveal() ?? '';
+  if (!jaas.includes('ssl.')) return {};
+  return Object.fromEntries([...parseJaasConfig(jaas).options].filter(([name]) => name.startsWith('ssl.')));
+}
+
+function jaasProblem(config: BrokerProperties & ListenerValues, listener: string) {
+  try {
+    providerSslOptions(config, listener);
+    return undefined;
+  } catch (error) {
+    const name = `listener.name.${listener.toLowerCase()}.oauthbearer.sasl.jaas.config`;
+    return {
+      name,
+      why: (error as Error).message,
+      allowed: 'a login module with options such as ssl.truststore.location="PATH"',
+    };
+  }
 }
 
 function parseSource(value: string): string {

@@ -21,7 +21,7 @@ export const SASL_PROPERTIES = {
       parse: parseMechanisms,
     }),
     'sasl.jaas.config': secret(
-      'For PLAIN, under the name `listener.name.<name>.plain.sasl.jaas.config`: the users, as in `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="her password";`.',
+      'For PLAIN, under the name `listener.name.<name>.plain.sasl.jaas.config`: the users, as in `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="her password";`. For OAUTHBEARER, its options `ssl.truststore.*` and `ssl.keystore.*` are for the connection to the identity provider.',
       { allowed: 'a login module with options user_NAME="PASSWORD"' },
     ),
     'connections.max.reauth.ms': long({

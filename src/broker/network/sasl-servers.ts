@@ -6,7 +6,7 @@ import type { Log } from '../../std/log.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { securityOf } from '../config/listener.ts';
 import { listenerProperty } from '../config/listener-properties.ts';
-import { tokenRulesOf } from '../config/oauth-properties.ts';
+import { providerSslOptions, tokenRulesOf } from '../config/oauth-properties.ts';
 import { type BootstrapUser, parseBootstrapUsers } from '../security/sasl/bootstrap-users.ts';
 import type { Exchange } from '../security/sasl/exchange.ts';
 import type { LoginObserver } from '../security/sasl/login-observer.ts';
@@ -27,6 +27,8 @@ export function firstUsersOf(config: BrokerConfig): readonly BootstrapUser[] | u
   return config.listeners.some(({ name }) => securityOf(config, name).isSasl) ? [] : undefined;
 }
 
+export type ReadKeySet = (address: string, sslOptions: Readonly<Record<string, string>>) => Promise<Uint8Array>;
+
 export interface SaslServersOptions {
   readonly config: BrokerConfig;
   readonly users: () => KnownUsers;
@@ -36,7 +38,7 @@ export interface SaslServersOptions {
   readonly observer: LoginObserver;
   readonly log: Log;
   /** The bytes at an address of the configuration; undefined: OAUTHBEARER is not served here. */
-  readonly readKeySet: ((address: string) => Promise<Uint8Array>) | undefined;
+  readonly readKeySet: ReadKeySet | undefined;
 }
 
 export class SaslServers {
@@ -116,7 +118,8 @@ function tokenVerifierOf({ config, clock, log, readKeySet }: SaslServersOptions,
   });
   assert(readKeySet !== undefined && address !== undefined, 'Tokens are only taken where keys can be read');
   const rules = tokenRulesOf(config, listener);
-  const verifier = new TokenVerifier({ rules, readKeys: () => readKeySet(address), clock, log });
+  const sslOptions = providerSslOptions(config, listener);
+  const verifier = new TokenVerifier({ rules, readKeys: () => readKeySet(address, sslOptions), clock, log });
   void verifier.refresh();
   return verifier;
 }

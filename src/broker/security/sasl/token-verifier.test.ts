@@ -90,6 +90,17 @@ describe('OAUTHBEARER', () => {
     expect(await logIn('', '')).toMatchObject({ cause: 'It sent no OAUTHBEARER message' });
   });
 
+  test('tries each key that fits for a token that names none', async () => {
+    published = { first, second };
+    const signed = async ({ privateKey }: Keys, aud = 'kafka') => {
+      const claims = { sub: 'alice', iss: RULES.issuer, aud, iat: nowSeconds(), exp: nowSeconds() + 600 };
+      return verifier.verify(await new SignJWT(claims).setProtectedHeader({ alg: 'ES256' }).sign(privateKey));
+    };
+    for (const keys of [first, second]) expect(await signed(keys)).toHaveProperty('expiresAtMs');
+    expect(await signed(second, 'mail')).toEqual({ cause: expect.stringContaining('"aud"') });
+    expect(await signed(await generateKeyPair('ES256'))).toEqual({ cause: expect.stringContaining('signature') });
+  });
+
   test('learns of new keys when a token names one, and not for every token', async () => {
     expect(await logIn(await tokenOf())).toMatchObject({ kind: 'proven' });
     published = { first, second };

@@ -100,7 +100,19 @@ export class TokenVerifier {
     const check = (): Promise<JWTPayload> =>
       this.#inTurn(async () => {
         if (this.#keys === undefined) throw new Error('there are no keys to check it with');
-        return (await jwtVerify(token, this.#keys, options)).payload;
+        try {
+          return (await jwtVerify(token, this.#keys, options)).payload;
+        } catch (error) {
+          // A token need not name its key.
+          if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+          for await (const key of error) {
+            const verified = await jwtVerify(token, key, options).catch((refusal: unknown) => {
+              if (!(refusal instanceof errors.JWSSignatureVerificationFailed)) throw refusal;
+            });
+            if (verified !== undefined) return verified.payload;
+          }
+          throw new errors.JWSSignatureVerificationFailed();
+        }
       });
     try {
       const payload = await check().catch(async (error: unknown) => {
