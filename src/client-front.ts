@@ -1,5 +1,5 @@
 /** What clients see of a broker: who gets in, which handler answers, and what is limited and counted on the way. */
-import type { ReadKeySet } from './broker/network/sasl-servers.ts';
+
 import type { ClusterServices } from './broker/cluster/cluster-services.ts';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import type { DescriptorShares } from './broker/descriptor-shares.ts';
@@ -27,6 +27,7 @@ import { arrivalLimits, clientAddress } from './broker/network/client-address.ts
 import { ClientListener } from './broker/network/client-listener.ts';
 import { MemoryBudget } from './broker/network/memory-budget.ts';
 import { RateLimitedLog } from './broker/network/rate-limited-log.ts';
+import type { ReadKeySet } from './broker/network/sasl-servers.ts';
 import { SaslServers } from './broker/network/sasl-servers.ts';
 import { AuditLog } from './broker/security/audit-log.ts';
 import type { Authorizer } from './broker/security/authorizer.ts';
@@ -101,7 +102,7 @@ export class ClientFront {
   constructor(options: ClientFrontOptions) {
     const { config, machine } = options;
     this.#options = options;
-    this.#audit = new AuditLog(machine.auditLog ?? machine.log, machine.clock);
+    this.#audit = new AuditLog(machine.auditLog ?? machine.log, machine.clock, machine.timers);
     this.logins = new LoginMetrics(this.#audit);
     this.requestMemory = new MemoryBudget(config['queued.max.request.bytes']);
     this.responseMemory = new MemoryBudget(config['fetch.max.buffered.bytes']);
@@ -141,6 +142,7 @@ export class ClientFront {
   async close(): Promise<void> {
     await this.#listener?.close(CLOSE_TIMEOUT_MS);
     this.#gateway?.stop();
+    this.#audit.flush();
   }
 
   #createListener(parts: ServedParts): ClientListener {
@@ -184,7 +186,7 @@ export class ClientFront {
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
-    for (const handler of groupHandlers(coordinator, transactions)) handlers.add(handler);
+    for (const handler of groupHandlers(coordinator, transactions, this.#audit)) handlers.add(handler);
     for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
     handlers.add(lakeHandler(lake, this.#audit));
     handlers.add(restoreHandler(restores, this.#audit));

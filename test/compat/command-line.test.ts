@@ -93,3 +93,22 @@ test('groups are listed and described with their lag, moved while they do not ru
   await expect(flotilla('groups', 'describe', 'billing')).rejects.toThrow('billing');
   await producer.disconnect();
 });
+
+test('moved offsets and a deleted group are in the audit log', async () => {
+  await flotilla('topics', 'create', 'audited', '--partitions', '1');
+  // kafkajs commits as a member of the group, which is not audited.
+  const admin = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING }).admin();
+  await admin.connect();
+  await admin.setOffsets({
+    groupId: 'readers-of-audited',
+    topic: 'audited',
+    partitions: [{ partition: 0, offset: '0' }],
+  });
+  await admin.disconnect();
+  await flotilla('groups', 'reset-offsets', 'readers-of-audited', '--topic', 'audited', '--to', 'earliest');
+  await flotilla('groups', 'delete', 'readers-of-audited');
+  expect(cluster.audited.filter((line) => JSON.stringify(line).includes('readers-of-audited'))).toMatchObject([
+    { what: 'offsets', moved: 'readers-of-audited' },
+    { what: 'groups', deleted: ['readers-of-audited'] },
+  ]);
+});

@@ -265,7 +265,7 @@ export class FakeBroker {
       clock: this.machine,
       timers: this.machine,
       records: { recordsIn: 0, recordBytesIn: 0, recordBytesOut: 0, fetchDurationMs: new Histogram() },
-      audit: new AuditLog(SILENT_LOG, this.machine),
+      audit: new AuditLog(SILENT_LOG, this.machine, this.time),
       log: SILENT_LOG,
       responseMemory: new MemoryBudget(1_000_000),
       recordRefusal: () => this.recordRefusal,

@@ -10,7 +10,7 @@ export function kafkaHandlers(broker = new FakeBroker()): HandlerTable {
   const { cluster, transactions } = broker.services;
   const groups = fakeCoordinator(broker);
   const handlers = createHandlers(broker.services);
-  for (const handler of groupHandlers(groups, transactions)) handlers.add(handler);
+  for (const handler of groupHandlers(groups, transactions, broker.services.audit)) handlers.add(handler);
   for (const handler of transactionHandlers({ transactions, groups, cluster })) handlers.add(handler);
   return handlers;
 }

@@ -42,7 +42,7 @@ class AnyBroker {
     }
     const groups = fakeCoordinator(broker, this.random);
     const { transactions } = broker.services;
-    for (const handler of groupHandlers(groups, transactions)) this.handlers.add(handler);
+    for (const handler of groupHandlers(groups, transactions, this.broker.services.audit)) this.handlers.add(handler);
     const options = { transactions, groups, cluster: broker.services.cluster };
     for (const handler of transactionHandlers(options)) this.handlers.add(handler);
   }

@@ -1,11 +1,14 @@
 /** DeleteGroups (42): removes groups without members, with their offsets; answered when that is durable. */
-import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteGroupsApi } from '../../kafka-protocol/messages/delete-groups.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import type { AuditLog } from '../security/audit-log.ts';
 import { GROUP } from '../security/rights.ts';
+import { shortened } from '../security/shortened.ts';
 
-export function deleteGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
+export function deleteGroupsHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
   const deleteGroup = (groupId: string) =>
     new Promise<{ groupId: string; errorCode: ErrorCode }>((resolve) => {
       const shard = coordinator.shardOf(groupId);
@@ -16,12 +19,17 @@ export function deleteGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
     api: deleteGroupsApi,
     access: [GROUP.delete],
     async handle({ groupsNames }, context) {
-      const results = groupsNames.map((groupId) =>
+      const answers = groupsNames.map((groupId) =>
         context.isAllowed(GROUP.delete, groupId)
           ? deleteGroup(groupId)
           : { groupId, errorCode: GROUP.delete.errorCode },
       );
-      return { throttleTimeMs: 0, results: await Promise.all(results) };
+      const results = await Promise.all(answers);
+      const deleted = results
+        .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+        .map(({ groupId }) => shortened(groupId));
+      if (deleted.length > 0) audit.changed(context, 'groups', { deleted });
+      return { throttleTimeMs: 0, results };
     },
   });
 }

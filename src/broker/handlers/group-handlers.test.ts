@@ -14,7 +14,9 @@ beforeEach(() => {
   broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
   broker.addTopic('t', [1, 1]);
   broker.addTopic('u', [1]);
-  handlers = new HandlerTable(groupHandlers(fakeCoordinator(broker), broker.services.transactions));
+  handlers = new HandlerTable(
+    groupHandlers(fakeCoordinator(broker), broker.services.transactions, broker.services.audit),
+  );
 });
 
 // biome-ignore lint/suspicious/noExplicitAny: answers of all APIs go through one function here

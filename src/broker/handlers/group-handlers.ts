@@ -1,6 +1,8 @@
 /** The group APIs, for the table of served APIs. */
+
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import type { AnyHandler } from '../network/dispatch.ts';
+import type { AuditLog } from '../security/audit-log.ts';
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 import { deleteGroupsHandler } from './delete-groups.ts';
 import { describeGroupsHandler } from './describe-groups.ts';
@@ -14,7 +16,11 @@ import { offsetDeleteHandler } from './offset-delete.ts';
 import { offsetFetchHandler } from './offset-fetch.ts';
 import { syncGroupHandler } from './sync-group.ts';
 
-export function groupHandlers(coordinator: GroupCoordinator, transactions: TransactionCoordinator): AnyHandler[] {
+export function groupHandlers(
+  coordinator: GroupCoordinator,
+  transactions: TransactionCoordinator,
+  audit: AuditLog,
+): AnyHandler[] {
   const ofGroups = [
     joinGroupHandler,
     syncGroupHandler,
@@ -26,6 +32,6 @@ export function groupHandlers(coordinator: GroupCoordinator, transactions: Trans
     describeGroupsHandler,
     deleteGroupsHandler,
     offsetDeleteHandler,
-  ].map((make) => make(coordinator));
+  ].map((make) => make(coordinator, audit));
   return [findCoordinatorHandler(coordinator, transactions), ...ofGroups];
 }

@@ -6,14 +6,16 @@
  *
  * Version notes: 1 carries a time stamp that is ignored; 2–4 a retention time, −1 for the broker's; 6+ leader epochs; 7+ static members; 9 tells an unknown group by its own code.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type OffsetCommitResponse, offsetCommitApi } from '../../kafka-protocol/messages/offset-commit.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import type { AuditLog } from '../security/audit-log.ts';
 import { GROUP, TOPIC } from '../security/rights.ts';
 import { offsetsToCommit, refuseCommit } from './offsets-to-commit.ts';
 
-export function offsetCommitHandler(coordinator: GroupCoordinator): AnyHandler {
+export function offsetCommitHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
   return defineHandler({
     api: offsetCommitApi,
     access: [GROUP.read, TOPIC.read],
@@ -34,7 +36,10 @@ export function offsetCommitHandler(coordinator: GroupCoordinator): AnyHandler {
             retentionMs: request.retentionTimeMs < 0 ? undefined : request.retentionTimeMs,
             unknownGroupError: context.apiVersion >= 9 ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION,
           },
-          (errorCode) => resolve(respond(errorCode)),
+          (errorCode) => {
+            if (errorCode === ErrorCode.NONE && request.memberId === '') audit.movedOffsets(context, request.groupId);
+            resolve(respond(errorCode));
+          },
         );
       });
     },

@@ -3,13 +3,16 @@
  *
  * Behaviour: refused for topics that its members subscribe to (GROUP_SUBSCRIBED_TO_TOPIC) and for what does not exist (UNKNOWN_TOPIC_OR_PARTITION); the others are removed together.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type OffsetDeleteResponse, offsetDeleteApi } from '../../kafka-protocol/messages/offset-delete.ts';
 import type { GroupCoordinator } from '../groups/group-coordinator.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
+import type { AuditLog } from '../security/audit-log.ts';
 import { GROUP, TOPIC } from '../security/rights.ts';
+import { shortened } from '../security/shortened.ts';
 
-export function offsetDeleteHandler(coordinator: GroupCoordinator): AnyHandler {
+export function offsetDeleteHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
   return defineHandler({
     api: offsetDeleteApi,
     access: [GROUP.delete, TOPIC.read],
@@ -42,9 +45,12 @@ export function offsetDeleteHandler(coordinator: GroupCoordinator): AnyHandler {
       }));
       const removed = asked.filter(({ topic, partition }) => refusalOf(topic, partition) === ErrorCode.NONE);
       return new Promise<OffsetDeleteResponse>((resolve) => {
-        shard.deleteOffsets(groupId, removed, (errorCode) =>
-          resolve(errorCode === ErrorCode.NONE ? { errorCode, topics: answered } : failed(errorCode)),
-        );
+        shard.deleteOffsets(groupId, removed, (errorCode) => {
+          if (errorCode !== ErrorCode.NONE) return resolve(failed(errorCode));
+          const deleted = [...new Set(removed.map(({ topic }) => topic))];
+          if (deleted.length > 0) audit.changed(context, 'offsets', { group: shortened(groupId), deleted });
+          resolve({ errorCode, topics: answered });
+        });
       });
     },
   });

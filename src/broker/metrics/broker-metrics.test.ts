@@ -64,7 +64,7 @@ function setUp({ hasLake = true } = {}) {
     retainedBytesMax: () => 1_000,
   };
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
-  const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine));
+  const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine, broker.time));
   const sources: MetricSources = {
     findProblems: () => findProblems(sources),
     gateway: new GatewayMetrics(),

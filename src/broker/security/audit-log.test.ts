@@ -8,18 +8,34 @@ import { TOPIC } from './rights.ts';
 function setUp() {
   const time = new SimulatedTime();
   const lines: object[] = [];
-  const audit = new AuditLog({ ...SILENT_LOG, warn: (fields) => void lines.push(fields) }, time);
+  const write = (fields: object): void => void lines.push(fields);
+  const audit = new AuditLog({ ...SILENT_LOG, warn: write, info: write }, time, time);
   const request = { clientHost: '10.0.0.1', listener: 'A', clientId: null, api: 'Fetch', right: TOPIC.read };
   const deny = (principal: Principal, name: string) => audit.denied({ ...request, principal, name });
   return { time, lines, audit, deny };
 }
 
 test('AuditLog tells of a repeated denial once a minute, with its count', async () => {
-  const { time, lines, deny } = setUp();
+  const { time, lines, audit, deny } = setUp();
   for (let i = 0; i < 5; i++) deny('User:eve', 'orders');
-  await time.runFor(60_000);
-  deny('User:eve', 'orders');
-  expect(lines).toMatchObject([{ asked: 'READ on TOPIC orders', repetitions: 0 }, { repetitions: 4 }]);
+  await time.runFor(60_001);
+  const asked = 'READ on TOPIC orders';
+  expect(lines).toMatchObject([
+    { asked, repetitions: 0 },
+    { asked, repetitions: 4 },
+  ]);
+  for (let i = 0; i < 3; i++) deny('User:eve', 'orders');
+  audit.flush();
+  expect(lines.slice(2)).toMatchObject([{ repetitions: 0 }, { repetitions: 2 }]);
+});
+
+test('AuditLog has every command, but not the polls for its end', () => {
+  const { lines, audit } = setUp();
+  const admin = { principal: 'User:admin', clientHost: '10.0.0.1', listener: 'A' } as const;
+  for (const command of ['drain', 'drain', 'undrain', 'drain', 'drain', 'undrain']) {
+    audit.commanded(admin, 'placement', { command });
+  }
+  expect(lines).toMatchObject(['drain', 'undrain', 'drain', 'undrain'].map((command) => ({ command })));
 });
 
 test('AuditLog is not filled by a client that makes up names, and still tells of others', () => {

@@ -1,6 +1,6 @@
 /** Who logged in, who was refused, who was denied what, and who changed what: one line each, without secrets. What clients say of themselves is cut, and never the text of a line. */
 import { CLUSTER_NAME } from '../../kafka-protocol/acl-codes.ts';
-import type { Clock } from '../../std/environment.ts';
+import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { Client } from './authorizer.ts';
 import type { Denial } from './denial.ts';
@@ -9,13 +9,26 @@ import { describeRight } from './rights.ts';
 import type { AcceptedLogin, LoginObserver, RefusedLogin } from './sasl/login-observer.ts';
 import { shortened } from './shortened.ts';
 
+/** A command that comes again within this time is a poll for its end. */
+const POLL_MS_MAX = 60_000;
+const COMMANDERS_MAX = 1_000;
+
 export class AuditLog implements LoginObserver {
   readonly #log: Log;
   readonly #repeated: RepeatedEvents;
+  readonly #clock: Clock;
+  /** By client and kind. */
+  readonly #lastCommands = new Map<string, { readonly text: string; readonly atMs: number }>();
 
-  constructor(log: Log, clock: Clock) {
+  constructor(log: Log, clock: Clock, timers: Timers) {
     this.#log = log;
-    this.#repeated = new RepeatedEvents(clock);
+    this.#clock = clock;
+    this.#repeated = new RepeatedEvents(clock, timers);
+  }
+
+  /** Writes the counts that would be lost with the process. */
+  flush(): void {
+    this.#repeated.flush();
   }
 
   loggedIn({ user, isRenewal, ...facts }: AcceptedLogin): void {
@@ -49,8 +62,18 @@ export class AuditLog implements LoginObserver {
 
   /** A command of `flotilla` that changes something. Those that take long are sent again until they are done. */
   commanded(client: Client, what: string, command: object): void {
-    const source = `${client.principal} ${client.clientHost} ${what} ${JSON.stringify(command)}`;
-    this.#repeated.note(source, {}, () => this.changed(client, what, command));
+    const source = `${client.principal} ${client.clientHost} ${what}`;
+    const [text, atMs, last] = [JSON.stringify(command), this.#clock.monotonicMs(), this.#lastCommands.get(source)];
+    if (last?.text === text && atMs - last.atMs < POLL_MS_MAX) return;
+    if (this.#lastCommands.size >= COMMANDERS_MAX) this.#lastCommands.clear();
+    this.#lastCommands.set(source, { text, atMs });
+    this.changed(client, what, command);
+  }
+
+  /** By a client that is no member of the group: a tool, or a consumer that assigns itself partitions and does it all the time. */
+  movedOffsets(client: Client, group: string): void {
+    const source = `offsets ${shortened(client.principal)} ${client.clientHost}`;
+    this.#repeated.note(source, { moved: shortened(group) }, (told) => this.changed(client, 'offsets', told));
   }
 
   /** `what`: a kind of thing, such as `users`. Every change gets its line. */

@@ -1,5 +1,5 @@
 /** Tells of an event the first time, and of its repetitions once a minute, with their number: what clients do must not fill a log. */
-import type { Clock } from '../../std/environment.ts';
+import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 
 const INTERVAL_MS = 60_000;
 const KNOWN_MAX = 10_000;
@@ -9,18 +9,34 @@ const TOO_MANY = { tooManyToName: true };
 interface Known {
   readonly toldMs: number;
   untold: number;
+  /** Writes the line. */
+  readonly tell: (repetitions: number) => void;
 }
 
 export class RepeatedEvents {
   readonly #clock: Clock;
+  readonly #timers: Timers;
+  /** Runs while there are repetitions to tell. */
+  #timer: TimerHandle | undefined;
   /** By key, in the order in which they were told. */
   readonly #known = new Map<string, Known>();
   /** In this interval, by source. */
   readonly #lines = new Map<string, number>();
   #intervalEndsMs = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, timers: Timers) {
     this.#clock = clock;
+    this.#timers = timers;
+  }
+
+  /** Tells of all repetitions that have no line yet: when a minute ends, and before the broker stops. */
+  flush(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const known of this.#known.values()) {
+      if (known.untold > 0) known.tell(known.untold);
+      known.untold = 0;
+    }
   }
 
   /**
@@ -39,13 +55,15 @@ export class RepeatedEvents {
     const known = this.#known.get(key);
     if (known !== undefined && nowMs - known.toldMs < INTERVAL_MS) {
       known.untold++;
+      this.#timer ??= this.#timers.after(known.toldMs + INTERVAL_MS - nowMs, () => this.flush());
       return;
     }
     this.#known.delete(key);
-    this.#known.set(key, { toldMs: nowMs, untold: 0 });
-    for (const [oldest, { toldMs, untold }] of this.#known) {
+    this.#known.set(key, { toldMs: nowMs, untold: 0, tell: (repetitions) => tell({ ...told, repetitions }) });
+    for (const [oldest, { toldMs, untold, tell: tellOldest }] of this.#known) {
       const isOver = nowMs - toldMs >= INTERVAL_MS && untold === 0;
       if (!isOver && this.#known.size <= KNOWN_MAX) break;
+      if (untold > 0) tellOldest(untold);
       this.#known.delete(oldest);
     }
     this.#lines.set(source, lines + 1);

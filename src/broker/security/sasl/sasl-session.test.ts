@@ -36,7 +36,7 @@ function newSession(): SaslSession {
     requestBytesMax: 1_000,
     clock: time,
     refusals: new RefusalDelays({ clock: time, timers: time, firstMs: 100 }),
-    observer: new AuditLog({ debug: log, info: log, warn: log, error: log }, time),
+    observer: new AuditLog({ debug: log, info: log, warn: log, error: log }, time, time),
   };
   return new SaslSession(server, '10.0.0.1');
 }
