@@ -17,6 +17,8 @@ export interface TlsSettings {
   /** Who vouches for clients. */
   readonly trustStore: KeyStoreSource | undefined;
   readonly clientAuth: ClientAuth;
+  /** The certificate is also shown when this broker dials others. */
+  readonly isClientToo?: boolean;
   readonly protocols: readonly TlsVersion[];
   /** As OpenSSL names them; empty: its own choice. */
   readonly cipherSuites: readonly string[];

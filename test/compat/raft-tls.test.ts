@@ -1,10 +1,13 @@
 /** TLS between the brokers of a cluster that runs: it is turned on, and who is trusted changes. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Issued, issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
+import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { checkKeys } from '../../src/check-keys.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const DAY_MS = 86_400_000;
@@ -126,4 +129,19 @@ test('brokers link with a trust store that has only their intermediate CA', asyn
   });
   onTestFinished(() => cluster.close());
   await until(() => [...cluster.driver(1).peers.values()].filter(({ link }) => link?.isEncrypted).length === 2);
+});
+
+test('a certificate for servers only is refused before a broker starts with it', async () => {
+  const issuer = issueCertificate({ subject: [['CN', 'CA']], ...span });
+  const { key, certificate } = issueCertificate({ subject: [['CN', 'broker']], issuer, isServerOnly: true, ...span });
+  const lines = Object.entries({
+    'node.id': '1',
+    'log.dirs': '/data',
+    'controller.quorum.voters': '1@a:9192,2@b:9192,3@c:9192',
+    'raft.tls.mode': 'required',
+    'ssl.keystore.key': key,
+    'ssl.keystore.certificate.chain': certificate,
+    'ssl.truststore.certificates': issuer.certificate,
+  }).map(([name, value]) => `${name}=${value.replaceAll('\n', '\\n')}`);
+  await expect(checkKeys(parseBrokerConfig(lines.join('\n')).config, 'file')).rejects.toThrow('lacks clientAuth');
 });

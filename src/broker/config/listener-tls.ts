@@ -1,8 +1,9 @@
 /** The properties `ssl.*` of a listener → how it speaks TLS. */
+
 import { Secret } from '../../std/secret.ts';
 import type { ClientAuth, KeyStoreSource, PemPiece, TlsSettings } from '../../std/tls-settings.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { type ConfigProblem, securityOf } from './listener.ts';
+import { type ConfigProblem, RAFT_LISTENER, securityOf } from './listener.ts';
 import { listenerProperty, nameInFile } from './listener-properties.ts';
 import { referencedFile } from './references.ts';
 
@@ -16,6 +17,7 @@ export function tlsSettingsOf(config: ListenerConfig, listener: string): TlsSett
     keyPassword: listenerProperty(config, 'ssl.key.password', own),
     trustStore: trustStoreOf(config, listener),
     clientAuth: clientAuthOf(config, listener),
+    isClientToo: listener === RAFT_LISTENER && config['controller.quorum.voters'].length > 1,
     protocols: listenerProperty(config, 'ssl.enabled.protocols', own),
     cipherSuites: listenerProperty(config, 'ssl.cipher.suites', own),
     revocationList: listenerProperty(config, 'ssl.crl.location', own),

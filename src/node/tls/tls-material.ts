@@ -9,6 +9,8 @@ import { readKeyStore } from '../key-stores/read-key-store.ts';
 import { expiryOf } from './revocation-list.ts';
 import { trustAnchors } from './trust-anchors.ts';
 
+const PURPOSES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
+
 /** PEM texts for Node, and what is known of them. */
 export interface TlsMaterial {
   readonly key: string;
@@ -53,6 +55,13 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
     );
   }
   const leaf = first.chain[0]!;
+  // Node's `keyUsage` is the extended one. Without that extension a certificate serves every purpose.
+  const lacking = Object.entries(PURPOSES).find(([, id]) => leaf.keyUsage?.includes(id) === false);
+  if (settings.isClientToo && lacking !== undefined) {
+    throw new TlsFilesError(
+      `${place} can not be used between brokers: its extended key usage lacks ${lacking[0]}. Brokers dial each other, so it needs both serverAuth and clientAuth`,
+    );
+  }
   return {
     key: first.key.export({ type: 'pkcs8', format: 'pem' }).toString(),
     certificate: first.chain.map(String).join(''),

@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { BROKER_TLS } from '../../../test/fixtures/peer-certificates.ts';
+import { BROKER_TLS, STRANGER_TLS } from '../../../test/fixtures/peer-certificates.ts';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import { nodeTimers } from '../../node/node-time.ts';
 import { createPeerServer, type PeerSecurity } from './peer-security.ts';
 
 /** A Raft port that echoes what brokers say. */
@@ -49,4 +50,17 @@ test.each([
 test('only the configured versions of TLS are spoken', async () => {
   const { dial } = await listen({ tlsOptions: { minVersion: 'TLSv1.3' } });
   await expect(once(dial({ maxVersion: 'TLSv1.2' }), 'secureConnect')).rejects.toThrow(/protocol version/);
+});
+
+test('says who was not let in, and what is wrong with its certificate', async () => {
+  const told: string[][] = [];
+  const security = { tls: BROKER_TLS, onStranger: (...words: string[]) => void told.push(words) };
+  const server = createPeerServer(security, nodeTimers, (socket) => socket.destroy());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  connectTls({ host: '127.0.0.1', port, cert: STRANGER_TLS.cert, key: STRANGER_TLS.key, ca: BROKER_TLS.ca })
+    .on('error', () => {})
+    .resume();
+  await expect.poll(() => told, { timeout: 30_000 }).toEqual([['127.0.0.1', expect.stringContaining('SELF_SIGNED')]]);
 });

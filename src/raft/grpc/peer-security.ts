@@ -102,7 +102,12 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
   };
   // It never listens. Node verifies certificates only for sockets that a server of its own has taken.
   const secured = createTlsServer({ noDelay: true, ...options, ...keysOf(tls) }, letIn);
-  secured.on('tlsClientError', (error, socket) => onStranger(addressOf(socket), problemOf(error)));
+  // Node refuses a certificate by closing the connection, and says so when its address is gone.
+  let lastClosed = 'unknown';
+  secured.on('tlsClientError', (error, { remoteAddress = lastClosed, authorizationError }) => {
+    const refusal = `${NOT_PROVED}Its certificate is not accepted: ${authorizationError}`;
+    onStranger(remoteAddress, authorizationError ? refusal : problemOf(error));
+  });
   let { cert, ca, crl } = tls;
   const refresh = (): void => {
     if (tls.cert === cert && tls.ca === ca && tls.crl === crl) return;
@@ -121,6 +126,10 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
       }
       socket.unshift(first);
       if (first[0] === TLS_HANDSHAKE_RECORD) {
+        const address = addressOf(socket);
+        socket.once('close', () => {
+          lastClosed = address;
+        });
         refresh();
         secured.emit('connection', socket);
       } else if (tlsMode === 'required') {
