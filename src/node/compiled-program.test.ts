@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -28,6 +28,7 @@ function run(): { result: string; isPrecompiled: boolean } {
     const program = new CompiledProgram(${JSON.stringify(path)});
     program.run();
     const { isPrecompiled } = program;
+    process.umask(0o077);
     program.writeBytecode();
     console.log(JSON.stringify({ result: globalThis.programResult, isPrecompiled }));`;
   const { stdout, stderr } = spawnSync(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', code], {
@@ -43,6 +44,7 @@ describe('CompiledProgram', () => {
     const result = `function ${path} one`;
     expect(run()).toEqual({ result, isPrecompiled: false });
     expect(run()).toEqual({ result, isPrecompiled: true });
+    expect(statSync(bytecodePath(path)).mode & 0o777, 'other users run it too').toBe(0o644);
   });
 
   test('compiles the source where the bytecode is cut, has a flipped bit, or is that of another program', () => {

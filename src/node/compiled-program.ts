@@ -2,7 +2,7 @@
  * A program in one CommonJS file, with the bytecode that V8 made of it in an earlier run beside it. A process that finds bytecode of its own version of V8 neither parses nor compiles what ran then; any
  * other compiles the source as usual.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { Script } from 'node:vm';
@@ -49,6 +49,8 @@ export class CompiledProgram {
     const path = bytecodePath(this.#path);
     const bytecode = this.#script.createCachedData();
     writeFileSync(`${path}.next`, Buffer.concat([bytecode, checksumOf(this.#source, bytecode)]), { flush: true });
+    // The broker that ran in this process has made its files private. Another user will run the program.
+    chmodSync(`${path}.next`, 0o644);
     renameSync(`${path}.next`, path);
   }
 }
