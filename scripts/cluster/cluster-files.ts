@@ -9,7 +9,7 @@ import { stringify } from 'dot-properties';
 import { LOCAL_NODES_DEFAULT, LOCAL_NODES_MAX, LOCAL_PORT_DEFAULT } from '../../src/node/local-cluster.ts';
 import { clusterDirectory } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';
-import { SecureCluster } from './secure-cluster.ts';
+import { SecureCluster, secureProperties } from './secure-cluster.ts';
 
 /** dist/scripts/cluster/ → the repository, or the installed package. */
 export const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
@@ -119,7 +119,10 @@ export class ClusterFiles {
       nodes: wish.nodes ?? existing?.nodes ?? NODES_DEFAULT,
       ...(existing === undefined ? {} : { firstNodes: existing.#firstNodes }),
       port: existing?.port ?? portIn(environment) ?? LOCAL_PORT_DEFAULT,
-      properties: { ...existing?.properties, ...wish.properties },
+      properties: {
+        ...(existing === undefined && wish.secure ? secureProperties() : existing?.properties),
+        ...wish.properties,
+      },
     });
   }
 

@@ -100,6 +100,10 @@ describe('ClusterFiles', () => {
     expect(warnings).toEqual([]);
     expect(config.advertised).toEqual([{ name: 'SASL_SSL', host: 'localhost', port: 21_400 }]);
     expect(config['raft.tls.mode']).toBe('required');
+    const { authorization = '' } = ClusterFiles.open(environment).httpHeaders;
+    expect(authorization).toMatch(/^Bearer \w{30}$/);
+    expect(readFileSync(files.propertiesFile(1), 'utf8')).toContain(authorization.slice('Bearer '.length));
+    expect(secure().httpHeaders).toEqual({ authorization });
     const directory = files.secure!.directory;
     for (const name of readdirSync(directory)) {
       const { mode } = statSync(join(directory, name));

@@ -301,6 +301,9 @@ function printCluster(
     ['bootstrap servers', files.bootstrapServers],
     ...(consoleAddress === undefined ? [] : [['console', consoleAddress] as const]),
     ['metrics', files.ids.map((id) => files.url(id, '/metrics')).join('\n')],
+    ...Object.entries(files.secure ? files.httpHeaders : {}).map(
+      ([name, value]) => ['', `with the header ${name}: ${value}`] as const,
+    ),
     ['data and logs', directory.startsWith('..') ? files.directory : directory],
     ...(files.secure?.instructions(files.bootstrapServers) ?? []),
   ] as const;

@@ -138,6 +138,11 @@ export class SecureCluster {
   }
 }
 
+/** Kept with the properties that the user gave. Without a token, /metrics would name topics and groups to anybody. */
+export function secureProperties(): Record<string, string> {
+  return { 'http.token': newPassword() };
+}
+
 /** Nothing in it that a properties file or a shell would read otherwise. */
 function newPassword(): string {
   return randomBytes(15).toString('hex');
