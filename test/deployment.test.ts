@@ -11,9 +11,10 @@ const parse = (text: string, environment: Record<string, string> = {}) =>
     environment,
   });
 
-test('the example is a correct file, also with each line that it offers in its comments', () => {
+test('the example is a correct file once its Raft port is protected, also with each line that it offers in its comments', () => {
   const text = readFileSync(fileURLToPath(new URL('../deploy/broker.properties', import.meta.url)), 'utf8');
-  const { config, warnings } = parse(text);
+  expect(() => parse(text)).toThrow('raft.tls.mode=required, or raft.network.trusted=true');
+  const { config, warnings } = parse(text.replace('#raft.network.trusted', 'raft.network.trusted'));
   expect(config['node.id']).toBe(1);
   expect(warnings).toEqual([expect.stringContaining('Listener PLAINTEXT on 0.0.0.0:9092 (PLAINTEXT) is open')]);
   const offered = text.replaceAll(/^#([a-z.]+=)/gm, '$1');
