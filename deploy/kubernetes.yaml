@@ -128,7 +128,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: flotilla }
 ---
-# Pods of this namespace are clients; only brokers reach what brokers say to each other.
+# Pods of this namespace are clients, those of "monitoring" read metrics, and only brokers reach the Raft port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -142,6 +142,10 @@ spec:
     - from:
         - podSelector: {}
       ports: [{ port: 9092 }, { port: 9292 }]
+    - from:
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: monitoring }
+      ports: [{ port: 9292 }]
     - from:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: flotilla }

@@ -5,8 +5,11 @@ groups:
   - name: flotilla
     rules:
       # Brokers that wait for a quorum, and those that are down, do not say that there is none.
+      # With service discovery a broker that is gone is no target, so a cluster counts for a day after its last one.
       - alert: FlotillaQuorumLost
-        expr: count by (job) (up{job=~"flotilla.*"}) unless on (job) (flotilla_cluster_is_controller == 1)
+        expr: >-
+          (count by (job) (last_over_time(up{job=~"flotilla.*"}[1d])) unless on (job) (flotilla_cluster_is_controller == 1))
+          or on () (absent(up{job=~"flotilla.*"}))
         for: 1m
         labels:
           severity: critical
@@ -50,6 +53,17 @@ groups:
           summary: A broker is down
           description: '{{ $labels.instance }} does not answer Prometheus.'
           runbook_url: docs/alerts/FlotillaBrokerDown.md
+
+      # For a broker that service discovery no longer lists, such as a pod that stays Pending.
+      - alert: FlotillaBrokerAway
+        expr: max by (job) (flotilla_problems{code="broker-away"}) > 0 unless on (job) (up == 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster misses a broker
+          description: 'A broker of {{ $labels.job }} is away. `flotilla doctor` names it.'
+          runbook_url: docs/alerts/FlotillaBrokerAway.md
 
       # A rolling restart is over sooner. Topics with a single replica do not count.
       - alert: FlotillaNextFailureStopsWrites

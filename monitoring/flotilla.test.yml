@@ -38,6 +38,45 @@ tests:
               description: 1 does not answer Prometheus.
               runbook_url: docs/alerts/FlotillaBrokerDown.md
 
+  - name: Service discovery drops one broker, and then all
+    interval: 1m
+    input_series:
+      - { series: 'up{job="flotilla", instance="1"}', values: '1x20 stale' }
+      - { series: 'up{job="flotilla", instance="2"}', values: '1x3 stale' }
+      - { series: 'flotilla_cluster_is_controller{job="flotilla", instance="1"}', values: '1x20 stale' }
+      - { series: 'flotilla_problems{job="flotilla", instance="1", code="broker-away"}', values: '_x4 1x16 stale' }
+      # FlotillaBrokerDown fires for this one.
+      - { series: 'up{job="flotilla-test", instance="3"}', values: '0x30' }
+      - { series: 'flotilla_cluster_is_controller{job="flotilla-test", instance="4"}', values: '1x30' }
+      - { series: 'flotilla_problems{job="flotilla-test", instance="4", code="broker-away"}', values: '1x30' }
+    alert_rule_test:
+      - { alertname: FlotillaBrokerAway, eval_time: 7m, exp_alerts: [] }
+      - alertname: FlotillaBrokerAway
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: flotilla, severity: warning }
+            exp_annotations:
+              summary: The cluster misses a broker
+              description: A broker of flotilla is away. `flotilla doctor` names it.
+              runbook_url: docs/alerts/FlotillaBrokerAway.md
+      - { alertname: FlotillaQuorumLost, eval_time: 20m, exp_alerts: [] }
+      - { alertname: FlotillaQuorumLost, eval_time: 25m, exp_alerts: *quorumLost }
+
+  - name: Prometheus has never found a broker
+    interval: 1m
+    input_series: []
+    alert_rule_test:
+      - alertname: FlotillaQuorumLost
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The cluster has no controller
+              description: >-
+                More than half of the brokers that vote on the metadata of  have to be there. Until then topics can not be created
+                or changed, and nothing that fails is replaced.
+              runbook_url: docs/alerts/FlotillaQuorumLost.md
+
   - name: Partitions have no leader, or too few replicas
     interval: 1m
     input_series:
