@@ -79,7 +79,12 @@ async function openTableStore(
 ): Promise<ObjectStore> {
   const address = location.replace(/^s3[an]:/, 's3:').replace(/^file:\/*(?=\/)/, '');
   const credentials = access.settings['s3.session-token'] ? temporaryCredentials(access) : undefined;
-  const { store } = await openObjectStore(address, access.settings, { ...surroundings, credentials });
+  const { store } = await openObjectStore(
+    address,
+    access.settings,
+    { ...surroundings, credentials },
+    { isShared: true },
+  );
   return store;
 }
 

@@ -16,6 +16,8 @@ export async function openLake(config: BrokerConfig): Promise<NonNullable<Broker
 async function openPlace(config: BrokerConfig): Promise<TablePlace> {
   const uri = config['iceberg.catalog.uri'];
   if (uri !== undefined) return { catalog: await openCatalog(config, uri, THIS_MACHINE) };
-  const { store, prefix } = await openObjectStore(config['iceberg.warehouse']!, storeSettings(config), THIS_MACHINE);
+  const { store, prefix } = await openObjectStore(config['iceberg.warehouse']!, storeSettings(config), THIS_MACHINE, {
+    isShared: true,
+  });
   return { warehouse: { store, folder: prefix.replace(/\/$/, '') } };
 }

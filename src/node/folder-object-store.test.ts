@@ -9,6 +9,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -17,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { itKeepsTheObjectStoreContract } from '../../test/contracts/object-store-contract.ts';
 import { FolderObjectStore } from './folder-object-store.ts';
 
@@ -190,4 +191,17 @@ describe('FolderObjectStore', () => {
     await expect(store.create('a', [])).rejects.toEqual(expect.objectContaining({ kind: 'denied' }));
     chmodSync(root, 0o700);
   });
+});
+
+it("gives new files the shared folder's readers, and keeps those of another store private", async () => {
+  const before = process.umask(0o077);
+  onTestFinished(() => void process.umask(before));
+  const modesIn = async (isShared: boolean): Promise<string[]> => {
+    const root = newRoot();
+    chmodSync(root, 0o750);
+    await (await FolderObjectStore.open(root, { isShared })).put('a/b/c', [Buffer.from('x')]);
+    return ['a', 'a/b', 'a/b/c'].map((path) => (statSync(join(root, path)).mode & 0o777).toString(8));
+  };
+  expect(await modesIn(true)).toEqual(['750', '750', '640']);
+  expect(await modesIn(false)).toEqual(['700', '700', '600']);
 });

@@ -6,7 +6,7 @@
  * those of a file system, `a` and `a/b` can not both exist.
  */
 import type { Dirent } from 'node:fs';
-import { link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
+import { chmod, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { toHex } from '../std/hex.ts';
 import { checkObjectKey, compareObjectKeys } from '../std/object-key.ts';
@@ -64,16 +64,21 @@ export class FolderObjectStore implements ObjectStore {
   /** The folder as the file system knows it, from the first use on. */
   #rootNumber: number | undefined;
 
-  private constructor(root: string, callMs: number) {
+  readonly #isShared: boolean;
+  /** The permissions of the root for its group and for others, if it is shared. */
+  #sharedMode = 0;
+
+  private constructor(root: string, callMs: number, isShared: boolean) {
+    this.#isShared = isShared;
     this.#root = root;
     this.#callMs = callMs;
     this.location = `file://${root}`;
   }
 
-  /** The first use makes the folder if there is none: a file system that is away must not keep a process from starting. */
-  static async open(folder: string, options: { callMs?: number } = {}): Promise<FolderObjectStore> {
+  /** The first use makes the folder if there is none: a file system that is away must not keep a process from starting. With `isShared`, those who may read the folder may read what is written into it, whatever the umask. */
+  static async open(folder: string, options: { callMs?: number; isShared?: boolean } = {}): Promise<FolderObjectStore> {
     if (!isAbsolute(folder)) throw new ObjectStoreError('refused', `The folder must be an absolute path: ${folder}`);
-    return new FolderObjectStore(resolve(folder), options.callMs ?? CALL_MS);
+    return new FolderObjectStore(resolve(folder), options.callMs ?? CALL_MS, options.isShared ?? false);
   }
 
   create(key: string, content: readonly Uint8Array[]): Promise<'created' | 'exists'> {
@@ -152,9 +157,9 @@ export class FolderObjectStore implements ObjectStore {
       const temporary = join(unfinished, toHex(nodeRandom.bytes(16)));
       await mkdir(unfinished).catch(unless('EEXIST'));
       try {
-        // With the rights that the process gives by default: query engines of other users read it.
         const file = await open(temporary, 'wx');
         try {
+          if (this.#sharedMode !== 0) await file.chmod(0o600 | (this.#sharedMode & 0o044)).catch(() => undefined);
           await writeFile(file, content);
           await file.sync();
         } finally {
@@ -266,6 +271,8 @@ export class FolderObjectStore implements ObjectStore {
       await this.#makeFolder(dirname(folder));
       await mkdir(folder).catch(unless('EEXIST'));
     }
+    // Some network file systems have no modes.
+    if (this.#sharedMode !== 0) await chmod(folder, 0o700 | this.#sharedMode).catch(() => undefined);
   }
 
   async #prepare(): Promise<void> {
@@ -274,7 +281,10 @@ export class FolderObjectStore implements ObjectStore {
       const made = await makeFolders(this.#root);
       if (made !== undefined) await syncFolders(this.#root, dirname(made));
       await removeAbandoned(join(this.#root, UNFINISHED));
-      this.#rootNumber = (await stat(this.#root)).ino;
+      const { ino, mode } = await stat(this.#root);
+      // With the bit by which files get the folder's group.
+      if (this.#isShared) this.#sharedMode = mode & 0o2055;
+      this.#rootNumber = ino;
     } catch (error) {
       throw toStoreError(error, 'opening', this.#root);
     }

@@ -26,10 +26,11 @@ export async function openObjectStore(
   address: string,
   settings: ObjectStoreSettings,
   surroundings: AwsSurroundings,
+  folderOptions: { readonly isShared?: boolean } = {},
 ): Promise<OpenedObjectStore> {
   const folder = /^(?:file:\/\/)?(\/.*)$/.exec(address)?.[1];
   // As it is written: readers of tables do not decode addresses either.
-  if (folder !== undefined) return { store: await FolderObjectStore.open(folder), prefix: '' };
+  if (folder !== undefined) return { store: await FolderObjectStore.open(folder, folderOptions), prefix: '' };
   const [, bucket, rest = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/.exec(address) ?? [];
   if (bucket === undefined) {
     const problem = unservedStore(address) ?? 'Not the address of a store';
