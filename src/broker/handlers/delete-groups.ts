@@ -19,7 +19,7 @@ export function deleteGroupsHandler(coordinator: GroupCoordinator, audit: AuditL
     api: deleteGroupsApi,
     access: [GROUP.delete],
     async handle({ groupsNames }, context) {
-      const answers = groupsNames.map((groupId) =>
+      const answers = [...new Set(groupsNames)].map((groupId) =>
         context.isAllowed(GROUP.delete, groupId)
           ? deleteGroup(groupId)
           : { groupId, errorCode: GROUP.delete.errorCode },
