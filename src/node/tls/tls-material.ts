@@ -1,4 +1,5 @@
 /** Reads the keys and certificates that a listener is configured with, and finds out whether they can be used together. */
+
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { KeyStoreSource, TlsSettings } from '../../std/tls-settings.ts';
@@ -6,6 +7,9 @@ import type { KeyStore } from '../key-stores/key-store.ts';
 import { KeyStoreError } from '../key-stores/key-store-error.ts';
 import { readKeyStore } from '../key-stores/read-key-store.ts';
 import { expiryOf } from './revocation-list.ts';
+import { trustAnchors } from './trust-anchors.ts';
+
+const PURPOSES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
 /** PEM texts for Node, and what is known of them. */
 export interface TlsMaterial {
@@ -43,12 +47,26 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
   }
   const revocationLists =
     settings.revocationList === undefined ? [] : await readRevocationLists(settings.revocationList);
+  const hasRoot = trusted.some((certificate) => certificate.checkIssued(certificate));
+  const intermediate = hasRoot ? undefined : trusted.find(({ ca }) => ca);
+  if (intermediate !== undefined && revocationLists.length > 0 && settings.clientAuth !== 'none') {
+    throw new TlsFilesError(
+      `ssl.crl.location can not be used with ${nameOf(settings.trustStore!, 'ssl.truststore')}: revocation is checked up to the root, and the issuer of ${intermediate.subject.replaceAll('\n', ',')} is missing there. Add the root and its revocation list`,
+    );
+  }
   const leaf = first.chain[0]!;
+  // Node's `keyUsage` is the extended one. Without that extension a certificate serves every purpose.
+  const lacking = Object.entries(PURPOSES).find(([, id]) => leaf.keyUsage?.includes(id) === false);
+  if (settings.isClientToo && lacking !== undefined) {
+    throw new TlsFilesError(
+      `${place} can not be used between brokers: its extended key usage lacks ${lacking[0]}. Brokers dial each other, so it needs both serverAuth and clientAuth`,
+    );
+  }
   return {
     key: first.key.export({ type: 'pkcs8', format: 'pem' }).toString(),
     certificate: first.chain.map(String).join(''),
     leaf,
-    authorities: trusted.map(String),
+    authorities: trustAnchors(trusted),
     revocationLists,
     expiresMs: Date.parse(leaf.validTo),
     revocationListExpiresMs: revocationLists.length === 0 ? undefined : Math.min(...revocationLists.map(expiryOf)),
