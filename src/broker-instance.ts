@@ -881,6 +881,7 @@ export class BrokerInstance {
       isDiskStalled: () => driver.isDiskStalled,
       lastMinute: () => activity.lastMinute(),
       cleaner: () => this.#partitions?.cleaner,
+      producerBudget: this.#partitions?.producerBudget,
       replacedReplicas: () => services.replacement.replaced,
       barredReplicas: () => this.#driver?.damagedReplicas().length ?? 0,
       groupPositions: () => groupPositions(coordinator),

@@ -22,6 +22,7 @@ import { Partition } from './broker/partition/partition.ts';
 import type { PartitionExtension } from './broker/partition/partition-extension.ts';
 import type { PartitionLog } from './broker/partition/partition-log.ts';
 import { PartitionStateMachine } from './broker/partition/partition-state-machine.ts';
+import { ProducerBudget } from './broker/partition/producer-budget.ts';
 import type { RetentionHold } from './broker/partition/retention-hold.ts';
 import type { ScrubTarget } from './broker/partition/scrub/partition-repair.ts';
 import { Scrubber } from './broker/partition/scrub/scrubber.ts';
@@ -97,6 +98,7 @@ export class Partitions {
   #time: ClusterTime | undefined;
   #scrubber: Scrubber | undefined;
   #cleaner: LogCleaner | undefined;
+  #producerBudget: ProducerBudget | undefined;
   #coordinatedTopics: readonly CoordinatedTopic[] = [];
   #askTransaction: AskTransaction | undefined;
   #timer: TimerHandle | undefined;
@@ -132,6 +134,11 @@ export class Partitions {
     return this.#cleaner;
   }
 
+  /** Undefined before {@link useDriver}. */
+  get producerBudget(): ProducerBudget | undefined {
+    return this.#producerBudget;
+  }
+
   /** Looks for damage in the files and sees to its repair; undefined before {@link useDriver}. */
   get scrubber(): Scrubber | undefined {
     return this.#scrubber;
@@ -161,6 +168,13 @@ export class Partitions {
       fail: onFailure,
     });
     this.#cleaner = this.#createCleaner(driver);
+    this.#producerBudget = new ProducerBudget({
+      groups: driver,
+      clock: machine.clock,
+      timers: machine.timers,
+      limit: config['max.producer.states'],
+      partitions: () => this.#open,
+    });
   }
 
   /** After {@link useDriver}, as it needs the time. */
@@ -316,6 +330,7 @@ export class Partitions {
     this.#maintain(this.#newDeletionTime());
     this.#scrubber?.start();
     this.#cleaner?.start();
+    this.#producerBudget?.start();
     const isUrgent = this.#options.isSpaceShort();
     this.#tidyTimer = this.#options.machine.timers.after(isUrgent ? 0 : TIDY_AFTER_MS, () => {
       this.#tidy().catch(this.#options.onFailure);
@@ -327,6 +342,7 @@ export class Partitions {
     this.#tidyTimer?.cancel();
     this.#scrubber?.stop();
     this.#cleaner?.stop();
+    this.#producerBudget?.stop();
   }
 
   #maintain(time: DeletionTime): void {

@@ -22,6 +22,7 @@ export interface BenchClusterOptions {
   readonly main: string;
   /** Of Node, for profiles. */
   readonly nodeArguments: readonly string[];
+  readonly properties?: Readonly<Record<string, string | number>>;
 }
 
 export class BenchCluster {
@@ -104,6 +105,14 @@ export class BenchCluster {
     }
   }
 
+  signal(id: number, signal: NodeJS.Signals): void {
+    process.kill(this.#pid(id), signal);
+  }
+
+  async metrics(id: number): Promise<string> {
+    return (await fetch(`http://${HOST}:${this.#options.port + 200 + id - 1}/metrics`)).text();
+  }
+
   cpuSeconds(ids: readonly number[] = this.ids): number {
     let ticks = 0;
     for (const id of ids) {
@@ -177,6 +186,7 @@ export class BenchCluster {
       'log.dirs': join(this.#brokerDirectory(id), 'data'),
       'default.replication.factor': 3,
       'offsets.topic.replication.factor': 3,
+      ...this.#options.properties,
     };
     return Object.entries(lines)
       .map(([key, value]) => `${key}=${value}\n`)

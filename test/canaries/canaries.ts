@@ -318,8 +318,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'pipelinedProducer',
     file: 'src/broker/partition/new-producers.ts',
-    find: "    if (this.#clock.monotonicMs() < certainMs) return 'waits';\n",
-    replace: '    void certainMs;\n',
+    find: "    if (nowMs < certainMs && !isReturning) return 'waits';\n",
+    replace: '    void [certainMs, isReturning];\n',
   },
   {
     name: 'ack-of-unknown',
@@ -1002,6 +1002,15 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/raft/identity/wal-witness.ts',
     find: 'lastLsn >= this.#flushedLsn',
     replace: 'lastLsn === 0 || lastLsn >= this.#flushedLsn',
+  },
+  {
+    name: 'evicted-retry-stored-twice',
+    bug: 'The retry of a producer that was evicted for lack of memory counts as the first batch of a new one',
+    harness: 'story',
+    story: 'evictedProducers',
+    file: 'src/broker/partition/evicted-producers.ts',
+    find: 'return producerId <= this.highestId && timestampMs < this.beforeMs;',
+    replace: 'return false;',
   },
   {
     name: 'upload-not-confirmed',

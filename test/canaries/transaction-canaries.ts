@@ -202,8 +202,8 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'idleProducers',
     file: 'src/broker/partition/producer-states.ts',
-    find: 'if (openNumber > 0 || endedIndex > appliedIndex)',
-    replace: 'if (endedIndex > appliedIndex)',
+    find: 'if (openNumber > 0 || endedIndex > appliedIndex) continue;',
+    replace: 'if (endedIndex > appliedIndex) continue;',
   },
   {
     name: 'no-of-deposed-coordinator',

@@ -330,6 +330,7 @@ const ASSERTED_ELSEWHERE: ReadonlySet<string> = new Set([
   'clock_offset_seconds',
   'partitions_damaged',
   'replicas_barred',
+  'producer_states',
   'raft_uncommitted_entries',
   'raft_unapplied_entries',
   'raft_proposals_refused_total',

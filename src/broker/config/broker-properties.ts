@@ -244,6 +244,12 @@ export const BROKER_PROPERTIES = {
     min: 1,
     documentation: 'Inactivity after which a partition forgets an idempotent producer.',
   }),
+  'max.producer.states': int({
+    default: 500_000,
+    min: 1_000,
+    documentation:
+      'Idempotent producers that the replicas of this broker remember, counting each once per partition; each takes 250 to 800 bytes. Near it, the longest idle ones are evicted, and new ones may have to wait.',
+  }),
 
   // Connections and requests
   'socket.request.max.bytes': int({

@@ -134,6 +134,7 @@ describe('findProblems()', () => {
       'export-failing',
       { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } }] } as never },
     ],
+    ['producer-limit', { producerBudget: { count: 900, limit: 1000, crowding: { isFull: true, topic: 'orders' } } }],
     ['tables-late', { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 3_600_000 } }] } as never }],
   ])('finds %s', (code, change) => {
     const problems = findProblems({ ...healthy().sources, ...change });

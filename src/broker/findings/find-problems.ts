@@ -3,11 +3,13 @@ import { brokerFindings } from './broker-findings.ts';
 import { clusterFindings } from './cluster-findings.ts';
 import { bySeverity, type Finding } from './finding.ts';
 import { placementFindings } from './placement-findings.ts';
+import { producerFindings } from './producer-findings.ts';
 import { storageFindings } from './storage-findings.ts';
 import { transactionFindings } from './transaction-findings.ts';
 
 export type ProblemSources = Parameters<typeof brokerFindings>[0] &
   Parameters<typeof clusterFindings>[0] &
+  Parameters<typeof producerFindings>[0] &
   Parameters<typeof storageFindings>[0] &
   Parameters<typeof transactionFindings>[0] &
   Parameters<typeof activityFindings>[0];
@@ -19,6 +21,7 @@ export function findProblems(sources: ProblemSources): readonly Finding[] {
     placementFindings,
     brokerFindings,
     activityFindings,
+    producerFindings,
     storageFindings,
     transactionFindings,
   ];

@@ -118,6 +118,7 @@ function setUp({ hasLake = true } = {}) {
     disk: () => disk,
     isReady: () => !disk.refusesProduce,
     isDiskFull: (broker) => broker === 2,
+    producerBudget: { count: 12, limit: 1_000, crowding: undefined },
     cleaner: () => ({ metrics: { runs: 2, readBytes: 90, removedBytes: 40 }, behindMs: 2_500, waitingForRoom: [] }),
     scrub: () => ({
       metrics: {
@@ -312,6 +313,7 @@ describe('createMetricsRegistry()', () => {
 
   test('shows what compaction did, and how long it has been behind', async () => {
     const { value } = setUp();
+    expect(await value('producer_states')).toBe(12);
     expect(await value('log_cleaner_runs_total')).toBe(2);
     expect(await value('log_cleaner_read_bytes_total')).toBe(90);
     expect(await value('log_cleaner_removed_bytes_total')).toBe(40);

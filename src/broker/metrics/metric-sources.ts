@@ -10,6 +10,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
+import type { ProducerBudget } from '../partition/producer-budget.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
@@ -225,6 +226,7 @@ export interface MetricSources extends ProcessSources {
   /** Undefined until there are partitions. */
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
+  readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;
   /** Replicas that lost something to a damaged disk and are not repaired yet. */
   barredReplicas(): number;
   /** Replicas that may have forgotten a vote and got a successor since the start. */

@@ -17,7 +17,7 @@ export function registerPartitionMetrics(registry: Registry, sources: MetricSour
 /** What this broker holds, whoever leads it. */
 function registerReplicas(
   registry: Registry,
-  { cluster, groups, barredReplicas, replacedReplicas }: MetricSources,
+  { cluster, groups, barredReplicas, replacedReplicas, producerBudget }: MetricSources,
 ): void {
   registerGauge(registry, { name: 'partitions', help: 'Replicas of partitions on this broker' }, () =>
     sumOf(cluster.partitions(), () => 1),
@@ -59,6 +59,14 @@ function registerReplicas(
     registry,
     { name: 'replicas_replaced_total', help: 'Replicas that may have forgotten a vote and were given a successor' },
     () => replacedReplicas(),
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'producer_states',
+      help: 'Idempotent producers that the replicas of this broker remember, once per partition; max.producer.states limits them',
+    },
+    () => producerBudget?.count ?? 0,
   );
 }
 

@@ -8,6 +8,7 @@
  *    repeat what was refused before it led.
  *  - Any other leader waits until the batch has come again and again for as long as clients wait for an answer: by then
  *    they would have repeated an earlier one.
+ *  - For a producer that may have been evicted, it also counts that the leader has led for longer than clients keep metadata.
  *
  * Memory of the leader, not state: what it decides is in the entry.
  */
@@ -18,6 +19,8 @@ import { isSequenceBefore, type ProducerStates, type SequencedBatch } from './pr
 const SETTLING_MS = 500;
 /** Longest that clients wait for an answer, unless told otherwise. */
 const ANSWER_MS_MAX = 60_000;
+/** Clients refresh their metadata every five minutes, unless told otherwise. */
+const KNOWN_EVERYWHERE_MS = 300_000 + ANSWER_MS_MAX;
 /** A partition that meets more new producers at once forgets the oldest: it waits longer for them then. */
 const NEWCOMERS_MAX = 1_000;
 
@@ -28,6 +31,8 @@ interface Newcomer {
   /** When the first batch came, and when that sequence did last. */
   readonly sinceMs: number;
   seenMs: number;
+  /** That batch found no room, and has to come again before any later one. */
+  isTurnedAway?: boolean;
 }
 
 /** `proceeds`: apply judges it; `resumes`: apply shall take it wherever it begins; `waits`: the client has to send it again. */
@@ -39,6 +44,7 @@ export class NewProducers {
   readonly #newcomers = new Map<number, Newcomer>();
   /** When this broker became the partition's first leader; undefined if there was another. */
   #firstLedMs: number | undefined;
+  #ledSinceMs = 0;
 
   /** `states`: the applied ones. */
   constructor(states: () => ProducerStates, clock: Clock) {
@@ -49,7 +55,8 @@ export class NewProducers {
   /** This broker leads anew. */
   leadershipBegan(isFirst: boolean): void {
     this.#newcomers.clear();
-    this.#firstLedMs = isFirst ? this.#clock.monotonicMs() : undefined;
+    this.#ledSinceMs = this.#clock.monotonicMs();
+    this.#firstLedMs = isFirst ? this.#ledSinceMs : undefined;
   }
 
   /** Called for every batch in order of arrival, also for those that are refused. */
@@ -70,6 +77,13 @@ export class NewProducers {
     this.#newcomers.set(producerId, { epoch: producerEpoch, sequence: baseSequence, sinceMs, seenMs: nowMs });
   }
 
+  /** After {@link arrived}. Whether a batch may go on: not without room for its producer, nor ahead of one that found none. */
+  letsIn({ producerId, baseSequence }: SequencedBatch, hasRoom: boolean): boolean {
+    const newcomer = this.#states().has(producerId) ? undefined : this.#newcomers.get(producerId);
+    if (newcomer?.sequence === baseSequence) newcomer.isTurnedAway = !hasRoom;
+    return hasRoom && newcomer?.isTurnedAway !== true;
+  }
+
   /** Asked by a leader that is ready, when the batch is about to be proposed. */
   beginningOf({ producerId, producerEpoch, baseSequence, content }: SequencedBatch): Beginning {
     const states = this.#states();
@@ -81,7 +95,10 @@ export class NewProducers {
     if (newcomer.epoch !== producerEpoch || newcomer.sequence === 0) return 'proceeds';
     const certainMs =
       this.#firstLedMs === undefined ? newcomer.sinceMs + ANSWER_MS_MAX : this.#firstLedMs + SETTLING_MS;
-    if (this.#clock.monotonicMs() < certainMs) return 'waits';
+    const nowMs = this.#clock.monotonicMs();
+    const isReturning =
+      producerId <= (states.highestEvictedId ?? -1) && nowMs >= this.#ledSinceMs + KNOWN_EVERYWHERE_MS;
+    if (nowMs < certainMs && !isReturning) return 'waits';
     return baseSequence === newcomer.sequence ? 'resumes' : 'proceeds';
   }
 

@@ -18,6 +18,7 @@
  *     kind 22              = compact under the second rules; proposed from feature level 10 on
  *     kinds 30 to 33       = see transactions/transaction-command.ts
  *     kind 40              = see digested-batches.ts
+ *     evictProducers body  = beforeMs int64 | index int64 up to which the leader had applied; proposed from feature level 10 on
  *
  * `timeMs` is what the leader resolved when it proposed, or -1 if it could not tell. It drives what depends on time in the state (idle producers), and a leader never stamps less than the largest one
  * that it applied. Everything else that depends on settings (limits, timestamp type) was decided before proposing and is in the batches themselves.
@@ -51,6 +52,7 @@ const KIND = {
   compact: 20,
   compacted: 21,
   compactBySecondRules: 22,
+  evictProducers: 50,
 } as const;
 /** Bytes of a `batches` command before its first batch. */
 export const BATCHES_HEADER_BYTES = COMMON_BYTES + 4;
@@ -75,6 +77,13 @@ export type PartitionCommand =
       readonly timeMs: number;
       readonly beforeMs: number;
       readonly beforeOffset: number;
+    }
+  /** Forgets producers before their time, see evicted-producers.ts. */
+  | {
+      readonly kind: 'evictProducers';
+      readonly timeMs: number;
+      readonly beforeMs: number;
+      readonly appliedIndex: number;
     }
   /** Records below `next` are in the lake, and nothing has to wait for that any more. */
   | { readonly kind: 'exported'; readonly timeMs: number; readonly next: number }
@@ -138,6 +147,13 @@ export function encodeExpireProducers(timeMs: number, beforeMs: number, beforeOf
   const bytes = commandHeader(KIND.expireProducers, timeMs, 16);
   writeInt64(bytes, COMMON_BYTES, beforeMs);
   writeInt64(bytes, COMMON_BYTES + 8, beforeOffset);
+  return bytes;
+}
+
+export function encodeEvictProducers(timeMs: number, beforeMs: number, appliedIndex: number): Uint8Array {
+  const bytes = commandHeader(KIND.evictProducers, timeMs, 16);
+  writeInt64(bytes, COMMON_BYTES, beforeMs);
+  writeInt64(bytes, COMMON_BYTES + 8, appliedIndex);
   return bytes;
 }
 
@@ -230,6 +246,14 @@ export function decodePartitionCommand(payload: Uint8Array): PartitionCommand {
         timeMs,
         beforeMs: readInt64(payload, COMMON_BYTES),
         beforeOffset: readInt64(payload, COMMON_BYTES + 8),
+      };
+    case KIND.evictProducers:
+      assert(payload.length === COMMON_BYTES + 16, 'An evictProducers command has the wrong length');
+      return {
+        kind: 'evictProducers',
+        timeMs,
+        beforeMs: readInt64(payload, COMMON_BYTES),
+        appliedIndex: readInt64(payload, COMMON_BYTES + 8),
       };
     case KIND.exported:
       assert(payload.length === COMMON_BYTES + 8, 'An exported command has the wrong length');

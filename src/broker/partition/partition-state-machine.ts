@@ -29,6 +29,7 @@ import { type EarlierRecords, prependRecords } from './log/prepend-records.ts';
 import { type LogCut, type LogSettings, SegmentedLog } from './log/segmented-log.ts';
 import {
   storedBaseSequence,
+  storedBaseTimestampMs,
   storedHasLogAppendTime,
   storedLastOffsetDelta,
   storedMaxTimestampMs,
@@ -438,6 +439,9 @@ export class PartitionStateMachine implements StateMachine {
       case 'expireProducers':
         this.#producers.expire(command.beforeMs, command.beforeOffset, this.#timeMs);
         return undefined;
+      case 'evictProducers':
+        this.#producers.evict(command.beforeMs, command.appliedIndex, this.log.endOffset);
+        return undefined;
       case 'exported':
         this.#exportedOffset = command.next;
         return undefined;
@@ -501,6 +505,7 @@ export class PartitionStateMachine implements StateMachine {
       producerEpoch: storedProducerEpoch(bytes, at),
       baseSequence: storedBaseSequence(bytes, at),
       lastOffsetDelta: storedLastOffsetDelta(bytes, at),
+      timestampMs: storedBaseTimestampMs(bytes, at),
       content,
     };
     const verdict = this.#producers.check(batch, isResuming, number);

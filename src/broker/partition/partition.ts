@@ -154,6 +154,10 @@ export class Partition implements PartitionLog {
       expirationMs: options.producerIdExpirationMs ?? 86_400_000,
       featureLevel: this.#featureLevel,
       nextTimeMs: () => this.#nextTimeMs(),
+      ledMs: () => {
+        this.#noteLeadership();
+        return clock.monotonicMs() - this.#ledSinceMs;
+      },
     });
     this.tier = new PartitionTier({
       log: this,
@@ -332,7 +336,10 @@ export class Partition implements PartitionLog {
       const message = `Fewer replicas are in sync than min.insync.replicas (${settings.minInsyncReplicas}) asks for`;
       return refuse(ErrorCode.NOT_ENOUGH_REPLICAS, message);
     }
-    if (!this.#producerLimits.hasRoomFor(batch.producerId)) {
+    if (
+      sequence !== undefined &&
+      !this.#newProducers.letsIn(sequence, this.#producerLimits.hasRoomFor(batch.producerId))
+    ) {
       return refuse(ErrorCode.NOT_ENOUGH_REPLICAS, 'Too many producers are remembered; the oldest are being forgotten');
     }
     const { maxTimestamp } = inspection;
@@ -355,6 +362,11 @@ export class Partition implements PartitionLog {
       if (found.kind === 'refused') refuse(found.errorCode, found.message);
       else this.#queue.add({ ...queued, transaction: found });
     });
+  }
+
+  /** See {@link ProducerLimits.shrinkTo}. */
+  shrinkProducersTo(count: number, isFull: boolean): void {
+    this.#producerLimits.shrinkTo(count, isFull);
   }
 
   /** The transaction that a producer writes in. Answered within seconds, and for each producer in the order of calls. */

@@ -1,7 +1,8 @@
-/** Keeps what a partition remembers of producers bounded: its leader has those forgotten that were idle for too long, and the longest unused ones when there are too many. */
+/** Keeps what a partition remembers of producers bounded: its leader has those forgotten that were idle for too long, and the longest unused ones when there are too many, here or on a broker with a replica. */
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { Clock } from '../../std/environment.ts';
-import { encodeExpireProducers } from './partition-command.ts';
+import { EVICTION_FEATURE_LEVEL } from './evicted-producers.ts';
+import { encodeEvictProducers, encodeExpireProducers } from './partition-command.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { TRANSACTIONS_FEATURE_LEVEL } from './transaction.ts';
 import { encodeForgetProducers } from './transactions/transaction-command.ts';
@@ -12,6 +13,14 @@ const PRODUCERS_SOFT_MAX = 8_000;
 const PRODUCERS_MAX = 10_000;
 /** How long a new leader waits for producers before it takes any for idle. */
 const PRODUCERS_RETURN_MS = 5 * 60_000;
+/** From so many producers on, a partition notes their timestamps, which eviction needs. */
+const PREPARED_MIN = 16;
+/** A producer is not evicted before it was idle so long under this leader: until then its retry gets the original's answer, not an error. */
+export const EVICTION_IDLE_MS = 60_000;
+/** Between two searches for producers to evict. */
+const EVICTION_PAUSE_MS = 2_000;
+/** A full broker says so again before this is over. */
+const FULL_MS = 3_000;
 
 export interface ProducerLimitsOptions {
   readonly group: RaftGroup;
@@ -22,6 +31,8 @@ export interface ProducerLimitsOptions {
   readonly featureLevel: () => number;
   /** Of the next command; undefined while it is in doubt. */
   readonly nextTimeMs: () => number | undefined;
+  /** For how long this broker has led. */
+  readonly ledMs: () => number;
 }
 
 export class ProducerLimits {
@@ -29,6 +40,8 @@ export class ProducerLimits {
   /** The term that this broker leads in, and since when it does its housekeeping. */
   #led = { term: -1, sinceMs: 0 };
   #isForgetting = false;
+  #searchedMs = Number.NEGATIVE_INFINITY;
+  #fullUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ProducerLimitsOptions) {
     this.#options = options;
@@ -49,29 +62,56 @@ export class ProducerLimits {
 
   /** False if there is no room for one more. */
   hasRoomFor(producerId: number): boolean {
-    const { producers } = this.#options.machine;
-    if (producerId === -1 || producers.count < PRODUCERS_SOFT_MAX || producers.has(producerId)) return true;
+    const { machine, clock } = this.#options;
+    const { producers } = machine;
+    if (producerId === -1 || producers.has(producerId)) return true;
     this.makeRoom();
-    return producers.count < PRODUCERS_MAX;
+    return producers.count < PRODUCERS_MAX && clock.monotonicMs() >= this.#fullUntilMs;
   }
 
   /** Has the longest unused ones forgotten if there are many. */
   makeRoom(): void {
-    const { group, machine } = this.#options;
-    if (machine.producers.count < PRODUCERS_SOFT_MAX || !group.isReady || this.#isForgetting) return;
-    this.#forget(0, machine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
+    const { group, machine, featureLevel } = this.#options;
+    const { count } = machine.producers;
+    if (count < PREPARED_MIN || !group.isReady || this.#isForgetting) return;
+    const isMany = count >= PRODUCERS_SOFT_MAX;
+    if (featureLevel() >= EVICTION_FEATURE_LEVEL) this.#evict(isMany ? PRODUCERS_SOFT_MAX / 4 : 0);
+    else if (isMany) this.#forget(0, machine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
+  }
+
+  /** A broker with a replica is short of memory for producers. While it `isFull`, unknown producers have to wait. */
+  shrinkTo(count: number, isFull: boolean): void {
+    const { group, machine, clock, featureLevel } = this.#options;
+    if (!group.isReady || featureLevel() < EVICTION_FEATURE_LEVEL) return;
+    if (isFull) this.#fullUntilMs = clock.monotonicMs() + FULL_MS;
+    if (!this.#isForgetting) this.#evict(machine.producers.count - count);
+  }
+
+  #evict(count: number): void {
+    const { machine, clock, nextTimeMs, ledMs } = this.#options;
+    const { producers, appliedIndex } = machine;
+    if (producers.highestEvictedId === undefined) return this.#propose(encodeEvictProducers(nextTimeMs() ?? -1, 0, 0));
+    if (count <= 0 || ledMs() < EVICTION_IDLE_MS || clock.monotonicMs() < this.#searchedMs + EVICTION_PAUSE_MS) return;
+    this.#searchedMs = clock.monotonicMs();
+    const timeMs = nextTimeMs() ?? -1;
+    const beforeMs = producers.evictionTime(count, timeMs - EVICTION_IDLE_MS, appliedIndex);
+    if (beforeMs !== undefined) this.#propose(encodeEvictProducers(timeMs, beforeMs, appliedIndex));
   }
 
   #forget(beforeMs: number, beforeOffset: number): void {
     if (this.#isForgetting) return;
-    this.#isForgetting = true;
-    const { group, machine, featureLevel, nextTimeMs } = this.#options;
+    const { machine, featureLevel, nextTimeMs } = this.#options;
     const timeMs = nextTimeMs() ?? -1;
     const command =
       featureLevel() < TRANSACTIONS_FEATURE_LEVEL
         ? encodeExpireProducers(timeMs, beforeMs, beforeOffset)
         : encodeForgetProducers(timeMs, { beforeMs, beforeOffset, appliedIndex: machine.appliedIndex });
-    group.propose([command], () => {
+    this.#propose(command);
+  }
+
+  #propose(command: Uint8Array): void {
+    this.#isForgetting = true;
+    this.#options.group.propose([command], () => {
       this.#isForgetting = false;
     });
   }

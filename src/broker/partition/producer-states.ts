@@ -6,6 +6,8 @@
  * one is repeated. Only an id that may have been forgotten here, one up to the highest forgotten id, may resume anywhere, or one of which the leader is certain (new-producers.ts). A repeated batch older than the five is known for what it is,
  * although its offset is not, if all sequences of the epoch were seen from 0 on: a client whose oldest batch timed out twice has had more than five behind it.
  *
+ * Producers that are evicted before their time leave a trace, see evicted-producers.ts.
+ *
  * A repetition belongs to the transaction of the original: an old client may give up a batch, abort, and use its sequence again for another one.
  *
  * A batch with a {@link BatchContent} follows another rule, because no error can repair its client's counter: it is a
@@ -16,12 +18,16 @@ import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
 import { type BatchContent, NO_DIGEST } from './batch-content.ts';
+import { EvictedProducers } from './evicted-producers.ts';
 import type { TransactionIdentity } from './transaction.ts';
 import { NO_TRANSACTIONS, type ProducerTransactions, transactionFault } from './transactions/producer-transactions.ts';
 
 const SEQUENCE_MAX = 0x7fff_ffff;
 /** Batches of one producer that a retry is recognized among; clients keep at most five requests in flight. */
 const WINDOW_BATCHES = 5;
+
+/** More producers than these are evicted although their timestamps were not noted: an upgraded partition may have thousands. */
+const UNNOTED_KEPT_MAX = 100;
 
 const OLD_DUPLICATE_DISTANCE_MAX = 2 ** 30;
 const SEQUENCES_HALF = 2 ** 30;
@@ -49,7 +55,7 @@ interface ProducerState {
   /** Where it last wrote, or a transaction of it ended. */
   lastOffset: number;
   /** Oldest first. There are none after the end of a transaction that was not heard of, or of which the producer gets another epoch. */
-  readonly batches: RememberedBatch[];
+  batches: RememberedBatch[];
   /** Undefined: it never wrote in one here. */
   transactions: ProducerTransactions | undefined;
 }
@@ -60,6 +66,8 @@ export interface SequencedBatch {
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly lastOffsetDelta: number;
+  /** Of its first record. */
+  readonly timestampMs?: number | undefined;
   readonly content?: BatchContent | undefined;
 }
 
@@ -73,6 +81,9 @@ const OUT_OF_ORDER: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.OU
 /** Clients take it for an acknowledgement without an offset. */
 const OLD_DUPLICATE: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.DUPLICATE_SEQUENCE_NUMBER };
 const FENCED: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_EPOCH };
+/** No client sends a batch again after this code, not even under a new epoch. */
+const MAY_BE_STORED: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.INVALID_TIMESTAMP };
+const SEND_AGAIN: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.NOT_ENOUGH_REPLICAS };
 const MUST_ABORT: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE };
 
 /** Sequence of the last record of a batch; sequences wrap to 0 after 2^31 - 1 and are never negative. */
@@ -127,6 +138,8 @@ export class ProducerStates {
   readonly #producers = new Map<number, ProducerState>();
   #highestExpiredId = -1;
   #expiries = 0;
+  /** Undefined before the first {@link evict}. */
+  #evicted: EvictedProducers | undefined;
 
   /** Producers remembered; the leader keeps it bounded with expireProducers commands. */
   get count(): number {
@@ -136,6 +149,11 @@ export class ProducerStates {
   /** Ids up to this one may have been forgotten here. */
   get highestExpiredId(): number {
     return this.#highestExpiredId;
+  }
+
+  /** Ids up to this one may have been evicted here; undefined while the partition is not prepared to evict. */
+  get highestEvictedId(): number | undefined {
+    return this.#evicted?.highestId;
   }
 
   /** Changes whenever producers were forgotten. Only for comparisons on this broker. */
@@ -167,6 +185,8 @@ export class ProducerStates {
   check(batch: SequencedBatch, isResuming = false, number = 0): SequenceVerdict {
     const { producerId, producerEpoch, baseSequence, content } = batch;
     const state = this.#producers.get(producerId);
+    // A transaction keeps its producer here while it is open, and its batches are refused afterwards.
+    if (state === undefined && number === 0 && this.#evicted?.mayHaveWritten(batch)) return MAY_BE_STORED;
     if (state === undefined) return this.#checkBeginning(batch, isResuming || content !== undefined);
     if (producerEpoch < state.epoch) return FENCED;
     const { transactions = NO_TRANSACTIONS } = state;
@@ -195,7 +215,9 @@ export class ProducerStates {
   }
 
   #checkBeginning({ producerId, baseSequence }: SequencedBatch, isResuming: boolean): SequenceVerdict {
-    return baseSequence === 0 || isResuming || producerId <= this.#highestExpiredId ? APPEND : OUT_OF_ORDER;
+    if (baseSequence === 0 || isResuming || producerId <= this.#highestExpiredId) return APPEND;
+    // It may have been evicted after the leader admitted the batch. OUT_OF_ORDER would end a producer of librdkafka.
+    return producerId <= (this.highestEvictedId ?? -1) ? SEND_AGAIN : OUT_OF_ORDER;
   }
 
   /** Remembers a batch that {@link check} let pass, at the offset it was given. */
@@ -226,15 +248,19 @@ export class ProducerStates {
       state.transactions.writtenNumber = number;
     }
     if (state.batches.length === WINDOW_BATCHES) state.batches.shift();
-    state.lastTimeMs = timeMs;
+    const evicted = timeMs < 0 || number > 0 ? undefined : this.#evicted;
+    state.lastTimeMs = evicted ? Math.max(state.lastTimeMs, evicted.heardMs(batch, timeMs)) : timeMs;
     state.lastOffset = baseOffset;
-    state.batches.push({
+    const remembered = {
       firstSequence: batch.baseSequence,
       lastSequence: lastSequenceOf(batch.baseSequence, batch.lastOffsetDelta),
       baseOffset,
       logAppendTimeMs,
       digest: batch.content?.digest ?? NO_DIGEST,
-    });
+    };
+    // The first push reserves room for 17, and most short-lived producers write one batch.
+    if (state.batches.length === 0) state.batches = [remembered];
+    else state.batches.push(remembered);
   }
 
   /** A transaction opened without a batch, or ended: the producer is as young as one that writes at `offset`, and older epochs are fenced. Where the epoch is new, sequences begin anew. */
@@ -286,7 +312,49 @@ export class ProducerStates {
       expired++;
     }
     if (expired > 0) this.#expiries++;
+    const evicted = this.#evicted;
+    if (evicted !== undefined && this.#areEvictedIdle(beforeMs)) {
+      this.#highestExpiredId = Math.max(this.#highestExpiredId, evicted.highestId);
+      evicted.highestId = -1;
+    }
     return expired;
+  }
+
+  /** All that were evicted would have expired by now, and count as expired from then on. */
+  #areEvictedIdle(beforeMs: number): boolean {
+    return this.#evicted !== undefined && this.#evicted.highestId >= 0 && this.#evicted.beforeMs <= beforeMs;
+  }
+
+  /** Evicts producers that were last heard of before `beforeMs`, but none that {@link expire} would keep for a transaction. The first call prepares the partition for it. */
+  evict(beforeMs: number, appliedIndex: number, endOffset: number): void {
+    this.#evicted ??= new EvictedProducers(this.count <= UNNOTED_KEPT_MAX ? endOffset : 0);
+    const { count } = this;
+    for (const [producerId, state] of this.#producers) {
+      if (!this.#isEvictable(state, beforeMs, appliedIndex)) continue;
+      this.#producers.delete(producerId);
+      this.#evicted.add(producerId, state.lastTimeMs);
+    }
+    if (this.count < count) this.#expiries++;
+  }
+
+  /** `beforeMs` for {@link evict} that takes the `count` oldest of those that were last heard of before `idleMs`; undefined if there is none. */
+  evictionTime(count: number, idleMs: number, appliedIndex: number): number | undefined {
+    const times: number[] = [];
+    for (const state of this.#producers.values()) {
+      if (this.#isEvictable(state, idleMs, appliedIndex)) times.push(state.lastTimeMs);
+    }
+    const lastMs = Float64Array.from(times).sort()[Math.min(count, times.length) - 1];
+    return lastMs === undefined ? undefined : lastMs + 1;
+  }
+
+  #isEvictable(
+    { lastTimeMs, lastOffset, transactions }: ProducerState,
+    beforeMs: number,
+    appliedIndex: number,
+  ): boolean {
+    const { openNumber, endedIndex } = transactions ?? NO_TRANSACTIONS;
+    if (openNumber > 0 || endedIndex > appliedIndex) return false;
+    return lastTimeMs >= 0 && lastTimeMs < beforeMs && lastOffset >= (this.#evicted?.fromOffset ?? 0);
   }
 
   /** `beforeOffset` for {@link expire} that forgets the `count` producers whose last batch is oldest: the leader's choice when there are too many. */
@@ -303,7 +371,7 @@ export class ProducerStates {
     for (const { lastTimeMs, transactions } of this.#producers.values()) {
       if (lastTimeMs < beforeMs && (transactions ?? NO_TRANSACTIONS).openNumber === 0) return true;
     }
-    return false;
+    return this.#areEvictedIdle(beforeMs);
   }
 
   /** In order of producer ids, so that equal states have equal bytes. */
@@ -325,6 +393,7 @@ export class ProducerStates {
         if (hasDigests) writer.int64(batch.digest);
       }
     }
+    this.#evicted?.encode(writer);
   }
 
   static decode(reader: ByteReader): ProducerStates {
@@ -354,6 +423,7 @@ export class ProducerStates {
       state.lastOffset = state.batches.at(-1)?.baseOffset ?? 0;
       states.#producers.set(producerId, state);
     }
+    if (reader.remaining > 0) states.#evicted = EvictedProducers.decode(reader);
     return states;
   }
 

@@ -9,6 +9,7 @@ import { crowdedCompaction } from './crowded-compaction.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
+import { evictedProducers } from './evicted-producers.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
@@ -63,6 +64,7 @@ export const STORIES = {
   earlyCoordinator,
   explainedStalls,
   firstPointOfTopic,
+  evictedProducers,
   followerAhead,
   frozenLeader,
   gatewayFaults,

@@ -18,6 +18,7 @@ const MAGIC_AT = 16;
 export const CRC_AT = 17;
 export const ATTRIBUTES_AT = 21;
 const LAST_OFFSET_DELTA_AT = 23;
+const BASE_TIMESTAMP_AT = 27;
 const MAX_TIMESTAMP_AT = 35;
 const PRODUCER_ID_AT = 43;
 const PRODUCER_EPOCH_AT = 51;
@@ -57,6 +58,8 @@ export const storedLastOffsetDelta = (bytes: Uint8Array, at: number): number =>
 /** Offset behind the last record of the batch. */
 export const storedNextOffset = (bytes: Uint8Array, at: number): number =>
   readInt64(bytes, at) + readInt32(bytes, at + LAST_OFFSET_DELTA_AT) + 1;
+export const storedBaseTimestampMs = (bytes: Uint8Array, at: number): number =>
+  readInt64(bytes, at + BASE_TIMESTAMP_AT);
 export const storedMaxTimestampMs = (bytes: Uint8Array, at: number): number => readInt64(bytes, at + MAX_TIMESTAMP_AT);
 export const storedProducerId = (bytes: Uint8Array, at: number): number => readInt64(bytes, at + PRODUCER_ID_AT);
 export const storedProducerEpoch = (bytes: Uint8Array, at: number): number =>

@@ -1,0 +1,26 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { BenchCluster, type BenchClusterOptions } from './bench-cluster.ts';
+
+export const BUILT_BROKER = fileURLToPath(new URL('../../dist/src/flotilla-broker.cjs', import.meta.url));
+
+/** Runs `work` on three new brokers, which are killed and deleted afterwards. */
+export async function withCluster(
+  options: Omit<BenchClusterOptions, 'directory'>,
+  work: (cluster: BenchCluster, directory: string) => Promise<void>,
+): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
+  const cluster = new BenchCluster({ ...options, directory });
+  const end = (): Promise<void> => cluster.kill(cluster.ids).then(() => rmSync(directory, { recursive: true }));
+  // Brokers are sessions of their own, so Ctrl-C does not reach them.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void end().then(() => process.exit(1)));
+  try {
+    cluster.startAll();
+    await cluster.allReadyMs(0);
+    await work(cluster, directory);
+  } finally {
+    await end();
+  }
+}

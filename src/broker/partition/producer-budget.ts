@@ -1,0 +1,129 @@
+/**
+ * Keeps the producers that all replicas of a broker remember within `max.producer.states`. Only a partition's leader can evict them,
+ * by a command, so a broker that is short of room tells the leaders of its most crowded partitions how many to keep.
+ *
+ *     producers.crowded  version int8 (0) | is full int8 | keep int32 | group id int64 …  → nothing
+ */
+import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
+import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { GroupId } from '../../std/brands.ts';
+import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
+
+export interface BudgetedPartition {
+  readonly group: { readonly groupId: GroupId };
+  readonly topic: string;
+  readonly producerCount: number;
+  shrinkProducersTo(count: number, isFull: boolean): void;
+}
+
+export interface ProducerBudgetOptions {
+  readonly groups: Pick<RaftGroups, 'serve' | 'request' | 'leaderOf'>;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** max.producer.states */
+  readonly limit: number;
+  /** All replicas on this broker. */
+  partitions(): Iterable<BudgetedPartition>;
+}
+
+export interface Crowding {
+  /** New producers of the crowded partitions have to wait. */
+  readonly isFull: boolean;
+  /** Of the partition with the most producers. */
+  readonly topic: string;
+}
+
+const SERVICE = 'producers.crowded';
+const VERSION = 0;
+const TIMEOUT_MS = 5_000;
+/** Shares of the limit. What lies above the last one is for producers that come between two checks. */
+const KEPT_SHARE = 0.6;
+const EVICTING_SHARE = 0.7;
+const FULL_SHARE = 0.85;
+const CHECK_MS_MIN = 250;
+const CHECK_MS_MAX = 10_000;
+/** More than a broker can take in: with much room left, the next check can wait. */
+const STATES_PER_MS_MAX = 50;
+/** Evictions come in waves, and a finding should not. */
+const REMEMBERED_MS = 600_000;
+
+export class ProducerBudget {
+  readonly limit: number;
+  readonly #options: ProducerBudgetOptions;
+  #crowding: (Crowding & { readonly atMs: number }) | undefined;
+  #timer: TimerHandle | undefined;
+
+  constructor(options: ProducerBudgetOptions) {
+    this.#options = options;
+    this.limit = options.limit;
+    options.groups.serve(SERVICE, async (_, payload) => this.#shrink(new ByteReader(payload)));
+  }
+
+  get count(): number {
+    let count = 0;
+    for (const { producerCount } of this.#options.partitions()) count += producerCount;
+    return count;
+  }
+
+  /** Undefined unless the limit has had an effect lately. */
+  get crowding(): Crowding | undefined {
+    const crowding = this.#crowding;
+    return crowding && this.#options.clock.monotonicMs() < crowding.atMs + REMEMBERED_MS ? crowding : undefined;
+  }
+
+  start(): void {
+    const { count, limit } = this;
+    if (count > limit * EVICTING_SHARE) this.#tellLeaders(count >= limit * FULL_SHARE);
+    else if (this.#crowding?.isFull) this.#crowding = { ...this.#crowding, isFull: false };
+    const safeMs = (limit * FULL_SHARE - count) / STATES_PER_MS_MAX;
+    const pauseMs = Math.min(CHECK_MS_MAX, Math.max(CHECK_MS_MIN, safeMs));
+    this.#timer = this.#options.timers.after(pauseMs, () => this.start());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #tellLeaders(isFull: boolean): void {
+    const { groups, partitions, clock } = this.#options;
+    const all = [...partitions()].sort((some, other) => some.producerCount - other.producerCount);
+    const keep = fairShare(all, this.limit * KEPT_SHARE);
+    const crowded = all.filter(({ producerCount }) => producerCount > keep);
+    this.#crowding = { isFull, topic: all.at(-1)!.topic, atMs: clock.monotonicMs() };
+    for (const [leader, led] of groupBy(crowded, ({ group }) => groups.leaderOf(group.groupId)?.leader)) {
+      if (leader === undefined) continue;
+      const message = new ByteWriter();
+      message.int8(VERSION);
+      message.int8(Number(isFull));
+      message.int32(keep);
+      for (const { group } of led) message.int64(group.groupId);
+      // The next check repeats it.
+      groups.request(leader, SERVICE, Buffer.concat(message.finish()), TIMEOUT_MS).catch(() => undefined);
+    }
+  }
+
+  #shrink(message: ByteReader): Uint8Array {
+    const version = message.int8();
+    if (version !== VERSION) throw new Error(`Messages of version ${version} are not known here`);
+    const [isFull, keep] = [message.int8() === 1, message.int32()];
+    const groupIds = new Set<number>();
+    while (message.remaining > 0) groupIds.add(message.int64());
+    for (const partition of this.#options.partitions()) {
+      if (groupIds.has(partition.group.groupId)) partition.shrinkProducersTo(keep, isFull);
+    }
+    return new Uint8Array(0);
+  }
+}
+
+/** The most that a partition may keep so that all together have `total`; the small ones leave their rest to the others. */
+function fairShare(ascending: readonly BudgetedPartition[], total: number): number {
+  let left = total;
+  for (const [at, { producerCount }] of ascending.entries()) {
+    const share = Math.floor(left / (ascending.length - at));
+    if (producerCount > share) return share;
+    left -= producerCount;
+  }
+  return total;
+}
