@@ -142,6 +142,25 @@ describe('findProblems()', () => {
     for (const text of Object.values(problems[0]!)) expect(text).not.toMatch(/undefined|NaN|^$/);
   });
 
+  test('warns on the controller of topics with one replica, where three brokers could hold them', () => {
+    const { broker, sources } = healthy();
+    for (const name of ['tasks', '__internal']) {
+      const [placement] = broker.addTopic(name, [2]).partitions;
+      Object.assign(placement!, { replicas: placement!.replicas.slice(1, 2) });
+    }
+    expect(codes(sources)).toEqual([]);
+    Object.assign(sources.cluster, { controllerId: brokerId(1) });
+    expect(findProblems(sources)).toMatchObject([
+      {
+        code: 'single-replica',
+        problem: '1 topic with only one replica: tasks',
+        remedy: expect.stringContaining('flotilla partitions move tasks 0 --to 2,1,3'),
+      },
+    ]);
+    broker.brokers.delete(3);
+    expect(codes(sources)).not.toContain('single-replica');
+  });
+
   test('counts the days of certificates', () => {
     const { sources } = healthy();
     const certificate = (expiresMs: number) => ({ expiresMs, revocationListExpiresMs: undefined, isRefused: false });

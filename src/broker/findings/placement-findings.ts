@@ -9,6 +9,8 @@ import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'groups'>;
 
+const SAFE_REPLICAS = 3;
+
 export function* placementFindings(sources: Sources): Generator<Finding> {
   const { image } = sources.cluster;
   const live = new Set(sources.cluster.liveBrokers());
@@ -17,6 +19,7 @@ export function* placementFindings(sources: Sources): Generator<Finding> {
     if (image.drained.has(id)) yield* stuckDrain(sources, id);
   }
   yield* singleVoter(sources);
+  yield* singleReplicas(sources);
   yield* unfitCopies(sources);
   yield* crowdedRacks(sources);
 }
@@ -79,6 +82,27 @@ function* stuckDrain({ cluster: { image } }: Sources, id: BrokerId): Generator<F
     cause: `They have more replicas than the ${counted(others, 'broker')} left`,
     consequence: 'It never becomes empty',
     remedy: `Start one more broker, or: flotilla undrain ${id}`,
+  };
+}
+
+/** Some client libraries create their topics with one replica, whatever the cluster's default is. Internal topics grow by themselves. */
+function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources): Generator<Finding> {
+  const active = [...image.brokers.keys()].filter((id) => !image.drained.has(id));
+  if (controllerId !== brokerId || active.length < SAFE_REPLICAS) return;
+  const found = [...image.topics.values()].flatMap(({ name, partitions, isInternal }) => {
+    const single = partitions.find((each) => each.replicas.length === 1 && !isMoving(each));
+    return single === undefined || isInternal ? [] : [{ name, single }];
+  });
+  if (found.length === 0) return;
+  const { name, single } = found[0]!;
+  const to = [...new Set([single.replicas[0]!.brokerId, ...active])].slice(0, SAFE_REPLICAS).join(',');
+  yield {
+    code: 'single-replica',
+    severity: 'warning',
+    problem: `${counted(found.length, 'topic')} with only one replica: ${named(found.map((each) => each.name))}`,
+    cause: 'They were created with replication factor 1, as some client libraries do, or before the cluster grew',
+    consequence: 'They are offline while their broker is, and their records are lost with its disk',
+    remedy: `Give each partition more replicas, for example: ${flotillaCommand('partitions', 'move', { operand: name }, single.partition, '--to', to)}`,
   };
 }
 
