@@ -32,23 +32,30 @@ export const TOPIC_ACTIONS = {
 
   settings: question(TOPIC, ({ topic }, { client }) => describeConfigs(client, { kind: 'topic', name: topic })),
 
-  /** A dry run: whether the brokers take the value, and what a time of retention deletes. */
+  /** A dry run: whether the brokers take the value, and what a time of retention lets expire. Brokers delete whole segments, which no API shows: only a partition that expires whole is sure to go at once. */
   planSetting: question(SETTING, async ({ topic, name, value }, { client, watch: { picture } }) => {
     await alterConfigs(client, { kind: 'topic', name: topic }, [{ name, value }], { validateOnly: true });
     if (name !== 'retention.ms' || value === null) return {};
     const keepsAll = Number(value) < 0 || picture?.storage.retentions.get(topic) === 'compacted';
     const cutMs = keepsAll ? 0 : Math.max(0, client.clock.wallMs() - Number(value));
-    const [starts, cuts] = await Promise.all([
+    const [starts, cuts, ends, configs] = await Promise.all([
       offsetsOf(client, topic, 'earliest'),
       offsetsOf(client, topic, cutMs || 'earliest'),
+      offsetsOf(client, topic, 'latest'),
+      describeConfigs(client, { kind: 'topic', name: topic }),
     ]);
+    const expired = cuts.map((cut, i) => Math.max(0, cut - starts[i]!));
+    const config = (wanted: string) => configs.find((each) => each.name === wanted)?.value;
     const unread = [...(picture?.history.groups ?? [])].filter(([, { positions }]) =>
       positions.some((each) => each.topic === topic && each.next < cuts[each.partition]!),
     );
     return {
       loss: {
         cutMs,
-        records: sum(cuts.entries(), ([i, cut]) => Math.max(0, cut - starts[i]!)),
+        records: sum(expired, (count) => count),
+        atOnce: sum(expired.entries(), ([i, count]) => (cuts[i]! >= ends[i]! ? count : 0)),
+        segmentMs: Number(config('segment.ms')),
+        isExported: config('iceberg.enable') === 'true',
         unreadBy: unread.map(([group]) => group),
       },
     };

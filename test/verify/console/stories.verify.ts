@@ -156,10 +156,10 @@ describe('an open cluster', () => {
     await find(page, 'costly');
     await page.getByLabel('Change retention.ms').press('Enter');
     await page.keyboard.type('2');
-    await sees(page, /12 of 60 records.*not read them\s+late/s);
+    await sees(page, /12 of 60 records.*0 for certain.*not read them\s+late.*stays readable.*7 days more/s);
     await page.getByLabel('Value').press('Enter');
     await lookOver(page, 'story-retention');
-    await press(page, 'Delete 12 records');
+    await press(page, 'Let 12 records expire');
     await sees(page, 'kept 2 days');
 
     await find(page, 'late');
@@ -167,6 +167,11 @@ describe('an open cluster', () => {
     await press(page, 'Delete…');
     await page.keyboard.type('late\n');
     await sees(page, 'Group late deleted');
+
+    await find(page, 'costly');
+    await page.getByLabel('Change retention.ms').press('Enter');
+    await page.getByLabel('Value').fill('1000');
+    await sees(page, /60 of 60 records.*retention check\s+all of them/s);
   });
 
   it('drains a broker and takes that back, and goes on when its only bootstrap server is killed', async () => {

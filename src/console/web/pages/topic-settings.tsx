@@ -116,7 +116,7 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
         </>
       }
       isRisky={plan !== undefined && mayDelete}
-      confirm={loss?.records ? `Delete ${counted(loss.records, 'record')}` : 'Change the setting'}
+      confirm={loss?.records ? `Let ${counted(loss.records, 'record')} expire` : 'Change the setting'}
       submit={plan && submit}
     >
       {/* As the first button of the form it keeps Enter in a field from deleting anything. */}
@@ -125,14 +125,18 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
       <div class="fields">
         {name === 'retention.ms' && <Choice label="Kept for" value={typed} set={setTyped} of={RETENTIONS} />}
         <Field label="Value; empty for that of the cluster" value={typed} set={setTyped} />
-        {plan && !loss && mayDelete && <p>Records that the new value does not keep are deleted for good.</p>}
+        {plan && !loss && mayDelete && (
+          <p>Records that the new value does not keep will be deleted for good, a whole segment at a time.</p>
+        )}
       </div>
       <Refusal text={error} />
       {loss && mayDelete && (
         <Effects
           of={{
-            [`Deleted for good, as older than ${moment(loss.cutMs)}`]: `${short(loss.records)} of ${counted(records, 'record')}`,
-            'Freed by each copy': sizeBytes ? (
+            [`Expired, as older than ${moment(loss.cutMs)}`]: `${short(loss.records)} of ${counted(records, 'record')}`,
+            'Deleted at the next retention check':
+              loss.atOnce === loss.records ? 'all of them' : `${short(loss.atOnce)} for certain`,
+            'Freed by each copy, once all are deleted': sizeBytes ? (
               <About>{bytes((sizeBytes * loss.records) / records)}</About>
             ) : (
               'not known'
@@ -140,6 +144,14 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
             'Groups that have not read them': listed(loss.unreadBy) || 'none',
           }}
         />
+      )}
+      {loss && mayDelete && (
+        <p class="note">
+          {loss.atOnce < loss.records &&
+            `Brokers delete whole segments. An expired record stays readable until all of its segment has expired, which can take ${duration(loss.segmentMs)} more (segment.ms). `}
+          {loss.isExported && 'Records wait until they are exported, and their rows stay in the table. '}
+          Deleted records do not come back. A backup keeps its copies for backup.keep.deleted.ms.
+        </p>
       )}
       <Command words={['topics', 'alter', { operand: topic }, `${name}=${value ?? ''}`]} />
     </Dialog>
