@@ -134,11 +134,31 @@ describe('findProblems()', () => {
       'export-failing',
       { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } }] } as never },
     ],
+    ['producer-limit', { producerBudget: { count: 900, limit: 1000, crowding: { isFull: true, topic: 'orders' } } }],
     ['tables-late', { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 3_600_000 } }] } as never }],
   ])('finds %s', (code, change) => {
     const problems = findProblems({ ...healthy().sources, ...change });
     expect(problems.map((problem) => problem.code)).toEqual([code]);
     for (const text of Object.values(problems[0]!)) expect(text).not.toMatch(/undefined|NaN|^$/);
+  });
+
+  test('warns on the controller of topics with one replica, where three brokers could hold them', () => {
+    const { broker, sources } = healthy();
+    for (const name of ['tasks', '__internal']) {
+      const [placement] = broker.addTopic(name, [2]).partitions;
+      Object.assign(placement!, { replicas: placement!.replicas.slice(1, 2) });
+    }
+    expect(codes(sources)).toEqual([]);
+    Object.assign(sources.cluster, { controllerId: brokerId(1) });
+    expect(findProblems(sources)).toMatchObject([
+      {
+        code: 'single-replica',
+        problem: '1 topic with only one replica: tasks',
+        remedy: expect.stringContaining('flotilla partitions move tasks 0 --to 2,1,3'),
+      },
+    ]);
+    broker.brokers.delete(3);
+    expect(codes(sources)).not.toContain('single-replica');
   });
 
   test('counts the days of certificates', () => {
