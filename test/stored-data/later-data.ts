@@ -6,7 +6,7 @@ import { createAclsApi } from '../../src/kafka-protocol/messages/create-acls.ts'
 import { describeAclsApi } from '../../src/kafka-protocol/messages/describe-acls.ts';
 import { describeClientQuotasApi } from '../../src/kafka-protocol/messages/describe-client-quotas.ts';
 import { describeUserScramCredentialsApi } from '../../src/kafka-protocol/messages/describe-user-scram-credentials.ts';
-import { ask } from './known-data.ts';
+import { ask, sendIdempotent } from './known-data.ts';
 
 /** Feature levels from which on there are these. */
 export const SINCE = {
@@ -17,6 +17,7 @@ export const SINCE = {
   digests: 9,
   kafkaConfigs: 10,
   recovery: 10,
+  eviction: 10,
 };
 export const USER = { mechanism: 'scram-sha-512', username: 'alice', password: 'stored' } as const;
 export const AUTHORIZER = {
@@ -42,6 +43,8 @@ export async function writeLater(
     await fill(kafka, 'compacted-gzip', configs, kafkajs.CompressionTypes.GZIP);
     await fill(kafka, 'kept', { 'cleanup.policy': '', 'segment.jitter.ms': '5' });
   }
+  // With this many producers a partition prepares to evict them.
+  if (level >= SINCE.eviction) for (let count = 0; count < 20; count++) await sendIdempotent(port, 'kept');
   if (level >= SINCE.security) await restrict(port, part);
   if (level >= SINCE.transactions) await transact(kafka, part);
 }
