@@ -3,10 +3,12 @@
  *
  *     partition.prefer: groups, time left → an error code for each
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
@@ -42,11 +44,7 @@ export class PreferredLeaders {
   /** NONE: the first replica leads now; ELECTION_NOT_NEEDED: it did already; PREFERRED_LEADER_NOT_AVAILABLE: it is away or behind. */
   async elect(groupIds: readonly GroupId[], timeoutMs: number): Promise<ReadonlyMap<GroupId, ErrorCode>> {
     const { brokerId, groups } = this.#options;
-    const byLeader = new Map<BrokerId | undefined, GroupId[]>();
-    for (const groupId of groupIds) {
-      const leader = groups.leaderOf(groupId)?.leader;
-      byLeader.set(leader, [...(byLeader.get(leader) ?? []), groupId]);
-    }
+    const byLeader = groupBy(new Set(groupIds), (groupId) => groups.leaderOf(groupId)?.leader);
     const codes = new Map<GroupId, ErrorCode>();
     await Promise.all(
       [...byLeader].map(async ([leader, led]) => {
