@@ -32,7 +32,7 @@ import { EventLog } from './broker/events/event-log.ts';
 import { eventStream } from './broker/events/event-stream.ts';
 import { raftReport } from './broker/events/raft-report.ts';
 import { serveTopicSources } from './broker/export/topic-source.ts';
-import { findProblems } from './broker/findings/find-problems.ts';
+import { findProblems, findProblemsInSteps } from './broker/findings/find-problems.ts';
 import type { Finding } from './broker/findings/finding.ts';
 import { activityOf, RecentActivity } from './broker/findings/recent-activity.ts';
 import { CONSUMER_OFFSETS_TOPIC, GroupCoordinator } from './broker/groups/group-coordinator.ts';
@@ -47,6 +47,7 @@ import type {
   ProcessFacts,
   ProcessSources,
 } from './broker/metrics/metric-sources.ts';
+import { scrape } from './broker/metrics/scrape.ts';
 import { sumOf } from './broker/metrics/sum-of.ts';
 import { tieredTopics } from './broker/metrics/tiered-topics.ts';
 import type { ClientListener } from './broker/network/client-listener.ts';
@@ -860,7 +861,7 @@ export class BrokerInstance {
     const activity = new RecentActivity(() => activityOf(sources), this.#machine.timers);
     const sources: MetricSources = {
       ...this.#processSources(),
-      findProblems: () => findProblems(sources),
+      findProblemsInSteps: () => findProblemsInSteps(sources),
       requests: this.#front.requests,
       logins: this.#front.logins,
       listeners: this.#listenerSources(),
@@ -895,7 +896,7 @@ export class BrokerInstance {
     };
     this.#activity = activity;
     activity.start();
-    this.#findProblems = sources.findProblems;
+    this.#findProblems = () => findProblems(sources);
     const registry = createMetricsRegistry(sources);
     return new AdminHttp({
       cluster: services.controller,
@@ -905,7 +906,7 @@ export class BrokerInstance {
       isServing: () => this.#isServing && !driver.isReplaying,
       scrub: () => this.#partitions?.scrubber,
       events: (lastEventId, closed) => eventStream(events, { timers: this.#machine.timers, lastEventId, closed }),
-      metrics: () => registry.metrics(),
+      metrics: () => scrape(registry, this.#machine),
       metricsContentType: registry.contentType,
       openListeners: openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : [])),
     });

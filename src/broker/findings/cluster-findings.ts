@@ -163,8 +163,10 @@ function* leaderless({ cluster, groups }: Sources): Generator<Finding> {
 
 /** Of the partitions that this broker leads. */
 function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
-  const led = [...cluster.partitions()].filter(({ isLeader }) => isLeader);
   const inSync = ({ group }: PartitionLog): number => group.inSyncBrokers.length;
+  const led = [...cluster.partitions()].filter(
+    (log) => log.isLeader && inSync(log) < Math.max(log.inSyncMin, log.group.membership.voters.length),
+  );
   const missing = (logs: readonly PartitionLog[]): string => {
     const brokers = new Set(
       logs.flatMap(({ group }) =>

@@ -16,6 +16,11 @@ export type ProblemSources = Parameters<typeof brokerFindings>[0] &
 
 /** All that is wrong as this broker sees it, the worst first. */
 export function findProblems(sources: ProblemSources): readonly Finding[] {
+  return [...findProblemsInSteps(sources)].flat().sort(bySeverity);
+}
+
+/** The same unsorted, for a caller that lets the event loop turn in between: most steps visit all partitions. */
+export function* findProblemsInSteps(sources: ProblemSources): Generator<readonly Finding[]> {
   const finders = [
     clusterFindings,
     placementFindings,
@@ -25,5 +30,5 @@ export function findProblems(sources: ProblemSources): readonly Finding[] {
     storageFindings,
     transactionFindings,
   ];
-  return finders.flatMap((find) => [...find(sources)]).sort(bySeverity);
+  for (const find of finders) yield [...find(sources)];
 }

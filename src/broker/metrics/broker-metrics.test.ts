@@ -8,7 +8,7 @@ import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
 import { Histogram, SIZE_BOUNDS_BYTES } from '../../std/histogram.ts';
 import { SILENT_LOG } from '../../std/log.ts';
-import { findProblems } from '../findings/find-problems.ts';
+import { findProblemsInSteps } from '../findings/find-problems.ts';
 import { GatewayMetrics } from '../gateway/gateway-metrics.ts';
 import { AuditLog } from '../security/audit-log.ts';
 import { createMetricsRegistry } from './broker-metrics.ts';
@@ -66,7 +66,7 @@ function setUp({ hasLake = true } = {}) {
   const time = { disagreementMs: () => 0, ownOffsetMs: (): number | undefined => -1_500 };
   const logins = new LoginMetrics(new AuditLog(SILENT_LOG, broker.machine, broker.time));
   const sources: MetricSources = {
-    findProblems: () => findProblems(sources),
+    findProblemsInSteps: () => findProblemsInSteps(sources),
     gateway: new GatewayMetrics(),
     requests,
     logins,

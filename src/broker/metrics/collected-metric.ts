@@ -1,7 +1,7 @@
 /**
  * Metrics whose values are read when they are scraped. prom-client's own counters cost a hash of labels per increment; these cost nothing until somebody asks.
  */
-import type { Metric, MetricObjectWithValues, MetricValue, Registry } from 'prom-client';
+import type { Metric, MetricValue, Registry } from 'prom-client';
 import type { HistogramView } from '../../std/histogram.ts';
 
 export type Labels = Readonly<Record<string, string | number>>;
@@ -20,6 +20,9 @@ interface Description {
 }
 
 const PREFIX = 'flotilla_';
+
+/** Among the values of a metric that takes long to read: a scrape may let the event loop turn here. */
+export const PAUSE: Sample & PromValue = { labels: {}, value: Number.NaN };
 
 /** A value that only grows, of one or more label sets. */
 export function registerCounter(
@@ -46,52 +49,57 @@ export function registerHistogram(
   read: () => Iterable<{ readonly labels?: Labels; readonly histogram: HistogramView }>,
 ): void {
   const { scale } = description;
-  register(registry, description, 'histogram', (name) => {
-    const values: PromValue[] = [];
+  register(registry, description, 'histogram', function* (name) {
     for (const { labels = {}, histogram } of read()) {
+      // A scrape may pause between two values, and those of one histogram have to agree.
+      const [counts, sum] = [Array.from(histogram.counts), histogram.sum];
       let count = 0;
-      for (let bucket = 0; bucket < histogram.counts.length; bucket++) {
-        count += histogram.counts[bucket]!;
+      for (let bucket = 0; bucket < counts.length; bucket++) {
+        count += counts[bucket]!;
         const bound = histogram.bounds[bucket];
         const le = bound === undefined ? '+Inf' : round(bound * scale);
-        values.push({ labels: { ...labels, le }, value: count, metricName: `${name}_bucket` });
+        yield { labels: { ...labels, le }, value: count, metricName: `${name}_bucket` };
       }
-      values.push({ labels: { ...labels }, value: histogram.sum * scale, metricName: `${name}_sum` });
-      values.push({ labels: { ...labels }, value: count, metricName: `${name}_count` });
+      yield { labels, value: sum * scale, metricName: `${name}_sum` };
+      yield { labels, value: count, metricName: `${name}_count` };
     }
-    return values;
   });
 }
 
-type PromValue = MetricValue<string> & { metricName?: string };
+export type PromValue = MetricValue<string> & { metricName?: string };
+
+/** What a registry of ours holds. */
+export interface CollectedMetric {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge' | 'histogram';
+  /** Reads each value when it is asked for. */
+  values(): Iterable<PromValue>;
+}
+
+export function addMetric(registry: Registry, metric: CollectedMetric): void {
+  const get = async (): Promise<object> => ({
+    ...metric,
+    aggregator: 'sum',
+    values: [...metric.values()].filter((value) => value !== PAUSE),
+  });
+  // A registry needs a name and get() only; prom-client's type asks for one of its own classes.
+  registry.registerMetric({ ...metric, get } as unknown as Metric);
+}
 
 function register(
   registry: Registry,
   { name, help, prefix = PREFIX }: Description,
-  type: 'counter' | 'gauge' | 'histogram',
-  read: (fullName: string) => PromValue[],
+  type: CollectedMetric['type'],
+  read: (fullName: string) => Iterable<PromValue>,
 ): void {
   const fullName = `${prefix}${name}`;
-  const metric = {
-    name: fullName,
-    help,
-    type,
-    get: () =>
-      Promise.resolve({
-        name: fullName,
-        help,
-        type,
-        aggregator: 'sum',
-        values: read(fullName),
-      } as unknown as MetricObjectWithValues<MetricValue<string>>),
-  };
-  // A registry needs a name and get() only; prom-client's type asks for one of its own classes.
-  registry.registerMetric(metric as unknown as Metric);
+  addMetric(registry, { name: fullName, help, type, values: () => read(fullName) });
 }
 
-function toValues(read: number | Iterable<Sample>): PromValue[] {
-  if (typeof read === 'number') return [{ labels: {}, value: read }];
-  return [...read].map(({ labels = {}, value }) => ({ labels: { ...labels }, value }));
+function* toValues(read: number | Iterable<Sample>): Generator<PromValue> {
+  if (typeof read === 'number') yield { labels: {}, value: read };
+  else for (const each of read) yield each === PAUSE ? PAUSE : { labels: each.labels ?? {}, value: each.value };
 }
 
 /** 0.001 × 16 is not 0.016 in binary. */

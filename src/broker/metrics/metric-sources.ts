@@ -200,7 +200,7 @@ export interface ProcessSources {
 }
 
 export interface MetricSources extends ProcessSources {
-  findProblems(): readonly Finding[];
+  findProblemsInSteps(): Iterable<readonly Finding[]>;
   readonly requests: RequestMetrics;
   readonly logins: LoginMetrics;
   readonly listeners: ListenerSources;

@@ -1,7 +1,7 @@
 /** What `flotilla doctor` says, as numbers. */
 import type { Registry } from 'prom-client';
 import type { Finding } from '../../std/finding.ts';
-import { registerGauge } from './collected-metric.ts';
+import { PAUSE, registerGauge } from './collected-metric.ts';
 import type { MetricSources } from './metric-sources.ts';
 
 export function registerProblemMetrics(registry: Registry, sources: MetricSources): void {
@@ -11,14 +11,17 @@ export function registerProblemMetrics(registry: Registry, sources: MetricSource
       name: 'problems',
       help: 'What is wrong as this broker sees it, by code and severity; `flotilla doctor` has the words',
     },
-    () => {
+    function* () {
       const counts = new Map<string, { labels: Pick<Finding, 'code' | 'severity'>; value: number }>();
-      for (const { code, severity } of sources.findProblems()) {
-        const sample = counts.get(`${code} ${severity}`) ?? { labels: { code, severity }, value: 0 };
-        sample.value++;
-        counts.set(`${code} ${severity}`, sample);
+      for (const findings of sources.findProblemsInSteps()) {
+        for (const { code, severity } of findings) {
+          const sample = counts.get(`${code} ${severity}`) ?? { labels: { code, severity }, value: 0 };
+          sample.value++;
+          counts.set(`${code} ${severity}`, sample);
+        }
+        yield PAUSE;
       }
-      return counts.values();
+      yield* counts.values();
     },
   );
 }
