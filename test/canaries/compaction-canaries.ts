@@ -175,4 +175,12 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
     find: 'holdCompaction(HOLD_MS)',
     replace: 'holdCompaction(0)',
   },
+  {
+    name: 'restored-taken-for-compacted',
+    bug: 'A restored replica takes its backup for compacted, so tombstones go and deleted keys return',
+    harness: 'backup',
+    file: 'src/broker/partition/restored-partition.ts',
+    find: 'segments: [],\n    epochs: epochs.rows,',
+    replace: 'segments: [],\ncompacted: { to: state.compaction.to, removeTo: 0 },\nepochs: epochs.rows,',
+  },
 ];

@@ -1,6 +1,7 @@
 /** Which batches the partitions of a run got, deleted ones too: what every copy of them must have. */
 import { storedBaseOffset, storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
+import type { KeyedHistory } from './combined/keyed-history.ts';
 
 interface Batch {
   readonly next: number;
@@ -14,6 +15,19 @@ export class AppliedBatches {
   /** Group → base offset → batch. */
   readonly #batches = new Map<number, Map<number, Batch>>();
   readonly #ends = new Map<number, number>();
+
+  readonly #sources = new Map<number, number>();
+  readonly #keyed: (groupId: number) => KeyedHistory | undefined;
+
+  /** `keyed`: the history of a group that may be compacted. */
+  constructor(keyed: (groupId: number) => KeyedHistory | undefined = () => undefined) {
+    this.#keyed = keyed;
+  }
+
+  /** Also of a restored copy. */
+  keyedHistoryOf(groupId: number): KeyedHistory | undefined {
+    return this.#keyed(this.#sources.get(groupId) ?? groupId);
+  }
 
   /** `bytes` are used again. */
   add(groupId: number, baseOffset: number, bytes: Uint8Array): void {
@@ -29,6 +43,7 @@ export class AppliedBatches {
     if (this.#batches.has(to)) return;
     this.#batches.set(to, new Map([...(this.#batches.get(from) ?? [])].filter(([, { next }]) => next <= end)));
     this.#ends.set(to, end);
+    this.#sources.set(to, from);
   }
 
   endOf(groupId: number): number {
@@ -37,6 +52,9 @@ export class AppliedBatches {
 
   /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. */
   flawOf(groupId: number, { base, next }: { readonly base: number; readonly next: number }, copy: Uint8Array) {
+    const history = this.keyedHistoryOf(groupId);
+    if (history !== undefined && history.compactedTo > 0)
+      return history.flawOfBatches({ start: base, end: next }, copy);
     const batches = this.#batches.get(groupId);
     let offset = base;
     for (let at = 0; at < copy.length; at += storedSizeBytes(copy, at)) {

@@ -200,6 +200,19 @@ export class BackupOracle {
       const flaw = this.#applied.flawOf(groupId, extent, this.#contentAt(extent));
       if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
     }
+    this.#compareKeys(who, groupId, row);
+  }
+
+  /** Extents that are right one by one may still add up to a stale or deleted value. */
+  #compareKeys(who: string, groupId: number, row: PointRow): void {
+    const history = this.#applied.keyedHistoryOf(groupId);
+    const extents = restoredExtents(row);
+    const id = `${groupId} ${row.index} ${extents.map(({ key, position }) => `${key} ${position}`)}`;
+    if (history === undefined || history.compactedTo === 0 || this.#compared.has(id)) return;
+    this.#compared.add(id);
+    const batches = Buffer.concat(extents.map((extent) => this.#contentAt(extent)));
+    const flaw = history.flawOfStored({ start: firstOffset(row), end: row.logEndOffset }, batches);
+    if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
   }
 
   #contentOf(key: string): Uint8Array | undefined {

@@ -416,6 +416,16 @@ export class ClusterFaults {
         this.#fill(node, random.pick([0, 20_000, 100_000, 600_000]));
         this.#later(4_000, () => this.#makeRoom(node));
         return true;
+      case 'crowdedDisks': {
+        if (this.#full.size > 0) return false;
+        const leaveBytes =
+          Number(this.#options.plan.properties['disk.free.min.bytes']) + random.pick([5_000, 20_000, 200_000]);
+        for (const each of nodes) this.#fill(each, leaveBytes);
+        this.#later(2_000, () => {
+          for (const each of nodes) this.#makeRoom(each);
+        });
+        return true;
+      }
       case 'damageWal':
         return this.#damage(node, flipBitsInWal);
       case 'damageFiles':

@@ -2,6 +2,7 @@
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
+import { type CombinedPlan, drawCombined } from './combined/combined-plan.ts';
 import { drawKafkajs, type KafkajsPlan } from './kafkajs/kafkajs-plan.ts';
 import { drawLake, LAKE_FAULTS, type LakePlan } from './lake-plan.ts';
 import { LOGIN_PROPERTIES } from './simulated-login.ts';
@@ -56,12 +57,15 @@ const LATEST_FAULTS = ['loseFiles', 'muteChannel'] as const;
 const OPERATIONS = ['upgrade', 'daysPass'] as const;
 /** Of people; drawn last. */
 const MISTAKES = ['copyNodeId'] as const;
+/** All disks are left so little room that background work can fill them. */
+const CROWDING = ['crowdedDisks'] as const;
 export const CLUSTER_FAULTS = [
   ...FAULTS,
   ...LATER_FAULTS,
   ...LATEST_FAULTS,
   ...OPERATIONS,
   ...MISTAKES,
+  ...CROWDING,
   ...LAKE_FAULTS,
 ] as const;
 export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
@@ -112,10 +116,12 @@ export interface ClusterPlan {
   readonly backup: BackupPlan | undefined;
   /** Records move into the bucket of the backup; undefined: they all stay on the disks. */
   readonly tier: TierPlan | undefined;
-  /** There is a topic that keeps the last record of every key; undefined: there is none. */
   /** Undefined: nobody writes in transactions. */
   readonly transactions: { readonly seed: number } | undefined;
+  /** There is a topic that keeps the last record of every key; undefined: there is none. */
   readonly compaction: { readonly seed: number; readonly overrides: Partial<BrokerConfig> } | undefined;
+  /** There is a topic on which all features meet; undefined: there is none. */
+  readonly combined: CombinedPlan | undefined;
   /** The cluster has an authorizer; undefined: everybody may do everything. */
   readonly users: UsersPlan | undefined;
   /** Brokers serve nobody who has not logged in; where there are no {@link users}, who are known by certificates. */
@@ -237,10 +243,21 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const hasLogins = random.chance(0.2) && users === undefined;
   const transactions = drawTransactions(random.fork());
   const kafkajs = drawKafkajs(random.fork());
+  const drawn = drawCombined(random.fork(), { hasLake: lake !== undefined, hasBackup: backup !== undefined, isLong });
+  const combined = users?.quota === undefined ? drawn : undefined;
+  const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
   return {
     ...plan,
     replicationFactor,
-    faults: [...faults, ...laterFaults, ...latestFaults, ...operations, ...mistakes, ...(lake?.faults ?? [])],
+    faults: [
+      ...faults,
+      ...laterFaults,
+      ...latestFaults,
+      ...operations,
+      ...mistakes,
+      ...crowding,
+      ...(lake?.faults ?? []),
+    ],
     properties: {
       ...plan.properties,
       'default.replication.factor': `${replicationFactor}`,
@@ -263,8 +280,9 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
     lake: lake && (isLong ? withRareCommits(lake.lake) : lake.lake),
     backup,
     tier: backup && tier,
-    // What these look at is every record.
-    compaction: lake === undefined && backup === undefined ? compaction : undefined,
+    // Beside a lake or a backup, only the combined topic is compacted.
+    compaction: lake === undefined && backup === undefined && combined === undefined ? compaction : undefined,
+    combined,
     users,
     hasLogins,
     transactions: users?.quota === undefined ? transactions : undefined,

@@ -11,6 +11,7 @@ import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { checkHistory, type Verdict } from '../../chaos/checker/check-history.ts';
 import { Mark } from '../../chaos/history/history.ts';
+import { splitBatches } from '../../support/partition-fixture.ts';
 import { freshBufferPool } from '../fresh-buffer-pool.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -22,6 +23,7 @@ import { ClusterOracle } from './cluster-oracle.ts';
 import { type ClusterPlan, drawPlan } from './cluster-plan.ts';
 import { ClusterTruth } from './cluster-truth.ts';
 import { ClusterWorkload, TOPIC_NAMES, TRIMMED } from './cluster-workload.ts';
+import { CombinedTopic } from './combined/combined-topic.ts';
 import { CompactedTopic } from './compacted-topic.ts';
 import {
   addCoverage,
@@ -50,6 +52,7 @@ import { Tempo } from './tempo.ts';
 import { TierOracle } from './tier-oracle.ts';
 import { TopicRestorer } from './topic-restorer.ts';
 import { OFTEN_COMPACTED, TransactionalTopic } from './transactions/transactional-topic.ts';
+import type { VirtualClientOptions } from './virtual-client.ts';
 
 export interface ClusterResult {
   readonly hash: number;
@@ -127,6 +130,8 @@ export class ClusterSimulation {
   readonly #backup: BackupParts | undefined;
   /** Undefined: there is no such topic. */
   readonly #compacted: CompactedTopic | undefined;
+  /** Undefined: there is no such topic. */
+  readonly #combined: CombinedTopic | undefined;
   /** Undefined: nobody writes in transactions. */
   readonly #transactional: TransactionalTopic | undefined;
   /** Undefined: no client behaves like kafkajs. */
@@ -160,15 +165,21 @@ export class ClusterSimulation {
       wallOffsetMs: () => Math.ceil(this.#time.wallMs() - this.#time.now),
     });
     this.#lake = this.#createLake(fail);
+    this.#combined = this.#createCombined(fail);
     this.#backup = this.#createBackup();
     this.#compacted = this.#createCompacted(fail);
     this.#transactional = this.#createTransactional(fail);
     this.#oracle.onAppended = (groupId, baseOffset, bytes) => {
       this.#lake?.oracle.applied.add(groupId, baseOffset, bytes);
       this.#backup?.applied.add(groupId, baseOffset, bytes);
+      this.#combined?.historyOf(groupId)?.add(baseOffset, bytes);
       this.#kafkajs?.appended(groupId, bytes);
     };
-    this.#oracle.onApplied = (groupId, machine) => this.#backup?.tier.didApply(groupId, machine.tier);
+    this.#oracle.onApplied = (groupId, machine) => {
+      this.#backup?.tier.didApply(groupId, machine.tier);
+      const history = this.#combined?.historyOf(groupId);
+      if (history !== undefined) history.compactedTo = machine.compaction.to;
+    };
     this.#network.onSend = (_from, _to, channel, bytes) => this.#oracle.sent(channel, bytes);
     const peers = new SimulatedPeerPorts(this.#network);
     this.#nodes = Array.from(
@@ -186,6 +197,7 @@ export class ClusterSimulation {
             ...plan.backup?.overrides,
             ...plan.tier?.overrides,
             ...plan.compaction?.overrides,
+            ...plan.combined?.overrides,
           },
           voters: plan.voters,
           users: plan.users,
@@ -201,11 +213,14 @@ export class ClusterSimulation {
             }
             this.#log(`broker ${brokerId} ${level} ${message} ${JSON.stringify(fields)}`);
           },
-          watch: (node, group, machine) => this.#oracle.watch(node.brokerId, group, machine),
+          watch: (node, group, machine) => {
+            if (machine instanceof PartitionStateMachine) this.#combined?.watch(group.groupId, machine);
+            this.#oracle.watch(node.brokerId, group, machine);
+          },
           failed: (node, error) => this.#faults.brokerFailed(node, error),
         }),
     );
-    this.#kafkajs = this.#createKafkajs(fail);
+    this.#kafkajs = this.#createKafkajs();
     this.#history = new SimulatedHistory(this.#time);
     this.#workload = new ClusterWorkload({
       time: this.#time,
@@ -257,20 +272,14 @@ export class ClusterSimulation {
   #createBackup(): BackupParts | undefined {
     if (this.plan.backup === undefined) return undefined;
     const backup = new SimulatedBackup(this.#time, this.plan.backup);
-    const applied = new AppliedBatches();
+    const applied = new AppliedBatches((groupId) => this.#combined?.historyOf(groupId));
     const oracle = new BackupOracle(backup, applied);
     const restorer = new TopicRestorer({
       random: new SeededRandom(this.plan.backup.seed),
-      client: {
-        time: this.#time,
-        network: this.#clients,
-        bootstrap: Array.from({ length: this.plan.brokers }, (_, at) => CLIENT_PORT_FIRST + at + 1),
-        requestTimeoutMs: this.plan.requestTimeoutMs,
-        tempo: this.#tempo,
-        broken: (error) => this.#fail(error),
-      },
+      client: this.#clientOptions(),
       oracle,
       applied,
+      combined: this.#combined,
       log: (line) => this.#log(line),
       fail: (error) => this.#fail(error),
     });
@@ -278,18 +287,11 @@ export class ClusterSimulation {
   }
 
   #createCompacted(fail: (error: unknown) => void): CompactedTopic | undefined {
-    const { compaction, faults, brokers, requestTimeoutMs, replicationFactor } = this.plan;
+    const { compaction, faults, replicationFactor } = this.plan;
     if (compaction === undefined) return undefined;
     return new CompactedTopic({
       random: new SeededRandom(compaction.seed),
-      client: {
-        time: this.#time,
-        network: this.#clients,
-        bootstrap: Array.from({ length: brokers }, (_, at) => CLIENT_PORT_FIRST + at + 1),
-        requestTimeoutMs,
-        tempo: this.#tempo,
-        broken: fail,
-      },
+      client: this.#clientOptions(),
       replicationFactor,
       isTimeWrong: faults.includes('clockJump') || faults.includes('daysPass'),
       log: (line) => this.#log(line),
@@ -297,19 +299,34 @@ export class ClusterSimulation {
     });
   }
 
+  #createCombined(fail: (error: unknown) => void): CombinedTopic | undefined {
+    const { plan } = this;
+    if (plan.combined === undefined) return undefined;
+    return new CombinedTopic(plan.combined, {
+      plan,
+      client: this.#clientOptions(),
+      log: (line) => this.#log(line),
+      fail,
+    });
+  }
+
+  #clientOptions(): Omit<VirtualClientOptions, 'random'> {
+    return {
+      time: this.#time,
+      network: this.#clients,
+      bootstrap: Array.from({ length: this.plan.brokers }, (_, at) => CLIENT_PORT_FIRST + at + 1),
+      requestTimeoutMs: this.plan.requestTimeoutMs,
+      tempo: this.#tempo,
+      broken: (error) => this.#fail(error),
+    };
+  }
+
   #createTransactional(fail: (error: unknown) => void): TransactionalTopic | undefined {
-    const { transactions, lake, tier, brokers, requestTimeoutMs, replicationFactor } = this.plan;
+    const { transactions, lake, tier, replicationFactor } = this.plan;
     if (transactions === undefined) return undefined;
     return new TransactionalTopic({
       random: new SeededRandom(transactions.seed),
-      client: {
-        time: this.#time,
-        network: this.#clients,
-        bootstrap: Array.from({ length: brokers }, (_, at) => CLIENT_PORT_FIRST + at + 1),
-        requestTimeoutMs,
-        tempo: this.#tempo,
-        broken: fail,
-      },
+      client: this.#clientOptions(),
       replicationFactor,
       configs: { ...lake?.topicConfigs, ...tier?.topicConfigs, ...this.#compactionConfigs() },
       oracle: this.#oracle.transactions,
@@ -318,22 +335,15 @@ export class ClusterSimulation {
     });
   }
 
-  #createKafkajs(fail: (error: unknown) => void): KafkajsWorkload | undefined {
-    const { kafkajs, tier, compaction, faults, requestTimeoutMs, replicationFactor } = this.plan;
+  #createKafkajs(): KafkajsWorkload | undefined {
+    const { kafkajs, tier, compaction, faults, replicationFactor } = this.plan;
     if (kafkajs === undefined) return undefined;
     const isUpgraded = faults.includes('upgrade');
     // A slow cleaner would take minutes for what these clients write.
     const isFast = (compaction?.overrides['log.cleaner.io.max.bytes.per.second'] ?? 0) > 1_000_000;
     return new KafkajsWorkload({
       plan: kafkajs,
-      client: {
-        time: this.#time,
-        network: this.#clients,
-        bootstrap: this.#nodes.map(({ port }) => port),
-        requestTimeoutMs,
-        tempo: this.#tempo,
-        broken: fail,
-      },
+      client: this.#clientOptions(),
       nodes: this.#nodes,
       replicationFactor,
       // A lower feature level rejects these configs, and the clients have to run before it is raised.
@@ -384,6 +394,7 @@ export class ClusterSimulation {
     this.#backup?.backup.startFaults(this.#tempo);
     this.#backup?.restorer.start();
     this.#compacted?.start();
+    this.#combined?.start();
     this.#transactional?.start();
     await this.#runUntil(this.#time.now + plan.chaosMs / 2);
     const halfway = this.#backup?.backup.snapshot();
@@ -400,11 +411,13 @@ export class ClusterSimulation {
     await this.#backUpEverything(core);
     // What was lost in the middle of it all, or at the end.
     const lost = halfway ?? this.#backup?.backup.snapshot();
-    if (lost !== undefined) this.#coverage['backup.restoredReplicas'] = await checkRestored(lost, plan.backup!.seed);
+    if (lost !== undefined)
+      this.#coverage['backup.restoredReplicas'] = await checkRestored(lost, plan.backup!.seed, this.#combined);
     const verdict = await this.#judge(core);
     await this.#becomeEmpty(core);
     for (const node of this.#nodes) this.#collect(node);
     this.#lake?.addCoverage(this.#coverage);
+    this.#combined?.addCoverage(this.#coverage);
     this.#kafkajs?.addCoverage(this.#coverage);
     this.#backup?.oracle.addCoverage(this.#coverage);
     this.#backup?.tier.addCoverage(this.#coverage);
@@ -512,6 +525,8 @@ export class ClusterSimulation {
     if (this.#compacted !== undefined) {
       await this.#settle(this.#compacted.stop(), CONVERGE_MS, 'The clients of the compacted topic');
     }
+    if (this.#combined !== undefined)
+      await this.#settle(this.#combined.stop(), CONVERGE_MS, 'The clients of the combined topic');
     if (this.#transactional !== undefined) {
       await this.#settle(this.#transactional.stop(), CONVERGE_MS, 'The last transactions');
     }
@@ -544,8 +559,10 @@ export class ClusterSimulation {
     await this.#settle(lake.tidyUp(core), REPLAY_MS, 'The replay of what was rejected');
     const { effects } = this.#faults;
     const mayLose =
-      this.#workload.exportsLater || effects.fullDisk !== undefined || effects.deleteRecords !== undefined;
-    await lake.compare(core, { topic: TRIMMED, mayLose });
+      this.#workload.exportsLater ||
+      (effects.fullDisk ?? effects.crowdedDisks) !== undefined ||
+      effects.deleteRecords !== undefined;
+    await lake.compare(core, { topic: TRIMMED, mayLose }, this.#combined);
     this.#log('every record is in its table');
     await this.#settle(lake.verify(core), EXPORT_MS, 'The verification of the tables');
     // What waited for that is deleted now.
@@ -743,6 +760,8 @@ export class ClusterSimulation {
       this.#coverage['compaction.written'] = this.#compacted.counts.written;
       this.#coverage['compaction.records'] = this.#compacted.counts.records;
     }
+    if (this.#combined !== undefined)
+      await this.#settle(this.#combined.check(), CONVERGE_MS, 'Reading the combined topic');
     if (this.#transactional !== undefined) {
       const { ledger } = this.#transactional;
       await this.#settle(this.#transactional.readLast(), CONVERGE_MS, 'Reading what was committed in transactions');
@@ -855,7 +874,9 @@ async function hashOfFiles(log: PartitionStateMachine['log']): Promise<number> {
     for (let offset = segment.baseOffset; offset < segment.nextOffset; ) {
       const read = await log.readFile(segment, offset, 64 * 1024, segment.writtenBytes);
       if (read === undefined) throw new Violation(`${segment.logPath} can not be read at ${offset}`);
-      hash = crc32c(read.bytes, hash);
+      // Each replica lets its own segments go when the records are in the bucket.
+      for (const { nextOffset, bytes } of splitBatches([read.bytes]))
+        if (nextOffset > log.commonStartOffset) hash = crc32c(bytes, hash);
       offset = read.nextOffset;
     }
   }

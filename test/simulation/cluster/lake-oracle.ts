@@ -23,6 +23,7 @@ type Image = MetadataStateMachine['image'];
 interface Partition {
   readonly records: ReadonlyMap<number, LogRecord>;
   readonly found: Set<number>;
+  mayBeCompacted(offset: number): boolean;
 }
 
 interface Life {
@@ -35,6 +36,8 @@ export interface Comparison {
   readonly mayLose: (topic: string) => boolean;
   /** Only what can never fit may be among the rejects. */
   readonly areReplayed: boolean;
+  /** Compaction may have removed the record while its topic was not exported. */
+  readonly mayBeCompacted: (groupId: number, offset: number) => boolean;
 }
 
 export class LakeOracle {
@@ -126,11 +129,15 @@ export class LakeOracle {
     return table;
   }
 
-  async #compare({ name, topicId }: TopicImage, { mayLose, areReplayed }: Comparison): Promise<void> {
+  async #compare({ name, topicId }: TopicImage, { mayLose, areReplayed, mayBeCompacted }: Comparison): Promise<void> {
     const lives = [...this.#lives.get(name)!].map(
       ([id, groups]): Life => ({
         topicId: id,
-        partitions: groups.map((group) => ({ records: this.applied.recordsOf(group), found: new Set() })),
+        partitions: groups.map((group) => ({
+          records: this.applied.recordsOf(group),
+          found: new Set(),
+          mayBeCompacted: (offset) => mayBeCompacted(group, offset),
+        })),
       }),
     );
     // The last one first: a record that is in two of them counts for that.
@@ -233,14 +240,14 @@ function checkFound(
   { watermark, isCurrent }: { readonly watermark: ExportWatermark | undefined; readonly isCurrent: boolean },
 ): void {
   if (watermark === undefined) return;
-  for (const [partition, { records, found }] of partitions.entries()) {
+  for (const [partition, { records, found, mayBeCompacted }] of partitions.entries()) {
     const ranges = watermark.lost.filter((range) => range.partition === partition);
     const first = watermark.first.get(partition) ?? 0;
     const next = watermark.next.get(partition)?.offset ?? 0;
     for (const offset of records.keys()) {
       if (offset < first || (offset >= next && !isCurrent)) continue;
       const isLost = ranges.some(({ from, to }) => from <= offset && offset < to);
-      if (found.has(offset) !== isLost) continue;
+      if (found.has(offset) !== isLost || (!isLost && mayBeCompacted(offset))) continue;
       const what = isLost ? 'has what it calls lost:' : 'lacks';
       const life = isCurrent ? '' : ' of an earlier topic';
       throw new Violation(`Table ${name} ${what} offset ${offset} of partition ${partition}${life}`);

@@ -6,6 +6,8 @@ import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedTime } from '../simulated-clock.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
+import { COMBINED } from './combined/combined-plan.ts';
+import type { CombinedTopic } from './combined/combined-topic.ts';
 import type { Coverage } from './coverage.ts';
 import { LakeFaults } from './lake-faults.ts';
 import { LakeOperator } from './lake-operator.ts';
@@ -86,11 +88,13 @@ export class LakeStage {
   async compare(
     nodes: readonly SimulatedNode[],
     { topic, mayLose }: { topic: string; mayLose: boolean },
+    combined: CombinedTopic | undefined,
   ): Promise<void> {
     const isHoldRoomy = this.#plan.properties['iceberg.retention.hold.bytes'] === `${ROOMY_HOLD_BYTES}`;
     const loses = mayLose || !isHoldRoomy || this.faults.effects.deleteUnexported !== undefined;
     await this.oracle.compare(newestImage(nodes)!, {
-      mayLose: (name) => name === topic && loses,
+      mayLose: (name) => (name === COMBINED ? combined!.features.mayHaveLeftBucket : name === topic && loses),
+      mayBeCompacted: (group, offset) => combined?.historyOf(group)?.mayBeGone(offset) === true,
       areReplayed: this.#plan.endsReplayed,
     });
   }

@@ -11,6 +11,7 @@ import {
 import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
+import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { topicHold } from '../../../src/restore/hold-names.ts';
@@ -18,6 +19,9 @@ import { crc32c } from '../../../src/std/crc32c.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from '../stories/story-cluster.ts';
+import { COMBINED } from './combined/combined-plan.ts';
+import type { CombinedTopic } from './combined/combined-topic.ts';
+import type { OffsetRange } from './combined/keyed-history.ts';
 import { damagedBackup } from './damaged-backup.ts';
 import { imageOf } from './node-image.ts';
 
@@ -25,7 +29,11 @@ const STEP_MS = 120_000;
 const ANSWER_MS = 10_000;
 
 /** `objects`: keys begin with the id of the cluster. Resolves with the number of replicas that were compared. */
-export async function checkRestored(all: ReadonlyMap<string, Uint8Array>, seed: number): Promise<number> {
+export async function checkRestored(
+  all: ReadonlyMap<string, Uint8Array>,
+  seed: number,
+  combined?: CombinedTopic,
+): Promise<number> {
   const cluster = new StoryCluster(seed);
   const { nodes, backups, random, client } = cluster;
   const skipDamaged = random.chance(0.5);
@@ -53,6 +61,17 @@ export async function checkRestored(all: ReadonlyMap<string, Uint8Array>, seed: 
   const point = decodePoint(objects.get(`${folder}points/${number}`)!);
   let compared = 0;
   for (const node of nodes) compared += await compare(cluster, node, point, (key) => objects.get(folder + key));
+  const topic = imageOf(nodes[0]!)!.topics.get(COMBINED);
+  if (combined !== undefined && topic !== undefined) {
+    // The offsets of every replica were compared with the point.
+    const rangeOf = (partition: number): OffsetRange => {
+      const { groupId } = topic.partitions[partition]!;
+      const { log } = nodes.map(({ driver }) => driver!.get(groupId)).find((group) => group !== undefined)!
+        .stateMachine as PartitionStateMachine;
+      return { start: log.startOffset, end: log.endOffset };
+    };
+    await cluster.settle(combined.checkCopy(client, COMBINED, rangeOf), STEP_MS, 'A restored topic can not be read');
+  }
   return compared;
 }
 
@@ -76,7 +95,7 @@ async function compare(
       compared++;
       const read = contentOf(node.driver!, groupId);
       const { state, batches } = await cluster.settle(read, STEP_MS, 'A restored replica can not be read');
-      const { logStartOffset, logEndOffset } = decodePartitionState(state);
+      const { logStartOffset, logEndOffset, compaction } = decodePartitionState(state);
       const row = rows.get(`${topicId}-${partition}`) ?? rowOfSource(image, { topicId, partition }, objectOf);
       const all = row === undefined || isInternal ? [] : restoredExtents(row);
       const contents = all.map((extent) => intactContent(extent, objectOf(extent.key)));
@@ -89,6 +108,8 @@ async function compare(
       if (logStartOffset !== start || logEndOffset !== end) {
         throw new Violation(`${who} has offsets ${logStartOffset} to ${logEndOffset} instead of ${start} to ${end}`);
       }
+      // It is compacted again, and checked key by key.
+      if (compaction.to > 0) continue;
       // What is below the log start may be gone from the first extent on.
       if (
         !Buffer.concat(bytes)

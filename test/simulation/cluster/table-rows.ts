@@ -27,7 +27,8 @@ export function isSameRecord(record: LogRecord, row: Row, mode: TableMode): bool
 
 /** A column for each field: numbers may be there as text. */
 function hasFieldsOf(row: Row, value: Uint8Array | null): boolean {
-  const fields = fieldsOf(value);
+  // A tombstone is a row without fields.
+  const fields = value === null ? {} : fieldsOf(value);
   if (fields === undefined) return false;
   const prefix = columnPrefix('json');
   const columns = Object.entries(row).filter(([name, cell]) => !name.startsWith(prefix) && cell !== null);

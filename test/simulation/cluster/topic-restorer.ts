@@ -8,6 +8,8 @@ import { Violation } from '../raft-oracle.ts';
 import type { AppliedBatches } from './applied-batches.ts';
 import type { BackupOracle } from './backup-oracle.ts';
 import { TOPIC_NAMES } from './cluster-workload.ts';
+import { COMBINED } from './combined/combined-plan.ts';
+import type { CombinedTopic } from './combined/combined-topic.ts';
 import { newestImage } from './node-image.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { VirtualClient, type VirtualClientOptions } from './virtual-client.ts';
@@ -17,6 +19,7 @@ export interface TopicRestorerOptions {
   readonly client: Omit<VirtualClientOptions, 'random'>;
   readonly oracle: BackupOracle;
   readonly applied: AppliedBatches;
+  readonly combined: CombinedTopic | undefined;
   readonly log: (line: string) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -51,7 +54,7 @@ export class TopicRestorer {
 
   /** In a healthy cluster, whose backup has everything, nothing may stand against it. */
   async restoreLast(): Promise<void> {
-    const refusal = await this.#restore(TOPIC_NAMES[0], 'copy-last', () => true);
+    const refusal = await this.#restore(this.#pick([TOPIC_NAMES[0]]), 'copy-last', () => true);
     if (refusal !== undefined) throw new Violation(`A topic can not be restored: ${refusal}`);
   }
 
@@ -62,6 +65,12 @@ export class TopicRestorer {
     for (const { topicId, name, partitions, configs } of image.topics.values()) {
       const restored = image.restoredTopics.get(topicId);
       if (restored === undefined) continue;
+      if (restored.name === COMBINED) {
+        await this.#options.combined!.checkCopy(this.#client, name, (partition) => {
+          const [start, end] = oracle.offsetsOf(restored, partition);
+          return { start, end };
+        });
+      }
       for (const { partition, groupId } of partitions) {
         const [start, end] = oracle.offsetsOf(restored, partition);
         for (const node of nodes.filter(({ driver }) => driver?.get(groupId) !== undefined)) {
@@ -83,11 +92,16 @@ export class TopicRestorer {
     }
   }
 
+  #pick(others: readonly string[]): string {
+    const { random, combined } = this.#options;
+    return combined?.isCreated === true && random.chance(0.7) ? COMBINED : random.pick(others);
+  }
+
   async #run(): Promise<void> {
     const { random, log } = this.#options;
     for (let copy = 1; copy <= COPIES_MAX && this.#isActive; copy++) {
       await this.#client.sleep(random.below(PAUSE_MS_MAX));
-      const topic = random.pick(TOPIC_NAMES);
+      const topic = this.#pick(TOPIC_NAMES);
       const refusal = await this.#restore(topic, `copy-${copy}`, () => this.#isActive);
       log(`restore of ${topic} as copy-${copy}: ${refusal ?? 'begun'}`);
     }

@@ -8,7 +8,7 @@ import { endTxnApi } from '../../../../src/kafka-protocol/messages/end-txn.ts';
 import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { txnOffsetCommitApi } from '../../../../src/kafka-protocol/messages/txn-offset-commit.ts';
-import { encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
+import { type BatchOptions, encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
 import { isWorthAnotherTry } from '../../../chaos/clients/outcome.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
 
@@ -30,6 +30,7 @@ export interface TransactionalProducerOptions {
   readonly timeoutMs: number;
   /** Speaks as Kafka's clients from 4.0 on: it names no partitions, and gets a new identity with each end. */
   readonly isRenewing: boolean;
+  readonly batchOptions?: BatchOptions;
 }
 
 export interface Answer {
@@ -113,10 +114,12 @@ export class TransactionalProducer {
     const baseSequence = this.#sequences.get(partition) ?? 0;
     this.#sequences.set(partition, baseSequence + texts.length);
     const timestamp = client.options.time.wallMs();
-    const records = encodeRecordBatch(
-      texts.map(({ key, value }) => ({ timestamp, key: Buffer.from(key), value: Buffer.from(value) })),
-      { ...this.identity, baseSequence, isTransactional: true },
-    );
+    const records = encodeRecordBatch(toRecords(texts, timestamp), {
+      ...this.options.batchOptions,
+      ...this.identity,
+      baseSequence,
+      isTransactional: true,
+    });
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
     const request = { transactionalId, acks: -1, timeoutMs: this.#answerMs, topicData };
     return async (connection) => {
@@ -219,7 +222,15 @@ export class TransactionalProducer {
 
 export interface TextRecord {
   readonly key: string;
-  readonly value: string;
+  readonly value: string | null;
+}
+
+export function toRecords(texts: readonly TextRecord[], timestamp: number): Parameters<typeof encodeRecordBatch>[0] {
+  return texts.map(({ key, value }) => ({
+    timestamp,
+    key: Buffer.from(key),
+    value: value === null ? null : Buffer.from(value),
+  }));
 }
 
 /** Undefined without an answer. */

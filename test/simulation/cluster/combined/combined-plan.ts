@@ -1,0 +1,45 @@
+/** What a seed decides about its combined topic: the one on which all features meet, and are switched on and off. */
+import type { BrokerConfig } from '../../../../src/broker/config/broker-config.ts';
+import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
+
+export const COMBINED = 'combined';
+
+export interface CombinedPlan {
+  readonly seed: number;
+  readonly partitions: number;
+  readonly hasTransactions: boolean;
+  /** Producers compress their batches, about 20 to 1. */
+  readonly compresses: boolean;
+  readonly switchEveryMs: number;
+  readonly deleteRetentionMs: number;
+  readonly overrides: Partial<BrokerConfig>;
+}
+
+interface Surroundings {
+  readonly hasLake: boolean;
+  readonly hasBackup: boolean;
+  readonly isLong: boolean;
+}
+
+export function drawCombined(
+  random: SeededRandom,
+  { hasLake, hasBackup, isLong }: Surroundings,
+): CombinedPlan | undefined {
+  const share = hasBackup ? 0.9 : hasLake ? 0.5 : 0.1;
+  // It nearly doubles the cost of a run with a calm stretch.
+  if (!random.chance(isLong ? share / 3 : share)) return undefined;
+  return {
+    seed: random.below(2 ** 31),
+    partitions: random.between(1, 2),
+    hasTransactions: random.chance(0.6),
+    compresses: random.chance(0.5),
+    switchEveryMs: random.pick([300, 1_000, 10_000]),
+    deleteRetentionMs: random.pick([300, 3_000]),
+    overrides: {
+      'log.cleaner.backoff.ms': isLong ? 2_000 : random.pick([100, 300]),
+      // Room for few keys, or for all.
+      'log.cleaner.dedupe.buffer.size': random.pick([1, 100_000]),
+      'log.cleaner.io.max.bytes.per.second': random.pick([1_000_000, 10_000_000]),
+    },
+  };
+}

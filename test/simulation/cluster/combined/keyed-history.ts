@@ -1,0 +1,153 @@
+/** Every record that one partition of the combined topic got, and what a consumer must therefore find in any copy of it. */
+import { isAbortMarker } from '../../../../src/broker/partition/transactions/control-batch.ts';
+import { iterateBatches, RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
+import { type LogRecord, readRecords } from '../../../../src/kafka-protocol/records.ts';
+import { crc32c } from '../../../../src/std/crc32c.ts';
+
+interface Transaction {
+  /** Of its marker. */
+  endOffset: number;
+  isCommitted: boolean;
+}
+
+interface Written {
+  readonly key: string;
+  /** Undefined: a tombstone. */
+  readonly checksum: number | undefined;
+  readonly transaction: Transaction | undefined;
+}
+
+export interface OffsetRange {
+  readonly start: number;
+  readonly end: number;
+}
+
+export class KeyedHistory {
+  /** In the order of offsets. */
+  readonly #written = new Map<number, Written>();
+  /** By producer. */
+  readonly #open = new Map<number, Transaction>();
+  /** Records below may have been compacted. */
+  compactedTo = 0;
+
+  add(baseOffset: number, bytes: Uint8Array): void {
+    const batch = RecordBatch.at(bytes)!;
+    const { producerId } = batch;
+    const open = this.#open.get(producerId) ?? { endOffset: Number.POSITIVE_INFINITY, isCommitted: false };
+    if (batch.isControl) {
+      Object.assign(open, { endOffset: baseOffset, isCommitted: !isAbortMarker(batch) });
+      this.#open.delete(producerId);
+      return;
+    }
+    const transaction = batch.isTransactional ? open : undefined;
+    if (transaction !== undefined) this.#open.set(producerId, transaction);
+    for (const record of readRecords(batch)) {
+      this.#written.set(baseOffset + record.offset - batch.baseOffset, { ...contentOf(record), transaction });
+    }
+  }
+
+  /** Compaction may have removed it: a later record has its key, or it is a tombstone. */
+  mayBeGone(offset: number): boolean {
+    const written = this.#written.get(offset);
+    if (written === undefined || offset >= this.compactedTo) return false;
+    if (written.checksum === undefined || !isCommitted(written)) return true;
+    for (const [later, other] of this.#written) {
+      if (later > offset && later < this.compactedTo && other.key === written.key && isCommitted(other)) return true;
+    }
+    return false;
+  }
+
+  /** What is wrong with stored batches that stand for a range of offsets; undefined if nothing is. */
+  flawOfBatches({ start, end }: OffsetRange, batches: Uint8Array): string | undefined {
+    const records = recordsIn(batches);
+    const found = new Set(records.map(({ offset }) => offset));
+    for (const offset of this.#written.keys()) {
+      if (offset >= start && offset < end && !found.has(offset) && !this.mayBeGone(offset))
+        return `lacks offset ${offset}`;
+    }
+    return this.#flawOfRecords(records);
+  }
+
+  /** Like {@link flawOfView}, for batches as they are stored: with aborted records, and with open transactions. */
+  flawOfStored({ start, end }: OffsetRange, batches: Uint8Array): string | undefined {
+    const open = [...this.#written].find(([offset, written]) => offset < end && isOpenAt(written, end));
+    const stable = open?.[0] ?? end;
+    const records = recordsIn(batches).filter(({ offset }) => {
+      const written = this.#written.get(offset);
+      return offset >= start && offset < stable && (written === undefined || isCommitted(written));
+    });
+    return this.#flawOfRecords(records) ?? this.#flawOfKeys({ start, end: stable }, records, isCommitted);
+  }
+
+  /**
+   * What is wrong with all that a consumer of committed records got of a range. Each key must end with its last value, and
+   * a deleted key must stay deleted. A transaction that was committed after `end` is there whole or not at all.
+   */
+  flawOfView(range: OffsetRange, records: readonly LogRecord[]): string | undefined {
+    const flaw = this.#flawOfRecords(records);
+    if (flaw !== undefined) return flaw;
+    const read = records.map(({ offset }) => this.#written.get(offset)!);
+    const aborted = read.findIndex((written) => !isCommitted(written));
+    if (aborted !== -1) return `has offset ${records[aborted]!.offset}, which was not committed`;
+    const seen = new Set(read.map(({ transaction }) => transaction));
+    const counts = (written: Written): boolean =>
+      isCommitted(written) && (!isOpenAt(written, range.end) || seen.has(written.transaction));
+    return this.#flawOfKeys(range, records, counts);
+  }
+
+  #flawOfRecords(records: readonly LogRecord[]): string | undefined {
+    let previous = -1;
+    for (const record of records) {
+      const { offset } = record;
+      const written = this.#written.get(offset);
+      const { key, checksum } = contentOf(record);
+      if (offset <= previous) return `has offset ${offset} after ${previous}`;
+      if (written?.key !== key || written.checksum !== checksum)
+        return `has another record at offset ${offset} than the log`;
+      previous = offset;
+    }
+    return undefined;
+  }
+
+  #flawOfKeys(
+    { start, end }: OffsetRange,
+    records: readonly LogRecord[],
+    counts: (written: Written) => boolean,
+  ): string | undefined {
+    const expected = new Map<string, number | undefined>();
+    for (const [offset, written] of this.#written) {
+      if (offset < start || offset >= end || !counts(written)) continue;
+      expected.set(written.key, written.checksum === undefined ? undefined : offset);
+    }
+    const found = new Map(
+      records.map((record) => [textOf(record.key), record.value === null ? undefined : record.offset]),
+    );
+    for (const key of new Set([...expected.keys(), ...found.keys()])) {
+      const [has, needs] = [found, expected].map((values) =>
+        values.get(key) === undefined ? 'no value' : `the value of offset ${values.get(key)}`,
+      );
+      if (has !== needs) return `has ${has} for key ${key} instead of ${needs} (offsets ${start} to ${end})`;
+    }
+    return undefined;
+  }
+}
+
+export function recordsIn(batches: Uint8Array): LogRecord[] {
+  return [...iterateBatches(batches)].flatMap((batch) => (batch.isControl ? [] : readRecords(batch)));
+}
+
+function contentOf({ key, value }: LogRecord): Pick<Written, 'key' | 'checksum'> {
+  return { key: textOf(key), checksum: value === null ? undefined : crc32c(value) };
+}
+
+function textOf(key: Uint8Array | null): string {
+  return Buffer.from(key ?? []).toString();
+}
+
+function isCommitted({ transaction }: Written): boolean {
+  return transaction?.isCommitted ?? true;
+}
+
+function isOpenAt({ transaction }: Written, end: number): boolean {
+  return transaction !== undefined && transaction.endOffset >= end;
+}
