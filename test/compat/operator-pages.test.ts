@@ -63,6 +63,7 @@ test('each command in the pages for operators does what they say', async () => {
     ['groups delete billing', /billing/],
     ['backup now', /point/i],
     ['backup status', /point/i],
+    ['recover', /Nothing to recover/],
     ['cluster raise', /the highest that the brokers know/],
     ['cluster throttle 50', /Brokers 1, 2, 3 and 4: at most 50 MB\/s each/],
     ['partitions move orders 0 --to 1,2,4', /is on brokers 1, 2, 4/],

@@ -69,6 +69,8 @@ export class ClusterFaults {
   /** Nodes without room on their disk: what they write may fail. */
   readonly #full = new Set<SimulatedNode>();
   #isActive = false;
+  /** After the healing, whether brokers that are down are started. */
+  restartsCore = true;
   readonly #losses: StoreLosses;
   readonly #copies = new Map<SimulatedNode, CopiedBroker>();
   /** The next leader that is the first to apply something dies of it. */
@@ -272,6 +274,7 @@ export class ClusterFaults {
   /** A graceful stop that was under way at the healing ends in a start. */
   #keepCoreUp(core: readonly SimulatedNode[]): void {
     this.#options.time.after(500, () => {
+      if (!this.restartsCore) return;
       for (const node of core) if (node.state === 'down') this.#startNode(node);
       this.#keepCoreUp(core);
     });

@@ -536,12 +536,13 @@ export class ClusterSimulation {
     const isDamaged = core.some((node) => this.#faults.isDamaged(node));
     const isUpgraded = core.every(({ driver }) => driver?.featureLevelOf(driver.brokerId) === HIGHEST_FEATURE_LEVEL);
     if (core.length < this.#nodes.length || isDamaged || !isUpgraded) return;
-    const disaster = new LostMajority(this.#seed, core);
+    const disaster = new LostMajority(this.#seed, core, this.plan.voters);
     const victims = disaster.chooseVictims();
     if (victims.length === 0 || !(await this.#runUntil(this.#time.now + QUIET_MS, () => disaster.isEven()))) return;
     this.#log(`brokers ${victims.map(({ brokerId }) => brokerId)} lose their disks`);
     for (const node of victims) this.#collect(node);
     this.#coverage['recovery.lostMajorities'] = 1;
+    this.#faults.restartsCore = false;
     await this.#settle(disaster.loseAndRecover(victims, this.#workload.adminClient()), CONVERGE_MS, 'The recovery');
     await this.#becomeQuiet(core);
   }
