@@ -1,7 +1,7 @@
 /** Names and ids of topics: what is allowed, as Kafka has it. */
 import type { Random } from '../../std/environment.ts';
 
-const NAME_LENGTH_MAX = 249;
+export const NAME_LENGTH_MAX = 249;
 /** Topics that the brokers write themselves. */
 const INTERNAL_TOPICS: ReadonlySet<string> = new Set(['__consumer_offsets', '__transaction_state']);
 

@@ -4,10 +4,12 @@
  * Behaviour: answered when every live broker knows the new target; the move itself takes as long as its records need, see ListPartitionReassignments. A partition keeps acknowledging meanwhile. A new
  * target replaces one under way. Replicas go only after the new ones vote.
  */
+
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../kafka-protocol/messages/alter-partition-reassignments.ts';
 import type { Outcome } from '../cluster/cluster.ts';
 import { movesLevelRefusal } from '../cluster/moves-level.ts';
+import { NAME_LENGTH_MAX } from '../cluster/topic-name.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
@@ -34,7 +36,8 @@ export function alterPartitionReassignmentsHandler({ cluster, audit }: HandlerSe
       if (refusal !== undefined) return respond(refusal);
       const moves = topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, replicas }) => ({
-          topic: name,
+          // Each move has its own copy. Cut like this, a name that is too long is still that of no topic.
+          topic: name.slice(0, NAME_LENGTH_MAX + 1),
           partition: partitionIndex,
           brokerIds: replicas,
         })),
