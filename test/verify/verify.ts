@@ -147,6 +147,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'libfaketime.so': `${unpack('libfaketime')} && cp usr/lib/*/faketime/libfaketimeMT.so.1 bin/libfaketime.so && chmod +x bin/libfaketime.so`,
     },
   },
+  /** A quarter of an hour. Linux only. */
+  'largest-requests': { tests: ['largest-requests.verify.ts'], programs: {} },
   /** Four minutes. Wants a C compiler. */
   doctor: { tests: ['doctor.verify.ts'], programs: {} },
   /** Three minutes. Wants a C compiler, and what `security` wants. */
