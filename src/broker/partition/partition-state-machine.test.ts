@@ -315,9 +315,14 @@ describe('PartitionStateMachine', () => {
     const first = await fixture.checkpoint();
     expect(first.payload.length).toBeLessThan(100);
     const again = await fixture.checkpoint();
+    const stateFiles = () => fixture.platter.paths().filter((path) => path.endsWith('.state'));
+    // Both have the same index, and a crash now would still fall back to the first.
+    fixture.machine.checkpointDurable(first.index);
+    await fixture.time.drain();
+    expect(stateFiles()).toHaveLength(2);
     fixture.machine.checkpointDurable(again.index);
     await fixture.time.drain();
-    const state = fixture.platter.paths().filter((path) => path.endsWith('.state'));
+    const state = stateFiles();
     expect(state).toHaveLength(1);
     fixture.platter.crash(new SeededRandom(1), 'lose');
     await fixture.start(again);
