@@ -79,14 +79,15 @@ export interface PartitionCheckpoint {
     | ({ readonly kind: 'file' } & StateFileReference);
 }
 
-/** The reference to a file if the state is too large for the frame: the caller writes the file first. Never the name in use: that file may be what a crash falls back to. */
+/** The reference to a file if the state is too large for the frame: the caller writes the file first. Checkpoints of one index count their files up: an earlier one may be what a crash falls back to, or be about to be removed. */
 export function stateFileFor(
   state: Uint8Array,
   index: number,
-  nameInUse: string | undefined,
+  lastName: string | undefined,
 ): StateFileReference | undefined {
   if (state.length <= INLINE_BYTES_MAX) return undefined;
-  const name = [`${index}.state`, `${index}-b.state`].find((candidate) => candidate !== nameInUse)!;
+  const last = /^(\d+)(?:-(\d+))?/.exec(lastName ?? '');
+  const name = last?.[1] === `${index}` ? `${index}-${Number(last[2] ?? 0) + 1}.state` : `${index}.state`;
   return { name, sizeBytes: state.length, checksum: crc32c(state) };
 }
 

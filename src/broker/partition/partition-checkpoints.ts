@@ -33,6 +33,8 @@ export class PartitionCheckpoints {
   readonly #log: SegmentedLog;
   readonly #replicaId: number;
   #stateFile: StateFileReference | undefined;
+  /** Outlasts checkpoints whose state fits into their frame. */
+  #lastFileName: string | undefined;
   /** Checkpoints of the newest index that are not durable yet, oldest first. Compaction makes several of one index. */
   #pending: ({ readonly index: LogIndex; readonly number: number } & CheckpointedLog)[] = [];
   #durable: CheckpointedLog = { localStartOffset: 0, compacted: NOTHING_COMPACTED };
@@ -64,7 +66,8 @@ export class PartitionCheckpoints {
     const segments = await this.#log.sync(cut);
     const bytes = encodePartitionState({ ...state, segments });
     const previous = this.#stateFile;
-    const reference = stateFileFor(bytes, index, previous?.name);
+    this.#lastFileName = previous?.name ?? this.#lastFileName;
+    const reference = stateFileFor(bytes, index, this.#lastFileName);
     if (reference !== undefined) await files.writeStateFile(reference.name, bytes);
     if (previous !== undefined) files.willRemoveState(previous.name);
     this.#stateFile = reference;

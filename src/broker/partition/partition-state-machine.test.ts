@@ -332,6 +332,21 @@ describe('PartitionStateMachine', () => {
     await expect(fixture.start(again)).rejects.toThrow(PartitionDamageError);
   });
 
+  it('keeps the state file of the last of many checkpoints of one index', async () => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    const batches = Array.from({ length: 100 }, (_, id) =>
+      testBatch({ options: { producerId: id, producerEpoch: 0, baseSequence: 0 } }),
+    );
+    fixture.apply(batchesCommand(batches));
+    const checkpoints = [await fixture.checkpoint(), await fixture.checkpoint(), await fixture.checkpoint()];
+    for (const { index } of checkpoints) fixture.machine.checkpointDurable(index);
+    await fixture.time.drain();
+    fixture.platter.kill(new SeededRandom(1));
+    await fixture.start(checkpoints[2]);
+    expect(fixture.machine.producers.count).toBe(100);
+  });
+
   it('calls a missing or short log file damage, and does without a lost index', async () => {
     const fixture = new PartitionFixture({ settings: { indexIntervalBytes: 50 } });
     await fixture.start();
