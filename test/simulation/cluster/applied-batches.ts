@@ -50,11 +50,16 @@ export class AppliedBatches {
     return this.#ends.get(groupId) ?? 0;
   }
 
-  /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. */
-  flawOf(groupId: number, { base, next }: { readonly base: number; readonly next: number }, copy: Uint8Array) {
+  /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. A restored topic compacts by itself, up to `ownCompactedTo`. */
+  flawOf(
+    groupId: number,
+    { base, next }: { readonly base: number; readonly next: number },
+    copy: Uint8Array,
+    ownCompactedTo = 0,
+  ) {
     const history = this.keyedHistoryOf(groupId);
-    if (history !== undefined && history.compactedTo > 0)
-      return history.flawOfBatches({ start: base, end: next }, copy);
+    if (history !== undefined && history.compactedTo + ownCompactedTo > 0)
+      return history.flawOfBatches({ start: base, end: next }, copy, ownCompactedTo);
     const batches = this.#batches.get(groupId);
     let offset = base;
     for (let at = 0; at < copy.length; at += storedSizeBytes(copy, at)) {

@@ -75,7 +75,7 @@ export class TopicRestorer {
         const [start, end] = oracle.offsetsOf(restored, partition);
         for (const node of nodes.filter(({ driver }) => driver?.get(groupId) !== undefined)) {
           const { state, base, batches } = await contentOf(node.driver!, groupId);
-          const { logStartOffset, logEndOffset, producers } = decodePartitionState(state);
+          const { logStartOffset, logEndOffset, producers, compaction } = decodePartitionState(state);
           const who = `Broker ${node.brokerId}: ${name}-${partition}, from point ${restored.origin.point},`;
           // Retention goes on.
           const isWhole = logStartOffset === start || configs.has('retention.bytes');
@@ -84,7 +84,7 @@ export class TopicRestorer {
               `${who} has offsets ${logStartOffset} to ${logEndOffset} instead of ${start} to ${end}, or producers`,
             );
           }
-          const flaw = applied.flawOf(groupId, { base, next: logEndOffset }, batches);
+          const flaw = applied.flawOf(groupId, { base, next: logEndOffset }, batches, compaction.to);
           if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
           this.restored++;
         }

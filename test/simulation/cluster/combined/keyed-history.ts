@@ -47,23 +47,27 @@ export class KeyedHistory {
   }
 
   /** Compaction may have removed it: a later record has its key, or it is a tombstone. */
-  mayBeGone(offset: number): boolean {
+  mayBeGone(offset: number, compactedTo = this.compactedTo): boolean {
     const written = this.#written.get(offset);
-    if (written === undefined || offset >= this.compactedTo) return false;
+    if (written === undefined || offset >= compactedTo) return false;
     if (written.checksum === undefined || !isCommitted(written)) return true;
     for (const [later, other] of this.#written) {
-      if (later > offset && later < this.compactedTo && other.key === written.key && isCommitted(other)) return true;
+      if (later > offset && later < compactedTo && other.key === written.key && isCommitted(other)) return true;
     }
     return false;
   }
 
-  /** What is wrong with stored batches that stand for a range of offsets; undefined if nothing is. */
-  flawOfBatches({ start, end }: OffsetRange, batches: Uint8Array): string | undefined {
+  /**
+   * What is wrong with stored batches that stand for a range of offsets; undefined if nothing is. A restored topic
+   * compacts by itself, up to `ownCompactedTo`, and that removes the transactions that the restore aborted.
+   */
+  flawOfBatches({ start, end }: OffsetRange, batches: Uint8Array, ownCompactedTo = 0): string | undefined {
     const records = recordsIn(batches);
     const found = new Set(records.map(({ offset }) => offset));
-    for (const offset of this.#written.keys()) {
-      if (offset >= start && offset < end && !found.has(offset) && !this.mayBeGone(offset))
-        return `lacks offset ${offset}`;
+    for (const [offset, written] of this.#written) {
+      if (offset < start || offset >= end || found.has(offset)) continue;
+      if (offset < ownCompactedTo && isOpenAt(written, end)) continue;
+      if (!this.mayBeGone(offset, Math.max(this.compactedTo, ownCompactedTo))) return `lacks offset ${offset}`;
     }
     return this.#flawOfRecords(records);
   }
