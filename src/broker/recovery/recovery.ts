@@ -50,6 +50,11 @@ interface Leaderless {
   readonly placement: PartitionPlacement;
 }
 
+interface LostBroker {
+  readonly brokerId: BrokerId;
+  readonly storeId: string;
+}
+
 type PlannedPartition = Leaderless & { readonly plan: GroupPlan };
 
 class RefusedRecoveryError extends Error {}
@@ -121,13 +126,18 @@ export class Recovery {
     ) {
       throw new RefusedRecoveryError('The option "brokers" is a list of broker ids, and "directoryIds" one of strings');
     }
-    const { stateMachine, groups } = this.#options;
-    const registered = [...stateMachine.image.brokers.values()];
+    const registered = [...this.#options.stateMachine.image.brokers.values()];
     const unknown = brokers.find((id) => registered.every((broker) => broker.brokerId !== id));
     if (unknown !== undefined) throw new RefusedRecoveryError(`Broker ${unknown} is not registered in this cluster`);
     const lost = registered.filter(
       (broker) => brokers.includes(broker.brokerId) || directoryIds.includes(directoryId(broker.storeId)),
     );
+    return this.#storeIdsOf(lost);
+  }
+
+  /** Refuses if one of them is running. */
+  #storeIdsOf(lost: readonly LostBroker[]): readonly string[] {
+    const { groups } = this.#options;
     const running = lost.find(({ brokerId, storeId }) => groups.liveStoreOf(brokerId) === storeId);
     if (running !== undefined) {
       throw new RefusedRecoveryError(
@@ -192,11 +202,10 @@ export class Recovery {
   }
 
   /** For a broker that serves no client before its users and ACLs are current, so that no command can reach it. */
-  async #recoverByProperty(lost: readonly { readonly brokerId: BrokerId }[]): Promise<void> {
+  async #recoverByProperty(lost: readonly LostBroker[]): Promise<void> {
     const { log } = this.#options;
     try {
-      const storeIds = this.#lostStores(JSON.stringify({ brokers: lost.map((broker) => broker.brokerId) }));
-      const { metadata } = await this.#recover(storeIds, true);
+      const { metadata } = await this.#recover(this.#storeIdsOf(lost), true);
       if (metadata?.action !== 'blocked') return;
       log.warn({ waitsFor: metadata.waitsFor }, 'The metadata cannot be recovered before all other brokers run');
     } catch (error) {
