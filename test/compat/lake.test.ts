@@ -37,6 +37,7 @@ afterAll(async () => {
 });
 
 const flotilla = (...args: readonly string[]): Promise<unknown> => flotillaJson(cluster, 'lake', ...args);
+const status = async () => ((await flotilla('status')) as [{ state: string; lagRecords: number }])[0];
 
 async function send(topic: string, from: number, count: number): Promise<void> {
   const messages = Array.from({ length: count }, (_, index) => ({
@@ -81,13 +82,14 @@ test('each record is in the table once, wherever its partition is and whoever ex
 });
 
 test('operators see how far a table is, compare it with its topic, and set it back', async () => {
-  const [status] = (await flotilla('status')) as [{ topic: string; state: string; lagRecords: number }];
-  expect(status).toMatchObject({ topic: 'orders', state: 'running', lagRecords: 0 });
+  // Readers see a commit a moment before the exporter learns that it is durable.
+  await until(async () => (await status()).lagRecords === 0);
+  expect(await status()).toMatchObject({ topic: 'orders', state: 'running', lagRecords: 0 });
   const partitions = (await flotilla('verify', 'orders')) as { rows: number; missing: number }[];
   expect(partitions.map(({ rows, missing }) => [rows, missing])).toEqual(new Array(PARTITIONS).fill([50, 0]));
   expect(await flotilla('rewind', 'orders', '--to', '3:0')).toMatchObject({ repeated: 50, isDone: false });
   await flotilla('pause', 'orders');
-  await until(async () => ((await flotilla('status')) as [{ state: string }])[0].state === 'paused');
+  await until(async () => (await status()).state === 'paused');
   await expect(flotilla('trigger', 'orders')).rejects.toThrow('paused: flotilla lake resume orders');
   await send('orders', 1000, 5);
   await flotilla('resume', 'orders');
