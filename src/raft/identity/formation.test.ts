@@ -172,6 +172,34 @@ describe('ClusterFormation', () => {
     expect(voter.result).toMatchObject({ kind: 'replaced', clusterId });
   });
 
+  it.each([1, 2, 3, 4, 5])(
+    'forms no second cluster when all voters were lost and a member reaches one (seed %i)',
+    async (seed) => {
+      const world = new World(seed);
+      const voters = VOTERS.map((voter) => world.add(voter.brokerId));
+      const member = world.add(4);
+      for (const broker of all(world)) world.start(broker);
+      await world.time.runUntilTrue(() => settled(world), 2_000);
+      const { clusterId } = member.result as Formation;
+      world.judge = () => ({ verdict: 'examining', ownerStoreId: 'ab'.repeat(16), address: address(1) });
+      for (const voter of voters) world.stop(voter, true);
+      for (const voter of voters) world.start(voter);
+      await world.time.runFor(world.random.between(10, 400));
+      await world.time.settle(member.formation!.introduce(address(1)));
+      await world.time.runFor(5_000);
+      expect(voters.map(({ store }) => store?.cluster)).toEqual([undefined, undefined, undefined]);
+      world.stop(member);
+      await world.time.runFor(5_000);
+      expect(voters[0]?.formation?.obstacle).toMatch(/^Broker 4 at 127.0.0.1:9195 belongs to a cluster/);
+      world.judge = () => undefined;
+      world.start(member);
+      await world.time.runFor(250);
+      await world.time.settle(member.formation!.introduce(address(1)));
+      await world.time.runUntilTrue(() => settled(world), 2_000);
+      for (const { result } of voters) expect(result).toMatchObject({ kind: 'replaced', clusterId });
+    },
+  );
+
   it('refuses a copy of a voter while the cluster forms, and forms with the right one', async () => {
     const world = new World();
     for (const id of [1, 3]) world.start(world.add(id));

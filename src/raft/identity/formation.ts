@@ -34,7 +34,7 @@ export interface Presence {
   readonly cluster: ClusterIdentity | undefined;
   /** Of the listed voters; empty if the broker is not one of them. */
   readonly votersDigest: Uint8Array;
-  /** The cluster id that follows from the stores of all voters, as seen now; empty while some are missing. */
+  /** The cluster id that follows from the stores of all voters, as seen now; empty while some are missing, or a cluster may exist. */
   readonly candidateClusterId: string;
   /** Where other brokers reach it; undefined if it does not say. */
   readonly address?: HostPort;
@@ -85,8 +85,8 @@ const RETRY_MS = 25;
 const RETRY_MS_MAX = 250;
 const RETRY_GROWTH = 1.1;
 /**
- * The only voter has nobody to ask. If its disk was lost, other brokers of its cluster look for it and tell it, with this
- * pause. It asks itself twice meanwhile: that takes as long as their question does, also on a machine that is overloaded.
+ * If all voters lost their disks, only the other brokers of their cluster know of it. These look for the voters at this
+ * interval, so an empty voter listens for two intervals before it agrees to form a cluster.
  */
 export const INTRODUCTION_INTERVAL_MS = 250;
 /** Questions without an answer after which a member of a cluster is gone. */
@@ -109,8 +109,11 @@ export class ClusterFormation {
   #candidate = '';
   #binding = false;
   #stopped = false;
-  /** What is under way to find out whether there is a cluster already: nothing is formed before it ended. */
-  #searches = 0;
+  /** A member of a cluster has looked for this broker. It may be restarting if it falls silent, so none is formed. */
+  #knowsOfCluster = false;
+  /** Another broker may run at the listed address: then this one's properties are a copy of its. */
+  #mayBeCopy = false;
+  #hasListened = false;
   readonly #followed = new Set<BrokerId>();
   #undecided = 0;
   #obstacle: string | undefined;
@@ -123,7 +126,6 @@ export class ClusterFormation {
     this.#others = voters.filter((voter) => voter.brokerId !== store.brokerId);
     this.#isVoter = this.#others.length < voters.length;
     this.#digest = this.#isVoter ? votersDigest(voters) : new Uint8Array(0);
-    this.#updateCandidate();
   }
 
   /** What this broker says of itself, before, during and after formation. */
@@ -173,7 +175,7 @@ export class ClusterFormation {
       if (!this.#isGenuine(presence.brokerId, presence.cluster)) return;
       if (address === undefined) this.#join(presence.cluster);
       // Only an answer says whether this store may take its broker id there.
-      else if (listed === undefined) void this.#search(() => this.#follow({ brokerId: presence.brokerId, ...address }));
+      else if (listed === undefined) void this.#follow({ brokerId: presence.brokerId, ...address });
       else this.#wake();
     } else if (listed !== undefined) {
       // A second broker under the id of a voter asks, too, but only the right one answers where the list has it.
@@ -198,7 +200,8 @@ export class ClusterFormation {
     const done = new Promise<Formation>((resolve, reject) => {
       this.#settle = { resolve, reject };
     });
-    void this.#search(() => this.#lookAtOwnPlace());
+    const listed = this.#options.voters.find((voter) => voter.brokerId === store.brokerId);
+    if (listed !== undefined) void this.#listen(listed);
     for (const voter of this.#others) void this.#askUntilBound(voter);
     return done;
   }
@@ -214,35 +217,38 @@ export class ClusterFormation {
     return this.#options.store.cluster === undefined && !this.#binding && !this.#stopped;
   }
 
-  async #search(search: () => Promise<void>): Promise<void> {
-    this.#searches++;
-    await search();
-    this.#searches--;
+  async #listen(listed: VoterAddress): Promise<void> {
+    const { address } = this.#options;
+    this.#mayBeCopy = address !== undefined && !isSamePlace(address, listed);
+    this.#updateCandidate();
+    for (let i = 0; i < 2 && this.#isOpen; i++) {
+      // Asking itself takes as long as another broker's request does, also on an overloaded machine.
+      await this.#ask(listed);
+      this.#mayBeCopy = false;
+      await this.#pause(INTRODUCTION_INTERVAL_MS);
+    }
+    this.#hasListened = true;
+    this.#updateCandidate();
     this.#formIfAgreed();
-  }
-
-  /** Where the list has this broker's id, another one may run: then this one's properties are a copy of its. */
-  async #lookAtOwnPlace(): Promise<void> {
-    const { store, voters, address } = this.#options;
-    const listed = voters.find((voter) => voter.brokerId === store.brokerId);
-    if (listed === undefined) return;
-    if (this.#others.length === 0) {
-      for (let i = 0; i < 2 && this.#isOpen; i++) {
-        await this.#ask(listed);
-        await this.#pause(INTRODUCTION_INTERVAL_MS);
-      }
-    } else if (address !== undefined && !isSamePlace(address, listed)) await this.#ask(listed);
   }
 
   /** Asks a member of a cluster that came by itself, until this store is bound or that one is gone. */
   async #follow(member: VoterAddress): Promise<void> {
     if (this.#followed.has(member.brokerId) || this.#followed.size >= FOLLOWED_MAX) return;
     this.#followed.add(member.brokerId);
+    this.#knowsOfCluster = true;
+    this.#obstacle = undefined;
+    this.#undecided = 0;
+    this.#updateCandidate();
     for (let failures = 0; this.#isOpen && failures < FAILURES_MAX; ) {
       failures = (await this.#ask(member)) ? 0 : failures + 1;
       if (this.#isOpen) await this.#pause(RETRY_MS_MAX);
     }
     this.#followed.delete(member.brokerId);
+    if (!this.#isOpen || !this.#isVoter) return;
+    this.#waitFor(
+      `Broker ${member.brokerId} at ${member.host}:${member.port} belongs to a cluster that expects this broker, but no longer responds. Start it again. To form a new cluster instead, restart this broker while that one is stopped`,
+    );
   }
 
   async #askUntilBound(voter: VoterAddress): Promise<void> {
@@ -339,8 +345,11 @@ export class ClusterFormation {
 
   #updateCandidate(): void {
     const { store } = this.#options;
-    const complete = this.#isVoter && this.#others.every((voter) => this.#seen.has(voter.brokerId));
-    const candidate = complete ? deriveClusterId([store, ...this.#seen.values()]) : '';
+    const seen = [...this.#seen.values()];
+    // One voter that has listened is enough, so a cluster forms at once when the last of its voters starts late.
+    const hasListened = this.#hasListened || seen.some(({ candidateClusterId }) => candidateClusterId !== '');
+    const mayForm = this.#isVoter && hasListened && !this.#knowsOfCluster && !this.#mayBeCopy;
+    const candidate = mayForm && seen.length === this.#others.length ? deriveClusterId([store, ...seen]) : '';
     if (candidate === this.#candidate) return;
     this.#candidate = candidate;
     this.#wake();
@@ -348,7 +357,6 @@ export class ClusterFormation {
 
   #formIfAgreed(): void {
     if (this.#candidate === '' || this.#settle === undefined || !this.#isOpen) return;
-    if (this.#searches > 0) return;
     for (const presence of this.#seen.values()) if (presence.candidateClusterId !== this.#candidate) return;
     const { store, voters } = this.#options;
     const initialVoters = sortVoters(voters).map((voter) => ({

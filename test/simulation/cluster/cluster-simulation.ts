@@ -5,6 +5,7 @@
 import { TOPIC_RESTORE_FEATURE_LEVEL } from '../../../src/broker/cluster/restored-topic.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
+import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
@@ -378,7 +379,11 @@ export class ClusterSimulation {
     this.#log(`plan ${JSON.stringify(plan)}`);
     await this.#lake?.lake.prepare(TOPIC_NAMES);
     for (const node of this.#nodes) node.start();
-    if (plan.chaosFromStart) this.#faults.start();
+    if (plan.chaosFromStart) {
+      // Until the voters have listened for an existing cluster, a fault could only make them listen again.
+      await this.#runUntil(this.#time.now + 2 * INTRODUCTION_INTERVAL_MS);
+      this.#faults.start();
+    }
     const formed = await this.#runUntil(this.#time.now + FORM_MS, () =>
       this.#nodes.some(({ state }) => state === 'running'),
     );
@@ -536,7 +541,7 @@ export class ClusterSimulation {
     const isDamaged = core.some((node) => this.#faults.isDamaged(node));
     const isUpgraded = core.every(({ driver }) => driver?.featureLevelOf(driver.brokerId) === HIGHEST_FEATURE_LEVEL);
     if (core.length < this.#nodes.length || isDamaged || !isUpgraded) return;
-    const disaster = new LostMajority(this.#seed, core, this.plan.voters);
+    const disaster = new LostMajority(this.#seed, core);
     const victims = disaster.chooseVictims();
     if (victims.length === 0 || !(await this.#runUntil(this.#time.now + QUIET_MS, () => disaster.isEven()))) return;
     this.#log(`brokers ${victims.map(({ brokerId }) => brokerId)} lose their disks`);

@@ -17,13 +17,10 @@ const NOTICE_MS = 3_000;
 export class LostMajority {
   readonly #random: SeededRandom;
   readonly #nodes: readonly SimulatedNode[];
-  readonly #voters: readonly number[];
 
-  /** `voters`: controller.quorum.voters. */
-  constructor(seed: number, nodes: readonly SimulatedNode[], voters: readonly number[]) {
+  constructor(seed: number, nodes: readonly SimulatedNode[]) {
     this.#random = new SeededRandom(seed + 0x10_0000);
     this.#nodes = nodes;
-    this.#voters = voters;
   }
 
   /** The brokers that lose their disks in this seed, mostly none. Every partition keeps a replica. */
@@ -50,11 +47,7 @@ export class LostMajority {
   async loseAndRecover(victims: readonly SimulatedNode[], client: VirtualClient): Promise<void> {
     for (const node of victims) node.wipe(this.#random);
     // An operator may start the empty brokers before the recovery has ended.
-    // If all voters start empty at once, they form a new cluster. The runbook has the last one wait.
-    const voters = victims.filter(({ brokerId }) => this.#voters.includes(brokerId));
-    const last = voters.length > 1 && voters.length === this.#voters.length ? voters[0] : undefined;
-    const first = victims.filter((node) => node !== last);
-    const early = first.filter(() => this.#random.chance(0.5));
+    const early = victims.filter(() => this.#random.chance(0.5));
     await client.sleep(NOTICE_MS);
     const survivor = this.#nodes.find((node) => !victims.includes(node))!;
     const findings = await findingsOf(client, survivor.port);
@@ -66,9 +59,7 @@ export class LostMajority {
     await client.sleep(NOTICE_MS);
     for (const node of early) node.start();
     await recovered;
-    for (const node of first) if (!early.includes(node)) node.start();
-    while (first.some(({ state }) => state !== 'running')) await client.sleep(100);
-    last?.start();
+    for (const node of victims) if (!early.includes(node)) node.start();
     client.close();
   }
 }
