@@ -1,6 +1,6 @@
 /**
  * `npm run canaries [-- --only NAME[,NAME]] [--seeds N] [--first N] [--minutes M] [--jobs N]`: puts each known bug into a bundle of the sources and runs the simulation on it until a check finds it. Prints a
- * table: which check, in how many seeds. Exit code 1 if one was not caught, or does not fit the code any more.
+ * table: which check, and at which seed. The seed that caught a canary last time is tried first. Exit code 1 if one was not caught, or does not fit the code any more.
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -16,7 +16,12 @@ const command = new Command('npm run canaries --')
   .description('Shows that each known mistake, planted on purpose, is caught.')
   .option('--only <NAMES>', 'these canaries, with commas between them', commaList)
   .option('--seeds <N>', 'most seeds that a canary gets', wholeNumber(1), 300)
-  .option('--first <SEED>', 'the first of them', wholeNumber(0), 1)
+  .option(
+    '--first <SEED>',
+    'the first of them; the seed that caught a canary last time is then not tried',
+    wholeNumber(0),
+    1,
+  )
   .option('--minutes <M>', 'most time that a canary gets', positiveNumber, 10)
   .option('--jobs <N>', 'canaries at a time', wholeNumber(1), 1)
   .allowExcessArguments(false)
@@ -56,19 +61,25 @@ const RANKS: Record<Canary['harness'], number> = {
 const CORE_SEEDS_FACTOR = 10;
 
 type Outcome =
-  | { readonly kind: 'caught'; readonly seeds: number; readonly check: string }
+  | { readonly kind: 'caught'; readonly seed: number; readonly check: string }
   | { readonly kind: 'missed'; readonly why: string };
 
+const lastSeeds = lastCatchingSeeds(readFileSync(join(ROOT, 'docs/data/canaries.md'), 'utf8'));
 const chosen = options.only?.map(canaryNamed) ?? CANARIES;
 // What takes longest comes first, so that no job is left alone with it at the end.
 const waiting = chosen.toSorted((some, other) => RANKS[some.harness] - RANKS[other.harness]);
 const startedMs = performance.now();
 let missed = 0;
-console.log('| canary | bug | harness | seeds | caught by |\n|---|---|---|---|---|');
+console.log('| canary | bug | harness | seed | caught by |\n|---|---|---|---|---|');
 await Promise.all(Array.from({ length: options.jobs }, work));
 const caught = chosen.length - missed;
 console.log(`\n${caught} of ${chosen.length} caught in ${secondsSince(startedMs)} s`);
 process.exit(missed === 0 ? 0 : 1);
+
+function lastCatchingSeeds(table: string): Map<string, number> {
+  const rows = table.matchAll(/^\| (\S+) \|.*\| [a-z]+ \| (\d+) \|/gm);
+  return new Map([...rows].map(([, name, seed]) => [name!, Number(seed)]));
+}
 
 function canaryNamed(name: string): Canary {
   const canary = CANARIES.find((candidate) => candidate.name === name);
@@ -85,7 +96,7 @@ async function work(): Promise<void> {
     console.error(`${canary.name}: ${secondsSince(beganMs)} s`);
     if (outcome.kind === 'missed') missed++;
     const result =
-      outcome.kind === 'caught' ? `${outcome.seeds} | ${outcome.check}` : `– | **not caught**: ${outcome.why}`;
+      outcome.kind === 'caught' ? `${outcome.seed} | ${outcome.check}` : `– | **not caught**: ${outcome.why}`;
     console.log(`| ${canary.name} | ${canary.bug} | ${canary.harness} | ${result} |`);
   }
 }
@@ -112,7 +123,13 @@ async function release(canary: Canary): Promise<Outcome> {
   const program = join(directory, 'seeds.js');
   try {
     await bundleProgram(COMMANDS[canary.harness][0], program, [withBug(texts)]);
-    return await hunt(canary, program);
+    const lastSeed = lastSeeds.get(canary.name);
+    if (lastSeed !== undefined && lastSeed !== options.first && command.getOptionValueSource('first') !== 'cli') {
+      const outcome = await hunt(canary, program, lastSeed, 1);
+      if (outcome.kind === 'caught') return outcome;
+    }
+    const seeds = options.seeds * (canary.harness === 'core' ? CORE_SEEDS_FACTOR : 1);
+    return await hunt(canary, program, options.first, seeds);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
@@ -132,9 +149,8 @@ function withBug(texts: ReadonlyMap<string, string>): Plugin {
 }
 
 /** Runs seeds until one fails. */
-function hunt(canary: Canary, program: string): Promise<Outcome> {
-  const { first, minutes } = options;
-  const seeds = options.seeds * (canary.harness === 'core' ? CORE_SEEDS_FACTOR : 1);
+function hunt(canary: Canary, program: string, first: number, seeds: number): Promise<Outcome> {
+  const { minutes } = options;
   const range = `${first}..${first + seeds - 1}`;
   const programOptions = COMMANDS[canary.harness].slice(1);
   if (canary.story !== undefined) programOptions.push('--scenario', canary.story);
@@ -157,10 +173,11 @@ function hunt(canary: Canary, program: string): Promise<Outcome> {
       clearTimeout(timer);
       const failure = /^seed (\d+) (?:failed|FAILED): *(.*)$/m.exec(output);
       if (failure !== null) {
-        resolve({ kind: 'caught', seeds: Number(failure[1]) - first + 1, check: checkOf(failure[2]!) });
+        resolve({ kind: 'caught', seed: Number(failure[1]), check: checkOf(failure[2]!) });
       } else if (isTooLate) resolve({ kind: 'missed', why: `nothing in ${minutes} minutes` });
       else if (code === 0) resolve({ kind: 'missed', why: `nothing in ${seeds} seeds` });
-      else resolve({ kind: 'caught', seeds: 1, check: `the process ends: ${output.trim().split('\n').at(-1) ?? ''}` });
+      else
+        resolve({ kind: 'caught', seed: first, check: `the process ends: ${output.trim().split('\n').at(-1) ?? ''}` });
     });
   });
 }
