@@ -1,6 +1,10 @@
 /** A few seeds of the Raft simulation with the production partition as its state machine; `npm run simulate -- --scenario partition` runs as many as wanted. */
 import { describe, expect, it } from 'vitest';
-import { RaftSimulation } from './raft-simulation.ts';
+import { importBundled } from './import-bundled.ts';
+
+const { RaftSimulation } = await importBundled<typeof import('./raft-simulation.ts')>(
+  'test/simulation/raft-simulation.ts',
+);
 
 describe('partitions on driver and WAL', () => {
   for (const seed of [12, 14, 26, 31, 33]) {

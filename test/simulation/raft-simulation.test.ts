@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { RaftSimulation } from './raft-simulation.ts';
+import { importBundled } from './import-bundled.ts';
+
+const { RaftSimulation } = await importBundled<typeof import('./raft-simulation.ts')>(
+  'test/simulation/raft-simulation.ts',
+);
 
 /** `SEEDS=1..2000 npx vitest run test/simulation/raft-simulation` runs more; a failure is replayed with `npm run simulate -- --scenario raft --seed N --trace`. */
 const [first, last] = (process.env.SEEDS ?? '1..14').split('..').map(Number) as [number, number];

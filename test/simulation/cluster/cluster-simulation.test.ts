@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { type ClusterResult, ClusterSimulation } from './cluster-simulation.ts';
+import { importBundled } from '../import-bundled.ts';
+import type { ClusterResult } from './cluster-simulation.ts';
+
+const { ClusterSimulation } = await importBundled<typeof import('./cluster-simulation.ts')>(
+  'test/simulation/cluster/cluster-simulation.ts',
+);
 
 /** Seeds that found something once: what it was, and in which part. */
 const REGRESSIONS: readonly (readonly [seed: number, found: string])[] = [

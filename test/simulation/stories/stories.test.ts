@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { STORIES } from './stories.ts';
+import { importBundled } from '../import-bundled.ts';
 
+const { STORIES } = await importBundled<typeof import('./stories.ts')>('test/simulation/stories/stories.ts');
 const SEEDS = [1, 2, 3];
 
 describe('A story, told with production code,', () => {
