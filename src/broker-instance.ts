@@ -453,6 +453,7 @@ export class BrokerInstance {
       groups: driver,
       clock,
       committedMs: () => stateMachine.image.clusterTimeMs,
+      registeredBrokers: () => stateMachine.image.brokers.values(),
     });
     partitions.useDriver(driver, time);
     driver.diskFull = this.#space.refusesProduce;

@@ -959,6 +959,15 @@ export const CANARIES: readonly Canary[] = [
     replace: 'introduceToAll([], introduce)',
   },
   {
+    name: 'survivor-trusts-its-clock',
+    bug: 'After a recovery, the wrong clock of the only voter deletes records',
+    harness: 'story',
+    story: 'lostForGood',
+    file: 'src/broker/cluster/cluster-time.ts',
+    find: 'brokers.length >= 3 ? brokers : voters',
+    replace: 'voters',
+  },
+  {
     name: 'recovery-without-command',
     bug: 'A partition that may have lost records gets a leader without an operator',
     harness: 'story',

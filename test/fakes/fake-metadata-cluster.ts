@@ -168,6 +168,7 @@ export class FakeMetadataCluster {
       groups,
       clock: machine,
       committedMs: () => stateMachine.image.clusterTimeMs,
+      registeredBrokers: () => stateMachine.image.brokers.values(),
     });
     const services = new ClusterServices({
       broker: endpoints,

@@ -21,8 +21,9 @@ function stage(...clocks: (number | undefined)[]) {
     },
     clock,
     committedMs: () => state.committedMs,
+    registeredBrokers: () => clocks.map((_, at) => ({ brokerId: brokerId(at + 1) })),
   });
-  return { time, clock, state };
+  return { time, clock, state, voters };
 }
 
 describe('ClusterTime', () => {
@@ -33,6 +34,17 @@ describe('ClusterTime', () => {
     expect(stage(NOW_MS, undefined, undefined).time.agreedMs()).toBeUndefined();
     expect(stage(NOW_MS, NOW_MS + DAY_MS, undefined).time.agreedMs()).toBeUndefined();
     expect(stage(NOW_MS, NOW_MS + DAY_MS, NOW_MS - DAY_MS).time.agreedMs()).toBeUndefined();
+  });
+
+  it('does not trust the only voter that a recovery left of three brokers', () => {
+    const agreedByOneVoter = (...clocks: (number | undefined)[]) => {
+      const { time, voters } = stage(...clocks);
+      voters.length = 1;
+      return time.agreedMs();
+    };
+    expect(agreedByOneVoter(NOW_MS + DAY_MS, NOW_MS, NOW_MS)).toBe(NOW_MS);
+    expect(agreedByOneVoter(NOW_MS + DAY_MS, undefined, undefined)).toBeUndefined();
+    expect(agreedByOneVoter(NOW_MS, undefined)).toBe(NOW_MS);
   });
 
   it('neither deletes nor makes old what a wrong minority of clocks says', () => {

@@ -21,6 +21,7 @@ export interface ClusterTimeOptions {
   readonly clock: Clock;
   /** The last time that the metadata group committed: it was at least that late once. */
   committedMs(): number | undefined;
+  registeredBrokers(): Iterable<{ readonly brokerId: BrokerId }>;
 }
 
 export class ClusterTime {
@@ -116,8 +117,12 @@ export class ClusterTime {
       .filter((clockMs) => clockMs !== undefined);
   }
 
-  #voters() {
-    return this.#options.groups.get(METADATA_GROUP_ID)?.membership.voters ?? [];
+  #voters(): readonly { readonly brokerId: BrokerId }[] {
+    const voters = this.#options.groups.get(METADATA_GROUP_ID)?.membership.voters ?? [];
+    if (voters.length !== 1) return voters;
+    // A recovery leaves one voter for a while. Its clock alone must not expire the only copy of the records.
+    const brokers = [...this.#options.registeredBrokers()];
+    return brokers.length >= 3 ? brokers : voters;
   }
 
   #clockOf(broker: BrokerId): number | undefined {

@@ -1,7 +1,8 @@
 /**
- * Two brokers of three are lost, after they went on for a while without the third. The third is recovered alone. Then
- * the two old disks come back together, a majority of the cluster as they remember it, before empty ones replace them.
+ * Two brokers of three are lost, after they went on for a while without the third. The third, whose clock is wrong, is
+ * recovered alone. Then the two old disks come back together, a majority of the cluster as they remember it, before empty ones replace them.
  */
+import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { IdentityError } from '../../../src/raft/identity/identity-error.ts';
@@ -15,9 +16,10 @@ import { StoryCluster } from './story-cluster.ts';
 const TOPIC = 'orders';
 const STEP_MS = 60_000;
 const KEPT = 5;
+const DAY_MS = 86_400_000;
 
 export async function lostForGood(seed: number): Promise<void> {
-  const cluster = new StoryCluster(seed);
+  const cluster = new StoryCluster(seed, [1, 1, 1], { 'log.retention.check.interval.ms': '500' });
   const { random, time, client, nodes } = cluster;
   const [survivor, ...victims] = random.shuffle(nodes) as [SimulatedNode, SimulatedNode, SimulatedNode];
   const lost = victims.map(({ brokerId }) => brokerId).sort();
@@ -33,6 +35,7 @@ export async function lostForGood(seed: number): Promise<void> {
   const lostEpoch = cluster.replicaOf(victims[0], TOPIC)!.currentTerm;
   const lostProducerId = await producerIdFrom(cluster, victims[0]);
   for (const node of victims) node.crash(random, true);
+  survivor.jumpClock(40 * DAY_MS);
   survivor.start();
   await time.runFor(5_000);
 
@@ -58,6 +61,10 @@ export async function lostForGood(seed: number): Promise<void> {
     throw new Violation('Clients know a later leader epoch than that of the recovered partition');
   }
   if ((await producerIdFrom(cluster, survivor)) <= lostProducerId) throw new Violation('A producer id is given twice');
+  await time.runFor(3_000);
+  if ((cluster.replicaOf(survivor, TOPIC)!.stateMachine as PartitionStateMachine).log.startOffset > 0) {
+    throw new Violation("The survivor's wrong clock deletes records");
+  }
 
   const refused = new Set<SimulatedNode>();
   cluster.onFailed = (node, error) => {
