@@ -6,6 +6,12 @@ import { packKey } from '../backup/backup-keys.ts';
 import { type Extent, type Place, type Point, type PointRow, restoredExtents } from '../backup/point.ts';
 import { readInPieces } from '../backup/read-in-pieces.ts';
 import type { FoundPoint } from '../backup/restorable-point.ts';
+import {
+  type CompactionRules,
+  NOT_COMPACTED,
+  SECOND_RULES_FEATURE_LEVEL,
+  withCompaction,
+} from '../broker/partition/compaction/compaction-state.ts';
 import { EpochTable } from '../broker/partition/log/epoch-table.ts';
 import { decodePartitionState, encodePartitionState } from '../broker/partition/partition-checkpoint.ts';
 import { NO_PARTITION } from '../broker/partition/restored-partition.ts';
@@ -48,8 +54,10 @@ export async function repairPoint(
 ): Promise<RepairedPoint> {
   const examined: Examined[] = [];
   const waiting = [...point.rows];
+  const rules = point.featureLevel >= SECOND_RULES_FEATURE_LEVEL ? 2 : 1;
   const work = async (): Promise<void> => {
-    for (let row = waiting.pop(); row !== undefined; row = waiting.pop()) examined.push(await examine(folder, row));
+    for (let row = waiting.pop(); row !== undefined; row = waiting.pop())
+      examined.push(await examine(folder, row, rules));
   };
   await Promise.all(Array.from({ length: READS_AT_ONCE }, work));
   const states = examined.flatMap(({ state }) => state ?? []);
@@ -74,7 +82,7 @@ export async function repairPoint(
   return { point: { ...point, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
 }
 
-async function examine(folder: BackupFolder, row: PointRow): Promise<Examined> {
+async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRules): Promise<Examined> {
   const { topicId, partition, logEndOffset } = row;
   const all = restoredExtents(row);
   const extents: Extent[] = [];
@@ -97,7 +105,7 @@ async function examine(folder: BackupFolder, row: PointRow): Promise<Examined> {
     problem: problem ?? stateProblem!,
   };
   const whole = { ...row, extents };
-  return { row: whole, state: stateProblem === undefined ? undefined : await stateFrom(folder, whole), hole };
+  return { row: whole, state: stateProblem === undefined ? undefined : await stateFrom(folder, whole, rules), hole };
 }
 
 async function flawOf(folder: BackupFolder, place: Place): Promise<string | undefined> {
@@ -117,14 +125,24 @@ async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<s
 }
 
 /** As far as the records tell it: without producers, and without what coordinators keep. */
-async function stateFrom(folder: BackupFolder, { extents, logEndOffset }: PointRow): Promise<Uint8Array> {
+async function stateFrom(
+  folder: BackupFolder,
+  { extents, logEndOffset }: PointRow,
+  rules: CompactionRules,
+): Promise<Uint8Array> {
   const epochs = new EpochTable();
   const transactions = new TransactionScan();
+  // Only compaction leaves gaps, so the log was compacted at least up to the end of the last one.
+  let compactedTo = 0;
   for (const extent of extents) {
+    let nextOffset = extent.base;
     for (const batch of iterateBatches(await folder.readPlace(extent))) {
+      if (batch.baseOffset > nextOffset) compactedTo = batch.baseOffset;
+      nextOffset = batch.lastOffset + 1;
       epochs.didAppend(batch.leaderEpoch, batch.baseOffset);
       transactions.add(batch);
     }
+    if (extent.next > nextOffset) compactedTo = extent.next;
   }
   return encodePartitionState({
     ...decodePartitionState(NO_PARTITION.state),
@@ -132,5 +150,6 @@ async function stateFrom(folder: BackupFolder, { extents, logEndOffset }: PointR
     logEndOffset,
     epochs: epochs.rows,
     transactions: transactions.finish(),
+    compaction: withCompaction(NOT_COMPACTED, { to: compactedTo, removeTo: 0, rules }),
   });
 }
