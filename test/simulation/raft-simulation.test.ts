@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { importBundled } from './import-bundled.ts';
+import type { SimulationResult } from './raft-simulation.ts';
 
 const { RaftSimulation } = await importBundled<typeof import('./raft-simulation.ts')>(
   'test/simulation/raft-simulation.ts',
@@ -8,7 +9,7 @@ const { RaftSimulation } = await importBundled<typeof import('./raft-simulation.
 /** `SEEDS=1..2000 npx vitest run test/simulation/raft-simulation` runs more; a failure is replayed with `npm run simulate -- --scenario raft --seed N --trace`. */
 const [first, last] = (process.env.SEEDS ?? '1..14').split('..').map(Number) as [number, number];
 
-async function run(seed: number): Promise<Awaited<ReturnType<RaftSimulation['run']>>> {
+async function run(seed: number): Promise<SimulationResult> {
   try {
     return await new RaftSimulation(seed).run();
   } catch (error) {
