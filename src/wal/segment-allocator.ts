@@ -34,6 +34,7 @@ export class SegmentAllocator {
   #wanted = 0;
   #wake: (() => void) | undefined;
   #closed = false;
+  #lacksSpace = false;
 
   constructor(options: SegmentAllocatorOptions) {
     this.#options = options;
@@ -168,13 +169,17 @@ export class SegmentAllocator {
   async #create(): Promise<boolean> {
     try {
       await this.#options.files.create();
+      this.#lacksSpace = false;
       return true;
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      this.#options.log.warn(
-        { event: 'wal-no-space', error: error.message },
-        'No space for another WAL segment; going on with those there are',
-      );
+      if (!this.#lacksSpace) {
+        this.#options.log.warn(
+          { event: 'wal-no-space', error: error.message },
+          'No space for another WAL segment; going on with those there are',
+        );
+      }
+      this.#lacksSpace = true;
       this.#options.onCreationFailure(error);
       return false;
     }
