@@ -108,7 +108,7 @@ const STEP_MS = 50;
 /** Nothing hurries in the calm stretch of a long run. */
 const CALM_SCALE = 200;
 /**
- * A silent channel is given up after half a minute, in which clients of the other partitions would write a gigabyte of
+ * A silent channel or broker is given up after half a minute, in which other clients would write a gigabyte of
  * large records. They slow down when the wait gets long.
  */
 const LONG_WAIT = { afterMs: 2_000, scale: 20 };
@@ -505,6 +505,9 @@ export class ClusterSimulation {
 
   async #becomeAvailable(core: readonly SimulatedNode[]): Promise<void> {
     const healedMs = this.#time.now;
+    const slowDown = this.#time.after(LONG_WAIT.afterMs, () => {
+      if (this.plan.largeRecordBytes > 0) this.#tempo.scale = LONG_WAIT.scale;
+    });
     const isRunning = (): boolean => core.every(({ state }) => state === 'running');
     if (!(await this.#runUntil(healedMs + CONVERGE_MS, isRunning))) {
       const states = core.map(({ brokerId, state }) => `${brokerId} ${state}`);
@@ -516,9 +519,6 @@ export class ClusterSimulation {
     // Whatever was under way with topics ends.
     await this.#settle(this.#workload.settled(), CONVERGE_MS, 'The administration of topics');
     const probed = this.#workload.probe();
-    const slowDown = this.#time.after(LONG_WAIT.afterMs, () => {
-      if (this.plan.largeRecordBytes > 0) this.#tempo.scale = LONG_WAIT.scale;
-    });
     await this.#settle(probed, CONVERGE_MS, 'A first acknowledgement from every partition after everything healed');
     slowDown.cancel();
     this.#tempo.scale = 1;
