@@ -22,4 +22,11 @@ describe('A driver that closes', () => {
     expect(closed).toBe(4);
     expect(failures).toEqual([]);
   });
+
+  it('ignores a change of peers that comes after its links are closed', async () => {
+    const { time, brokers } = await smallCluster(3, 1);
+    const { driver } = brokers[0]!;
+    await time.settle(driver!.close());
+    expect(() => driver!.setPeers([])).not.toThrow();
+  });
 });

@@ -406,6 +406,7 @@ export class SimulatedTransport implements Transport {
   /** Why there is no link, as told last. */
   readonly #refused = new Map<BrokerId, LinkDownReason>();
   #started = false;
+  #closed = false;
   dead = false;
   readonly messageBytesMax: number;
   handlers: TransportHandlers = { linkUp: () => undefined, linkDown: () => undefined, message: () => undefined };
@@ -426,6 +427,7 @@ export class SimulatedTransport implements Transport {
   }
 
   setPeers(peers: readonly PeerAddress[]): void {
+    assert(!this.#closed, 'A closed transport has no peers');
     const wanted = new Set(peers.map(({ brokerId }) => brokerId));
     for (const peer of [...this.#peers]) {
       if (wanted.has(peer)) continue;
@@ -455,6 +457,7 @@ export class SimulatedTransport implements Transport {
   }
 
   close(): Promise<void> {
+    this.#closed = true;
     this.#network.kill(this.info.brokerId);
     return Promise.resolve();
   }

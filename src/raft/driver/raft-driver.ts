@@ -687,6 +687,8 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   /** Brokers to have links with. */
   setPeers(addresses: readonly PeerAddress[]): void {
+    // The metadata may still change, and brokers may introduce themselves, after the links are closed.
+    if (this.#state === 'closing' || this.#state === 'stopped') return;
     for (const { brokerId } of addresses) {
       if (!this.peers.has(brokerId)) this.peers.set(brokerId, new Peer(brokerId));
     }
