@@ -4,6 +4,7 @@ import { runSeed, type SeedOutcome, type SeedTask } from './seed-outcome.ts';
 
 /** How a process is told that it is one of these. */
 export const WORKER_OPTION = '--worker';
+const SLOW_SEED_MS = 120_000;
 
 /** The life of such a process: runs what it is sent, until its parent is gone. */
 export function serveSeeds(): void {
@@ -37,6 +38,9 @@ export function runInProcesses(
       if (task !== undefined) {
         order.push(task.seed);
         child.send(task);
+        // Outcomes are reported in order, so nothing else is printed until this one ends.
+        const slow = setTimeout(() => console.log(`seed ${task.seed} is still running`), SLOW_SEED_MS).unref();
+        child.once('message', () => clearTimeout(slow));
         return;
       }
       children.delete(child);
