@@ -79,7 +79,8 @@ test('compaction.md', async () => {
 test('iceberg.md', async () => {
   const next = sessionOf('iceberg.md');
   expect(await next()).toContain('Created orders: 4 partitions');
-  await until(async () => (await flotilla('lake status')).includes('/lake/kafka/orders'));
+  // The first attempt may come before every partition has a leader.
+  await until(async () => / running .*\/lake\/kafka\/orders/.test(await flotilla('lake status')));
   expect(await next()).toMatch(/^orders +running +0 .*\/lake\/kafka\/orders$/m);
 });
 
