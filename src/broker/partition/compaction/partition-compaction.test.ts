@@ -98,6 +98,26 @@ it('PartitionCompaction erases a key on a quiet topic whose last record is its t
   expect(await fixture.readAll()).toHaveLength(1);
 });
 
+it('PartitionCompaction keeps a tombstone for its whole retention on a leader whose clock is behind', async () => {
+  const fixture = new PartitionFixture();
+  await fixture.start();
+  let ownMs = 0;
+  const leader = leaderOf(
+    fixture,
+    { ...EAGER, deleteRetentionMs: 5_000 },
+    () => SECOND_RULES_FEATURE_LEVEL,
+    () => ownMs,
+  );
+  const contents: string[] = [];
+  write(fixture, 'customer', null);
+  for (ownMs of [0, 1_000, 5_999, 6_000]) {
+    await leader.maintain(ownMs + 30_000, async () => Number.POSITIVE_INFINITY);
+    await compactDurably(fixture);
+    contents.push(await contentOf(fixture));
+  }
+  expect(contents).toEqual(['customer= 1', 'customer= 1', 'customer= 1', '1']);
+});
+
 it('PartitionCompaction meets the maximum lag while new records stay below the minimum lag', async () => {
   const fixture = new PartitionFixture();
   const replica = await fixture.start();

@@ -74,8 +74,10 @@ export class PartitionCompaction {
         this.#propose({ kind: 'compacted', timeMs: this.#options.nextTimeMs(), to });
       }
     }
+    // The wait began by the leader's clock, which may be up to a minute behind the agreed time.
     const isDue =
-      dropped !== undefined && nowMs !== undefined && nowMs - dropped.timeMs >= compaction.deleteRetentionMs;
+      dropped !== undefined &&
+      Math.min(nowMs ?? -1, this.#options.nextTimeMs()) - dropped.timeMs >= compaction.deleteRetentionMs;
     // Tombstones also go when nothing new is written. Under the first rules only `to` tells how far a replica is.
     const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
