@@ -135,6 +135,9 @@ export function minorityOf({ voters, replicationFactor }: ClusterPlan): number {
   return Math.floor((Math.min(voters.length, replicationFactor) - 1) / 2);
 }
 
+/** The fault `groupChurn` adds members up to this number. */
+export const CHURNED_MEMBERS_MAX = 5;
+
 const KIB = 1024;
 /** Share of the runs that have a calm stretch. */
 const LONG_RUNS = 0.14;

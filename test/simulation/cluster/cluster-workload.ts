@@ -13,7 +13,7 @@ import { isClientEvent, pairOperations, type SendMop } from '../../chaos/history
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedTime } from '../simulated-clock.ts';
 import type { Actor, ActorContext } from './actor.ts';
-import type { ClusterPlan } from './cluster-plan.ts';
+import { CHURNED_MEMBERS_MAX, type ClusterPlan } from './cluster-plan.ts';
 import type { ClusterTruth } from './cluster-truth.ts';
 import { ConfigSwitch, type TopicConfig } from './config-switch.ts';
 import { GroupAssignments, GroupMember, OffsetRegister } from './group-clients.ts';
@@ -324,7 +324,7 @@ export class ClusterWorkload {
     if (this.#members.length === 0 || this.#isStopping) return false;
     const active = this.#members.filter(({ isEnded }) => !isEnded);
     if (active.length > 1 && random.chance(0.5)) void random.pick(active).stop();
-    else if (active.length < 5) this.#addMember();
+    else if (active.length < CHURNED_MEMBERS_MAX) this.#addMember();
     return true;
   }
 

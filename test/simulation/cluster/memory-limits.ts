@@ -4,7 +4,7 @@
  */
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { MemoryPool, MemoryPoolName } from '../../../src/std/memory-pool.ts';
-import type { ClusterPlan } from './cluster-plan.ts';
+import { CHURNED_MEMBERS_MAX, type ClusterPlan } from './cluster-plan.ts';
 import { IN_FLIGHT_MAX } from './sequenced-sender.ts';
 
 export interface MemoryFacts {
@@ -38,7 +38,8 @@ export function largestEntryBytes(plan: ClusterPlan): number {
   const batchBytes = BATCH_RECORDS_MAX * (Math.max(plan.largeRecordBytes, plan.recordBytesMax) + RECORD_OVERHEAD_BYTES);
   // What a producer sends again arrives at once, and becomes one entry.
   const repeatedBytes = Math.min(IN_FLIGHT_MAX * batchBytes, ENTRY_BYTES_MAX);
-  const groupBytes = 2 * plan.groupMembers * plan.memberBytes;
+  const members = plan.groupMembers > 0 && plan.faults.includes('groupChurn') ? CHURNED_MEMBERS_MAX : plan.groupMembers;
+  const groupBytes = 2 * members * plan.memberBytes;
   return Math.max(plan.overrides['wal.segment.bytes']! / 4, batchBytes, repeatedBytes, groupBytes);
 }
 
