@@ -31,6 +31,21 @@ export async function slicesOfRejects(file: LiveFile): Promise<readonly RecordSl
   return slices;
 }
 
+/**
+ * Splits slices into sets that have each offset once, as the encoder requires. A merged file has an offset several times
+ * if the topic was deleted and created again.
+ */
+export function withoutOverlaps(slices: readonly RecordSlice[]): RecordSlice[][] {
+  const sets: RecordSlice[][] = [];
+  for (const slice of slices.toSorted((a, b) => a.partition - b.partition || a.from - b.from)) {
+    const fits = (last: RecordSlice): boolean => last.partition !== slice.partition || last.to <= slice.from;
+    const set = sets.find((each) => fits(each.at(-1)!));
+    if (set === undefined) sets.push([slice]);
+    else set.push(slice);
+  }
+  return sets;
+}
+
 /** Every record has headers, if only none: without them the value is the batch that nobody could read. */
 function batchIn(value: Uint8Array): RecordBatch | undefined {
   try {

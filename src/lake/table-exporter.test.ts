@@ -535,6 +535,27 @@ describe('TableExporter', () => {
     expect(commits).toBeLessThan(10);
   });
 
+  it('replays a merged file with the rejects of two topics of the same name', async () => {
+    settings = { ...settings, mode: 'json' };
+    for (const id of [0, 1]) {
+      exporters.at(-1)?.stop();
+      topic.isDeleted = true;
+      topic = new Topic(1);
+      topic.topicId = `${id}AAAAAAAAAAAAAAAAAAAAA`;
+      topic.valueAt = (_, offset) => (offset === 0 ? '{"n":1}' : '{"n":{"x":1}}');
+      start();
+      for (let offset = 0; offset < 6; offset++) {
+        topic.write(0, 1);
+        await time.runFor(15_000);
+      }
+    }
+    await renameColumn('n', 'old_n');
+    const exporter = exporters.at(-1)!;
+    expect(await time.settle(exporter.replay())).toEqual({ replayed: 10, rejects: 0 });
+    const [verified] = await time.settle(exporter.verify());
+    expect(verified).toMatchObject({ rows: 12, rejects: 0, duplicates: 0, missing: 0 });
+  });
+
   it('leaves no files behind that it could not append', async () => {
     const exporter = start();
     bucket.faults.failedWrites = 0.3;

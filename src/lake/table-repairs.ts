@@ -9,7 +9,7 @@ import { exportedRows, lengthOf } from './exported-rows.ts';
 import type { LiveFile } from './live-files.ts';
 import { offsetsWithoutRecords } from './offsets-without-records.ts';
 import { offsetsOf, planRewind, type Rewind, type RewindTarget } from './plan-rewind.ts';
-import { slicesOfRejects } from './replay-rejects.ts';
+import { slicesOfRejects, withoutOverlaps } from './replay-rejects.ts';
 import { TableAppender } from './table-appender.ts';
 import { TableWriter } from './table-writer.ts';
 import { TopicCursor } from './topic-cursor.ts';
@@ -144,8 +144,13 @@ export class TableRepairs {
     const isAhead = ({ partition, from }: RecordSlice): boolean =>
       from >= (current.next.get(partition)?.offset ?? 0) && from < (refused?.get(partition)?.offset ?? 0);
     if (records.some(isAhead)) return { replayed: 0, rejects: records.length };
-    const written = await writer.write(records, { table: rejects, rejected: new Map() });
-    assert(written !== 'needsRejects', 'There is a table for rejects');
+    const written: { files: DataFile[]; rejects: DataFile[] } = { files: [], rejects: [] };
+    for (const slices of withoutOverlaps(records)) {
+      const part = await writer.write(slices, { table: rejects, rejected: new Map() });
+      assert(part !== 'needsRejects', 'There is a table for rejects');
+      written.files.push(...part.files);
+      written.rejects.push(...part.rejects);
+    }
     const replayed = written.files.reduce((sum, { recordCount }) => sum + recordCount, 0);
     if (replayed === 0) {
       await rejects.files.remove(written.rejects.map((each) => each.path));
