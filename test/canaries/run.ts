@@ -157,10 +157,11 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
   const child = spawn(process.execPath, ['--max-semi-space-size=32', program, ...programOptions, '--seeds', range], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
+  // Kept apart, or a chunk of one could land inside a line of the other.
+  const outputs = ['', ''];
+  for (const [at, stream] of [child.stdout, child.stderr].entries()) {
     stream.setEncoding('utf8').on('data', (chunk: string) => {
-      output += chunk;
+      outputs[at] += chunk;
     });
   }
   let isTooLate = false;
@@ -171,6 +172,7 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
   return new Promise((resolve) => {
     child.on('close', (code) => {
       clearTimeout(timer);
+      const output = outputs.join('\n');
       const failure = /^seed (\d+) (?:failed|FAILED): *(.*)$/m.exec(output);
       if (failure !== null) {
         resolve({ kind: 'caught', seed: Number(failure[1]), check: checkOf(failure[2]!) });
