@@ -77,7 +77,10 @@ const { scenario: name, minutes, trace, repeatEvery, keepGoing } = options;
 const [first, lastGiven] = options.seed === undefined ? options.seeds : [options.seed, options.seed];
 const last = minutes === undefined || options.seed !== undefined ? lastGiven : Number.POSITIVE_INFINITY;
 const range = { first, last, minutes, trace, repeatEvery, keepGoing };
-process.exit((await run()) === 0 ? 0 : 1);
+const failed = await run();
+// A pipe may not have taken a failure's whole story yet.
+await new Promise((resolve) => process.stderr.write('', resolve));
+process.exit(failed === 0 ? 0 : 1);
 
 /** Gives the number of failed seeds. */
 function run(): Promise<number> {
