@@ -1168,7 +1168,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'compacted-start-missing',
     bug: 'What compaction left out at the start of a log counts as missing on a replica that got everything from its leader',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'compactedReplicas',
     file: 'src/broker/partition/log/incoming-batches.ts',
     find: '    await this.skipTo(baseOffset);\n',
     replace: '',
