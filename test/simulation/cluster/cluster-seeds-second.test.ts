@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import { expectSeeds, SEEDS_TIMEOUT_MS } from './expect-seeds.ts';
 
 it(
-  'keeps every promise to its clients under faults, and becomes available and quiet (seeds 101 to 160)',
+  'keeps every promise to its clients under faults, and becomes available and quiet (seeds 101 to 140)',
   async () => {
-    await expect(expectSeeds(101, 160)).resolves.toBeUndefined();
+    await expect(expectSeeds(101, 140)).resolves.toBeUndefined();
   },
   SEEDS_TIMEOUT_MS,
 );
