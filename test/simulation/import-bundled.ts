@@ -1,4 +1,4 @@
-/** Imports a module of the simulation as one bundled file, which runs twice as fast as in the test runner's module system. */
+/** Imports a module of the simulation as one bundled file, which runs faster than in the test runner's module system. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
