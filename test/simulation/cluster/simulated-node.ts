@@ -183,7 +183,9 @@ export class SimulatedNode {
     const instance = this.#instance;
     const machine = this.#machine;
     if (instance === undefined || machine === undefined || !this.#isServing) return;
-    await instance.stop();
+    await instance.stop().catch((error: unknown) => {
+      if (this.#machine === machine) this.#options.failed(this, error);
+    });
     if (this.#machine === machine) this.crash(this.#options.random, false);
   }
 
