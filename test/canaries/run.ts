@@ -3,13 +3,13 @@
  * table: which check, and at which seed. The seed that caught a canary last time is tried first. Exit code 1 if one was not caught, or does not fit the code any more.
  */
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import type { Plugin } from 'esbuild';
 import { commaList, positiveNumber, wholeNumber } from '../../src/cli/option-values.ts';
-import { bundleProgram } from '../simulation/bundle-program.ts';
+import { withBundle } from '../simulation/with-bundle.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 
 const command = new Command('npm run canaries --')
@@ -117,22 +117,17 @@ async function release(canary: Canary): Promise<Outcome> {
       text.replace(find, () => replace),
     );
   }
-  // Inside of the project, where packages are found.
-  mkdirSync(join(ROOT, 'dist'), { recursive: true });
-  const directory = mkdtempSync(join(ROOT, 'dist', 'canary-'));
-  const program = join(directory, 'seeds.js');
-  try {
-    await bundleProgram(COMMANDS[canary.harness][0], program, [withBug(texts)]);
-    const lastSeed = lastSeeds.get(canary.name);
-    if (lastSeed !== undefined && lastSeed !== options.first && command.getOptionValueSource('first') !== 'cli') {
-      const outcome = await hunt(canary, program, lastSeed, 1);
-      if (outcome.kind === 'caught') return outcome;
-    }
-    const seeds = options.seeds * (canary.harness === 'core' ? CORE_SEEDS_FACTOR : 1);
-    return await hunt(canary, program, options.first, seeds);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  return withBundle(COMMANDS[canary.harness][0], (program) => search(canary, program), [withBug(texts)]);
+}
+
+async function search(canary: Canary, program: string): Promise<Outcome> {
+  const lastSeed = lastSeeds.get(canary.name);
+  if (lastSeed !== undefined && lastSeed !== options.first && command.getOptionValueSource('first') !== 'cli') {
+    const outcome = await hunt(canary, program, lastSeed, 1);
+    if (outcome.kind === 'caught') return outcome;
   }
+  const seeds = options.seeds * (canary.harness === 'core' ? CORE_SEEDS_FACTOR : 1);
+  return hunt(canary, program, options.first, seeds);
 }
 
 /** Only the bundle has the bug; no file of the sources is touched. */
