@@ -59,7 +59,7 @@ export class ClusterTime {
   /** The voters' clocks by broker, for people. */
   offsetsSeconds(): Record<string, number | 'unknown'> {
     const ownMs = this.#options.clock.wallMs();
-    const offsets = this.#voters().map(({ brokerId }) => {
+    const offsets = this.#clockSources().map(({ brokerId }) => {
       const clockMs = this.#clockOf(brokerId);
       return [brokerId, clockMs === undefined ? 'unknown' : Math.round((clockMs - ownMs) / 1000)];
     });
@@ -102,22 +102,23 @@ export class ClusterTime {
   }
 
   #isConfirmed(timeMs: number, spreadMaxMs: number): boolean {
-    const voters = this.#voters();
+    const brokers = this.#clockSources();
     let near = 0;
-    for (const { brokerId } of voters) {
+    for (const { brokerId } of brokers) {
       const clockMs = this.#clockOf(brokerId);
       if (clockMs !== undefined && Math.abs(clockMs - timeMs) <= spreadMaxMs) near++;
     }
-    return 2 * near > voters.length;
+    return 2 * near > brokers.length;
   }
 
   #clocks(): number[] {
-    return this.#voters()
+    return this.#clockSources()
       .map(({ brokerId }) => this.#clockOf(brokerId))
       .filter((clockMs) => clockMs !== undefined);
   }
 
-  #voters(): readonly { readonly brokerId: BrokerId }[] {
+  /** The brokers whose clocks count. */
+  #clockSources(): readonly { readonly brokerId: BrokerId }[] {
     const voters = this.#options.groups.get(METADATA_GROUP_ID)?.membership.voters ?? [];
     if (voters.length !== 1) return voters;
     // A recovery leaves one voter for a while. Its clock alone must not expire the only copy of the records.
