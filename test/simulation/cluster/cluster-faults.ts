@@ -136,6 +136,11 @@ export class ClusterFaults {
     });
   }
 
+  /** If the cluster is settled now, stores may be lost from here on. */
+  noticeRecovery(): void {
+    this.#losses.noticeRecovery();
+  }
+
   start(): void {
     const { plan, time, random } = this.#options;
     this.#isActive = true;

@@ -86,6 +86,8 @@ export interface ClusterPlan {
   readonly calmMs: number;
   /** Faults begin while the cluster forms. */
   readonly chaosFromStart: boolean;
+  /** Clients wait until all brokers are registered. Only then can stores be lost, as a busy cluster is never settled. */
+  readonly settlesFirst: boolean;
   /** A broker stays as broken as it is when everything else heals. */
   readonly leavesMinorityBroken: boolean;
   readonly topics: number;
@@ -249,8 +251,10 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const drawn = drawCombined(random.fork(), { hasLake: lake !== undefined, hasBackup: backup !== undefined, isLong });
   const combined = users?.quota === undefined ? drawn : undefined;
   const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
+  const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
   return {
     ...plan,
+    settlesFirst,
     replicationFactor,
     faults: [
       ...faults,

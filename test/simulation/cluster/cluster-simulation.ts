@@ -388,6 +388,13 @@ export class ClusterSimulation {
       this.#nodes.some(({ state }) => state === 'running'),
     );
     if (!formed && !plan.chaosFromStart) throw new Violation(`The cluster did not form within ${FORM_MS} ms`);
+    if (plan.settlesFirst) {
+      const isSettled = (): boolean => this.#problem(this.#nodes) === undefined;
+      if (!(await this.#runUntil(this.#time.now + FORM_MS, isSettled))) {
+        throw new Violation(`A new cluster does not settle: ${this.#problem(this.#nodes)}`);
+      }
+      this.#faults.noticeRecovery();
+    }
     this.#workload.start();
     this.#kafkajs?.start();
     if (!plan.chaosFromStart) {
