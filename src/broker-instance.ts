@@ -75,7 +75,7 @@ import { COMMIT_BUCKETS_MS } from './raft/driver/raft-driver-metrics.ts';
 import { type VoterAddress, voterListProblem } from './raft/identity/cluster-identity.ts';
 import { ClusterFormation, type Formation } from './raft/identity/formation.ts';
 import { PeerSessionFile } from './raft/identity/peer-session-file.ts';
-import { Store } from './raft/identity/store.ts';
+import { refusedStoreMessage, Store } from './raft/identity/store.ts';
 import { directoryId, examining, StoreRetiredError } from './raft/identity/store-claim.ts';
 import { WalWitness } from './raft/identity/wal-witness.ts';
 import type { PeerNetwork } from './raft/peer-network.ts';
@@ -150,6 +150,7 @@ interface Identity {
   readonly id: BrokerId;
   readonly store: Store;
   readonly sessions: PeerSessionFile;
+  readonly witness: WalWitness;
 }
 
 interface Membership {
@@ -284,11 +285,12 @@ export class BrokerInstance {
     const files = await dropIndexes(disk);
     if (files > 0) log.warn({ files }, 'Removed index files to start on a full disk; they are rebuilt when needed');
     const store = await Store.open(disk, random, id);
-    return { id, store, sessions: await PeerSessionFile.open(disk) };
+    const sessions = await PeerSessionFile.open(disk);
+    return { id, store, sessions, witness: await WalWitness.open(this.#impatientDisk, store) };
   }
 
   /** The Raft port answers from here on: others need this broker's word to form the cluster. */
-  async #joinCluster({ id, store }: Identity): Promise<Membership> {
+  async #joinCluster({ id, store, witness }: Identity): Promise<Membership> {
     const config = this.#config;
     const { timers, log, peers: peerNetwork } = this.#machine;
     const voters = config['controller.quorum.voters'].map((voter) => ({
@@ -321,7 +323,7 @@ export class BrokerInstance {
     // Directories that were declared lost can come back as a majority. They must hear of it before they elect a leader.
     const known = store.cluster === undefined ? [] : otherVoters(id, [...voters, ...store.cluster.initialVoters]);
     // The WAL before the store is bound to a cluster: a bound store without a WAL has lost it.
-    await Promise.all([this.#openWal(store), introduceToAll(known, introduce)]);
+    await Promise.all([this.#openWal(store, witness), introduceToAll(known, introduce)]);
     const formed = await formation.run();
     log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Member of the cluster');
     const disagreement = voterListProblem(voters, formed.initialVoters);
@@ -329,9 +331,8 @@ export class BrokerInstance {
     return { formation, formed, voters, introduce };
   }
 
-  async #openWal(store: Store): Promise<void> {
+  async #openWal(store: Store, witness: WalWitness): Promise<void> {
     const { disk, clock, timers, log } = this.#machine;
-    const witness = await WalWitness.open(this.#impatientDisk, store);
     const wal = await Wal.open({
       disk,
       clock,
@@ -356,7 +357,7 @@ export class BrokerInstance {
   }
 
   /** The replicas of this broker and its links, which do nothing yet. */
-  #createDriver({ id, store, sessions }: Identity, { formed }: Membership): Replicas {
+  #createDriver({ id, store, sessions, witness }: Identity, { formed }: Membership): Replicas {
     const config = this.#config;
     const { disk, random, clock, timers, log, peers: peerNetwork } = this.#machine;
     const highestFeatureLevel = this.#machine.highestFeatureLevel ?? HIGHEST_FEATURE_LEVEL;
@@ -367,6 +368,7 @@ export class BrokerInstance {
         storeId: store.storeId,
         session: store.session,
         incarnation: store.incarnation,
+        openedLsn: witness.openedLsn,
         clusterId: formed.clusterId,
         featureLevel: highestFeatureLevel,
         clientAddresses: config.advertised,
@@ -376,9 +378,11 @@ export class BrokerInstance {
       random,
       log,
       acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => this.#driver?.liveStoreOf(broker)),
+      refuseRollback: (peer) => witness.refuseRollback(peer),
       ownStoreIsStale: (reason) => {
-        store.condemn(reason).then(
-          () => this.#onFailure(new StoreError(`The data directory (log.dirs) must not be used: ${reason}`)),
+        this.#condemned ??= store.condemn(reason);
+        this.#condemned.then(
+          () => this.#onFailure(new StoreError(refusedStoreMessage(reason))),
           (error: unknown) => this.#onFailure(error),
         );
       },
@@ -430,6 +434,7 @@ export class BrokerInstance {
         this.#machine.watchStateMachine?.(group, created);
         return created;
       },
+      onPeerFlushed: (peer, flushedLsn) => witness.heard(peer, flushedLsn),
       destroyRemains: (_, removed) => partitions.destroyRemains(removed),
       ...(source === undefined ? {} : { readSeed: (group) => source.read(partitions.find(group)) }),
       fatal: this.#onFailure,

@@ -20,7 +20,9 @@ export interface PeerTransportOptions {
   readonly log: Log;
   /** Why a peer of this cluster must be refused, e.g. because the configuration has another store for its broker id. */
   acceptPeer(peer: PeerIdentity): string | undefined;
-  /** A peer knows a later start of this broker's own store: the store was restored from an old copy and must not be used. */
+  /** Why the peer's store is known to have lost what it flushed. */
+  refuseRollback(peer: PeerIdentity): string | undefined;
+  /** A peer knows a later state of this broker's own store, which must therefore not be used. */
   ownStoreIsStale(reason: string): void;
   /** The disk failed. */
   fatal(error: unknown): void;

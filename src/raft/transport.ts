@@ -50,6 +50,8 @@ export interface LinkInfo {
   readonly storeId: string;
   /** The peer's start counter: grows with each start of its process. */
   readonly session: number;
+  /** Where the peer's WAL ended at this start. Undefined: its version neither tells nor understands WAL positions. */
+  readonly openedLsn?: number | undefined;
   /** The highest feature level that the peer knows. */
   readonly featureLevel: number;
   /** Where clients reach the peer; undefined if it did not say. */

@@ -1,5 +1,5 @@
 /** `flotilla recover` on real brokers, with everything that remembers offsets of the lost records. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import kafkajs, { type Producer } from 'kafkajs';
@@ -172,3 +172,28 @@ test('a broker that serves nobody without current ACLs recovers the metadata by 
   expect(await flotillaJson(cluster, 'recover', '--execute')).toMatchObject({ isDone: true, metadata: null });
   expect(await read(cluster)).toEqual(['kept']);
 }, 60_000);
+
+test('a broker that was restored from a snapshot of its last run is refused, and rejoins once it is empty', async () => {
+  const cluster = await startCluster({});
+  await runFlotilla(cluster, 'topics', 'create', topic);
+  const producer = await producerOf(cluster);
+  await send(producer, 'before');
+  await untilReplicated(cluster);
+  const snapshot = folder();
+  cpSync(cluster.dataDirectory(1), snapshot, { recursive: true });
+  await send(producer, 'after');
+  await untilReplicated(cluster);
+  const { metrics } = cluster.driver(1);
+  const { heartbeatsSent } = metrics;
+  await until(() => metrics.heartbeatsSent > heartbeatsSent + 2);
+  await loseDisk(cluster, 1);
+  cpSync(snapshot, cluster.dataDirectory(1), { recursive: true });
+
+  await cluster.startBroker(1);
+  await until(() => cluster.failures.length > 0);
+  expect(String(cluster.failures[0])).toMatch(/restored from a snapshot.*Give an empty directory/);
+  await loseDisk(cluster, 1);
+  await cluster.startBroker(1);
+  await cluster.untilReady(1);
+  expect(await read(cluster)).toEqual(['before', 'after']);
+});

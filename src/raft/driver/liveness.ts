@@ -222,6 +222,9 @@ export class Liveness {
       wallMs: this.#context.clock.wallMs(),
       diskFull: this.#context.diskFull,
     });
+    if (peer.link?.openedLsn !== undefined) {
+      this.#context.sendControl(peer, { kind: 'walPosition', flushedLsn: this.#context.storage.flushedLsn });
+    }
     peer.fullSent = true;
     peer.sentSequence = this.#list.sequence;
   }

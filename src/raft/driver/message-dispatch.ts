@@ -6,7 +6,7 @@
  */
 import type { BrokerId } from '../../std/brands.ts';
 import type { RaftMessage } from '../core/types.ts';
-import type { Channel } from '../transport.ts';
+import type { Channel, LinkInfo } from '../transport.ts';
 import type { CatchUpReceiver } from './catch-up-receiver.ts';
 import type { CatchUpSender } from './catch-up-sender.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -38,6 +38,7 @@ export interface DispatchParts {
   readonly catchUpSender: CatchUpSender;
   readonly catchUpReceiver: CatchUpReceiver;
   readonly repair: RepairWatch;
+  readonly onPeerFlushed: ((peer: LinkInfo, flushedLsn: number) => void) | undefined;
 }
 
 export class MessageDispatch {
@@ -85,6 +86,9 @@ export class MessageDispatch {
         return true;
       case 'heartbeatAck':
         this.#parts.leading.acknowledged(peer, item);
+        return true;
+      case 'walPosition':
+        if (peer.link !== undefined) this.#parts.onPeerFlushed?.(peer.link, item.flushedLsn);
         return true;
       case 'request':
       case 'response':

@@ -93,6 +93,7 @@ const item = fc.oneof(
     exceptionsAdded: fc.array(id, { maxLength: 4 }),
     exceptionsRemoved: fc.array(id, { maxLength: 4 }),
   }),
+  fc.record({ kind: fc.constant('walPosition' as const), flushedLsn: id }),
   fc.record({ kind: fc.constant('request' as const), id, service: fc.string(), payload: bytes }),
   fc.record({ kind: fc.constant('response' as const), id, ok: fc.boolean(), payload: bytes }),
   fc.record({ kind: fc.constant('catchUpStart' as const), id, groupId: id, from: id, to: id, term: id }),

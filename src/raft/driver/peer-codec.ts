@@ -92,6 +92,8 @@ export type PeerItem =
   | { readonly kind: 'raft'; readonly message: RaftMessage }
   | Heartbeat
   | HeartbeatAck
+  /** How far the sender's WAL is flushed. Only for peers whose link has an `openedLsn`. */
+  | { readonly kind: 'walPosition'; readonly flushedLsn: number }
   | CatchUpItem
   | RequestItem
   /** Opaque to the driver. Written from pieces, read as one. */
@@ -110,6 +112,7 @@ const ITEM = {
   request: 12,
   response: 13,
   forwarded: 14,
+  walPosition: 15,
   catchUpStart: 20,
   catchUpPosition: 21,
   catchUpOpen: 22,
@@ -148,6 +151,9 @@ export function writePeerItem(writer: WireWriter, item: PeerItem): void {
       for (const groupId of item.exceptionsAdded) writer.number(groupId);
       writer.number(item.exceptionsRemoved.length);
       for (const groupId of item.exceptionsRemoved) writer.number(groupId);
+      return;
+    case 'walPosition':
+      writer.byte(ITEM.walPosition).number(item.flushedLsn);
       return;
     case 'request':
       writer.byte(ITEM.request).number(item.id).text(item.service).bytes([item.payload]);
@@ -247,6 +253,8 @@ function readItem(reader: WireReader): PeerItem {
         exceptionsAdded: readList(reader, 1, () => reader.number() as GroupId),
         exceptionsRemoved: readList(reader, 1, () => reader.number() as GroupId),
       };
+    case ITEM.walPosition:
+      return { kind: 'walPosition', flushedLsn: reader.number() };
     case ITEM.request:
       return { kind: 'request', id: reader.number(), service: reader.text(), payload: reader.bytes() };
     case ITEM.response:

@@ -96,6 +96,8 @@ export interface RaftDriverOptions {
   readonly destroyRemains?: (groupId: GroupId, replicaId: ReplicaId) => Promise<void>;
   /** Where groups with a {@link GroupSeed} get their state from. */
   readonly readSeed?: ReadSeed;
+  /** A heartbeat tells how far a peer's WAL is flushed. */
+  readonly onPeerFlushed?: (peer: LinkInfo, flushedLsn: number) => void;
   /** The broker cannot go on (failed flush, broken invariant): it must stop. Called once. */
   readonly fatal: (error: unknown) => void;
   readonly config?: Partial<RaftDriverConfig>;
@@ -222,6 +224,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       removed: (replica) => this.#replicaRemoved(replica),
     });
     this.#dispatch = new MessageDispatch(this, {
+      onPeerFlushed: options.onPeerFlushed,
       liveness: this.#liveness,
       leading: this.#leading,
       requests: this.#requests,

@@ -130,6 +130,7 @@ class GrpcWorld implements TransportWorld {
       random,
       log,
       acceptPeer: () => undefined,
+      refuseRollback: () => undefined,
       ownStoreIsStale: (reason) => stale.push(reason),
       fatal: (error) => fatal.push(error),
       budgets: [2 ** 20, 4 * 2 ** 20, 3 * 2 ** 20, 4 * 2 ** 20],
@@ -299,6 +300,14 @@ describe('GrpcTransport', () => {
         await until(() => restored.stale.length > 0);
         expect(restored.stale[0]).toMatch(/start counter is 6, but start 7 of the same store was seen before/);
         await until(() => linkHistory(b, old).at(-1) === 'rejected');
+        expect(b.transport.isUp(restored.id)).toBe(false);
+      });
+
+      it(`that comes back as broker ${old} with a WAL that was rolled back, and tells it`, async () => {
+        const b = await world.start(other, { refuseRollback: ({ openedLsn }) => `it ends at ${openedLsn}` });
+        const restored = await world.start(old, { local: { openedLsn: 2 ** 40 } });
+        await until(() => restored.stale.length > 0);
+        expect(restored.stale[0]).toContain(`it ends at ${2 ** 40}`);
         expect(b.transport.isUp(restored.id)).toBe(false);
       });
     }

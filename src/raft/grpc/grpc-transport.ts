@@ -106,6 +106,7 @@ export class GrpcTransport implements Transport {
       sessions: options.sessions,
       refuseUnexpected: (peer) => this.#refuseUnexpected(peer),
       acceptPeer: (peer) => options.acceptPeer(peer),
+      refuseRollback: (peer) => options.refuseRollback(peer),
       refuseCertificate: (peer, certificate) => this.#refuseCertificate(peer, certificate),
     };
     this.#acceptor = new LinkAcceptor({
@@ -360,13 +361,14 @@ export class GrpcTransport implements Transport {
     const { brokerId } = peer;
     this.#setActivity(peer, undefined);
     assert(peer.link === undefined, 'One link at a time');
-    const { storeId, session, featureLevel, clientAddresses } = identity;
+    const { storeId, session, openedLsn, featureLevel, clientAddresses } = identity;
     const isEncrypted = pairs.every(({ incoming, outgoing }) => incoming.certificate && outgoing.certificate);
     const canForward = pairs[CHANNEL.forward] !== undefined;
     const info: LinkInfo = {
       brokerId,
       storeId,
       session,
+      openedLsn,
       featureLevel,
       clientAddresses,
       canForward,

@@ -30,6 +30,8 @@ export interface LocalPeer extends StoreStart {
   /** The highest feature level that this broker knows. */
   readonly featureLevel: number;
   readonly clientAddresses?: readonly NamedAddress[];
+  /** Where its WAL ended at this start. */
+  readonly openedLsn?: number;
 }
 
 /** A peer, as it introduced itself. */
@@ -39,6 +41,7 @@ export interface PeerIdentity extends StoreStart {
   readonly clusterId: string;
   readonly featureLevel: number;
   readonly clientAddresses?: readonly NamedAddress[] | undefined;
+  readonly openedLsn?: number | undefined;
 }
 
 /** `passing` ones end by themselves while brokers start; the others need a person. */
@@ -72,6 +75,8 @@ export interface HandshakePolicy {
   refuseCertificate(peer: BrokerId, certificate: X509Certificate | undefined): Refusal | undefined;
   /** Why a peer of the right cluster must still be refused, e.g. a store that no configuration has under this broker id. */
   acceptPeer(peer: PeerIdentity): string | undefined;
+  /** Why the peer's store is known to have lost what it flushed. */
+  refuseRollback(peer: PeerIdentity): string | undefined;
 }
 
 export function encodeHandshake(local: LocalPeer, target: BrokerId, linkNonce: Uint8Array, stream: number): Frame {
@@ -88,6 +93,7 @@ export function encodeHandshake(local: LocalPeer, target: BrokerId, linkNonce: U
     stream,
     featureLevel: local.featureLevel,
     clientAddresses: (local.clientAddresses ?? []).map((address) => create(ClientAddressSchema, address)),
+    ...(local.openedLsn === undefined ? {} : { openedLsn: BigInt(local.openedLsn) }),
   });
   return handshakeFrame({ case: 'handshake', value });
 }
@@ -116,6 +122,7 @@ export function peerIdentity(handshake: Handshake): PeerIdentity {
     session: handshake.session,
     incarnation: toHex(handshake.incarnation),
     featureLevel: Math.max(1, handshake.featureLevel),
+    openedLsn: handshake.openedLsn === undefined ? undefined : Number(handshake.openedLsn),
     clientAddresses:
       handshake.clientAddresses.length === 0
         ? undefined
@@ -152,7 +159,7 @@ export async function noteStart(policy: HandshakePolicy, peer: PeerIdentity): Pr
 }
 
 function refuseStale(policy: HandshakePolicy, peer: PeerIdentity): Refusal | undefined {
-  const reason = refuseStart(peer, policy.sessions.highest(peer.storeId));
+  const reason = refuseStart(peer, policy.sessions.highest(peer.storeId)) ?? policy.refuseRollback(peer);
   if (reason === undefined) return undefined;
   return { code: 'staleStore', reason: `Store ${peer.storeId} of broker ${peer.brokerId} is refused: ${reason}` };
 }

@@ -163,11 +163,11 @@ function refuseOther(properties: ReadonlyMap<string, string>, brokerId: BrokerId
     );
   }
   const reason = properties.get(KEY.refused);
-  if (reason !== undefined) {
-    throw new IdentityError(
-      `The data directory (log.dirs) must not be used: ${reason}. Give an empty directory; the broker then gets its data from its peers`,
-    );
-  }
+  if (reason !== undefined) throw new IdentityError(refusedStoreMessage(reason));
+}
+
+export function refusedStoreMessage(reason: string): string {
+  return `The data directory (log.dirs) must not be used: ${reason}. Give an empty directory; the broker then gets its data from its peers`;
 }
 
 function storeIdIn(properties: ReadonlyMap<string, string>): string {

@@ -1,22 +1,37 @@
 /**
- * Owns `wal-position.properties`, which records outside the WAL how far the WAL was flushed. A WAL that ends earlier has
- * lost votes or acknowledged entries: its volume was replaced or rolled back, or its newest segments are gone. Nothing
- * inside the WAL can show that.
+ * Owns `wal-position.properties`, which records outside a WAL how far it was flushed: this broker's own WAL, and that of
+ * each peer as its heartbeats said. A WAL that ends earlier has lost votes or acknowledged entries, and nothing inside
+ * it can show that. The own position reveals a replaced WAL volume. Only peers can reveal a snapshot of the whole data
+ * directory, because it rolls this file back too.
  */
 import { type Disk, DiskError } from '../../std/disk.ts';
+import type { LinkInfo } from '../transport.ts';
 import { IdentityError } from './identity-error.ts';
 import { readProperties, writeProperties } from './properties-file.ts';
 import type { Store } from './store.ts';
 
 export const WAL_POSITION_FILE = 'wal-position.properties';
 const FLUSHED_LSN = 'flushed.lsn';
+/** `peer.STORE_ID=SESSION LSN` */
+const PEER_PREFIX = 'peer.';
 const REMEDY = 'Delete it if the directory wal is the one that this broker last ran with';
 /** The recorded position is only a lower bound, so a broker that is short of these skips the write. */
 const SHORTAGES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE']);
 
+type PeerStart = Pick<LinkInfo, 'storeId' | 'session' | 'openedLsn'>;
+
+interface PeerPosition {
+  readonly session: number;
+  readonly flushedLsn: number;
+}
+
 export class WalWitness {
+  /** Where this broker's WAL ended when it was opened. */
+  openedLsn = 0;
   readonly #disk: Disk;
   #flushedLsn: number;
+  readonly #peers = new Map<string, PeerPosition>();
+  #hasPeerMoved = false;
   #writes: Promise<void> = Promise.resolve();
 
   private constructor(disk: Disk, flushedLsn: number) {
@@ -29,11 +44,18 @@ export class WalWitness {
     // A store has neither voted nor acknowledged before it joins a cluster, and it flushes its WAL before it does.
     if (store.cluster === undefined) return new WalWitness(disk, 0);
     const properties = await readProperties(disk, WAL_POSITION_FILE, REMEDY);
-    return new WalWitness(disk, Number(properties?.get(FLUSHED_LSN) ?? 1));
+    const witness = new WalWitness(disk, Number(properties?.get(FLUSHED_LSN) ?? 1));
+    for (const [key, value] of properties ?? []) {
+      if (!key.startsWith(PEER_PREFIX)) continue;
+      const [session = 0, flushedLsn = 0] = value.split(' ').map(Number);
+      witness.#peers.set(key.slice(PEER_PREFIX.length), { session, flushedLsn });
+    }
+    return witness;
   }
 
-  /** Throws an {@link IdentityError} if a WAL that ends at `lastLsn` lacks something that was flushed. */
+  /** Throws an {@link IdentityError} if this broker's WAL, which ends at `lastLsn`, lacks something that was flushed. */
   check(lastLsn: number): void {
+    this.openedLsn = lastLsn;
     if (lastLsn >= this.#flushedLsn) return;
     const what =
       lastLsn === 0
@@ -44,19 +66,41 @@ export class WalWitness {
     );
   }
 
+  /** A peer has flushed its WAL up to `flushedLsn`. */
+  heard({ storeId, session }: PeerStart, flushedLsn: number): void {
+    if (flushedLsn <= (this.#peers.get(storeId)?.flushedLsn ?? 0)) return;
+    this.#peers.set(storeId, { session, flushedLsn });
+    this.#hasPeerMoved = true;
+  }
+
+  /** Why a peer must be refused: it started with less than an earlier start of its store had flushed. */
+  refuseRollback({ storeId, session, openedLsn }: PeerStart): string | undefined {
+    const known = this.#peers.get(storeId);
+    if (known === undefined || openedLsn === undefined) return undefined;
+    if (session <= known.session || openedLsn >= known.flushedLsn) return undefined;
+    return `its write-ahead log ended at frame ${openedLsn} when it started, but had reached frame ${known.flushedLsn} before: the store was restored from a snapshot, or its disk lost writes that were synced`;
+  }
+
+  /** Stores this broker's position, together with what was heard of its peers. */
   record(flushedLsn: number): Promise<void> {
     this.#writes = this.#writes.then(() => this.#write(flushedLsn));
     return this.#writes;
   }
 
   async #write(flushedLsn: number): Promise<void> {
-    if (flushedLsn === this.#flushedLsn) return;
+    if (flushedLsn === this.#flushedLsn && !this.#hasPeerMoved) return;
+    const properties = new Map([[FLUSHED_LSN, `${flushedLsn}`]]);
+    for (const [storeId, peer] of this.#peers) {
+      properties.set(PEER_PREFIX + storeId, `${peer.session} ${peer.flushedLsn}`);
+    }
+    this.#hasPeerMoved = false;
     try {
-      await writeProperties(this.#disk, WAL_POSITION_FILE, new Map([[FLUSHED_LSN, `${flushedLsn}`]]));
+      await writeProperties(this.#disk, WAL_POSITION_FILE, properties);
       this.#flushedLsn = flushedLsn;
     } catch (error) {
       const isShortage = error instanceof DiskError && !error.operation.startsWith('sync') && SHORTAGES.has(error.code);
       if (!isShortage) throw error;
+      this.#hasPeerMoved = true;
     }
   }
 }

@@ -1,6 +1,7 @@
 /** What is done to a simulated cluster while its clients work, and how it ends. Counts what took effect, not what was tried. */
 
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/broker/groups/group-coordinator.ts';
+import { StoreError } from '../../../src/broker-instance.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import { CHANNEL } from '../../../src/raft/transport.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, brokerId as toBrokerId } from '../../../src/std/brands.ts';
@@ -207,7 +208,7 @@ export class ClusterFaults {
   /** A node that fails after an injected error of its disk is as dead as one that lost its power. */
   brokerFailed(node: SimulatedNode, error: unknown): void {
     const { random, fail, log } = this.#options;
-    if (this.isDamaged(node) && node.state === 'starting') {
+    if (this.isDamaged(node) && (node.state === 'starting' || error instanceof StoreError)) {
       log(
         `broker ${node.brokerId} refuses its damaged disk: ${error instanceof Error ? error.message : String(error)}`,
       );

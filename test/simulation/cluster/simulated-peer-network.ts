@@ -26,6 +26,8 @@ export class SimulatedPeerPorts {
   readonly network: SimulatedNetwork;
   /** By address. */
   readonly listening = new Map<string, Listening>();
+  /** By incarnation, so that a process can be told that its store is refused. */
+  readonly transports = new Map<string, { machine: SimulatedMachineTime; options: PeerTransportOptions }>();
 
   constructor(network: SimulatedNetwork) {
     this.network = network;
@@ -45,6 +47,7 @@ export class SimulatedPeerPorts {
   /** Nobody answers there any more. */
   silence(machine: SimulatedMachineTime): void {
     for (const [place, listening] of this.listening) if (listening.machine === machine) this.listening.delete(place);
+    for (const [start, transport] of this.transports) if (transport.machine === machine) this.transports.delete(start);
   }
 }
 
@@ -76,8 +79,15 @@ class SimulatedPeerNetwork implements PeerNetwork {
   }
 
   createTransport(options: PeerTransportOptions): Transport {
-    const { local, sessions, acceptPeer } = options;
-    const isStale = (peer: PeerIdentity): boolean => refuseStart(peer, sessions.highest(peer.storeId)) !== undefined;
+    const { local, sessions, acceptPeer, refuseRollback } = options;
+    this.#ports.transports.set(local.incarnation, { machine: this.#machine, options });
+    const isStale = (peer: PeerIdentity): boolean => {
+      const reason = refuseStart(peer, sessions.highest(peer.storeId)) ?? refuseRollback(peer);
+      if (reason === undefined) return false;
+      const refused = this.#ports.transports.get(peer.incarnation);
+      refused?.machine.after(1, () => refused.options.ownStoreIsStale(reason));
+      return true;
+    };
     const admit = async (info: LinkInfo): Promise<boolean> => {
       const peer = info as PeerIdentity;
       if (peer.clusterId !== local.clusterId || peer.storeId === local.storeId) return false;

@@ -41,6 +41,7 @@ import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
+import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { explainedStalls } from './stalls/explained-stalls.ts';
@@ -95,6 +96,7 @@ export const STORIES = {
   restoredTransactions,
   returningGateway,
   revokedMeanwhile,
+  rolledBackVolume,
   slowEndings,
   staleCoordinator,
   startWithoutSpace,
