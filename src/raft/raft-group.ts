@@ -133,6 +133,9 @@ export interface RaftGroups {
   /** Called after announcements changed (batched per loop turn). */
   onLeadersChanged(listener: (groups: readonly GroupId[]) => void): void;
   isBrokerLive(broker: BrokerId): boolean;
+  /** Another broker's heartbeats say that its flushes stand still, because its disk hangs or has no byte left. */
+  isBrokerStalled(broker: BrokerId): boolean;
+  onBrokerStalled(listener: () => void): void;
   /** The highest feature level that a broker knows, as it said on its link; undefined without one. */
   featureLevelOf(broker: BrokerId): number | undefined;
   /** How often another broker started within so long, as far as it was seen since the start of this one. */

@@ -221,6 +221,12 @@ export class FakeRaftGroups implements RaftGroups {
     return undefined;
   }
 
+  isBrokerStalled(): boolean {
+    return false;
+  }
+
+  onBrokerStalled(): void {}
+
   isBrokerLive(broker: BrokerId): boolean {
     return this.#network.brokers.get(broker)?.isLive ?? false;
   }

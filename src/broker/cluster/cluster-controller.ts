@@ -58,6 +58,9 @@ export interface ClusterControllerOptions {
   beforeDeletion?(topicIds: readonly string[], timeoutMs: number): Promise<void>;
 }
 
+/** Changes that can take a login or a permission away. */
+const REVOKING: ReadonlySet<ChangeKind> = new Set(['alterScramCredentials', 'createAcls', 'deleteAcls']);
+
 interface AwaitRequest {
   readonly index: number;
   /** Topics whose partitions must have a leader that is ready. */
@@ -116,6 +119,7 @@ export class ClusterController implements Cluster {
       this.#waiters.check();
     });
     groups.onBrokerLivenessChanged(() => this.#waiters.check());
+    groups.onBrokerStalled(() => this.#waiters.check());
     groups.serve(SERVICE.awaitApplied, async (_, payload) => {
       const { index, topicIds, timeoutMs } = decodeMessage<AwaitRequest>(payload);
       const isMet = await this.#awaitHere(index, topicIds, Math.min(timeoutMs, TIMEOUT_MAX_MS));
@@ -304,7 +308,8 @@ export class ClusterController implements Cluster {
     const endMs = this.#endMs(timeoutMs);
     const executed = await this.changes.execute<Kind>(change, this.#leftMs(endMs), { asker });
     if (executed.kind === 'timedOut') return { kind: 'failed', outcome: timedOutOutcome(executed) };
-    if (await this.#awaitEverywhere(executed.index, [], endMs)) return { kind: 'done', result: executed.result };
+    const isApplied = await this.#awaitEverywhere(executed.index, [], endMs, REVOKING.has(change.kind));
+    if (isApplied) return { kind: 'done', result: executed.result };
     return { kind: 'failed', outcome: notEverywhere(OK) };
   }
 
@@ -352,23 +357,38 @@ export class ClusterController implements Cluster {
     return outcomes.map((outcome) => notEverywhere(outcome));
   }
 
-  /** True once every live broker has applied `index` and knows a ready leader of each partition of the topics. */
-  async #awaitEverywhere(index: number, topicIds: readonly string[], endMs: number): Promise<boolean> {
-    const others = this.liveBrokers().filter((id) => id !== this.brokerId);
+  /**
+   * True once every live broker has applied `index` and knows a ready leader of each partition of the topics.
+   * A broker with a stalled disk applies nothing. It still serves clients, so only a revocation waits for it.
+   */
+  async #awaitEverywhere(
+    index: number,
+    topicIds: readonly string[],
+    endMs: number,
+    isRevoking = false,
+  ): Promise<boolean> {
+    const { groups } = this.#options;
+    const isExcused = (id: BrokerId): boolean => !this.#isLive(id) || (!isRevoking && groups.isBrokerStalled(id));
+    const others = this.liveBrokers().filter((id) => id !== this.brokerId && !isExcused(id));
     const answers = await Promise.all([
       this.#awaitHere(index, topicIds, this.#leftMs(endMs)),
-      ...others.map((id) => this.#awaitAt(id, index, topicIds, endMs)),
+      ...others.map((id) => this.#awaitAt(id, { index, topicIds }, endMs, () => isExcused(id))),
     ]);
     return answers.every(Boolean);
   }
 
-  /** True also if that broker died meanwhile: it will know before it serves again. */
-  async #awaitAt(broker: BrokerId, index: number, topicIds: readonly string[], endMs: number): Promise<boolean> {
+  /** True also if that broker is excused meanwhile. One that died will know before it serves again. */
+  async #awaitAt(
+    broker: BrokerId,
+    awaited: Omit<AwaitRequest, 'timeoutMs'>,
+    endMs: number,
+    isExcused: () => boolean,
+  ): Promise<boolean> {
     for (;;) {
       const timeoutMs = this.#leftMs(endMs);
       let answer: boolean | undefined;
       this.#options.groups
-        .request(broker, SERVICE.awaitApplied, encodeMessage({ index, topicIds, timeoutMs }), timeoutMs)
+        .request(broker, SERVICE.awaitApplied, encodeMessage({ ...awaited, timeoutMs }), timeoutMs)
         .then(
           (payload) => {
             answer = decodeMessage<{ isMet: boolean }>(payload).isMet;
@@ -380,10 +400,10 @@ export class ClusterController implements Cluster {
             this.#waiters.check();
           },
         );
-      await this.#waiters.until(() => answer !== undefined || !this.#isLive(broker), timeoutMs);
-      if (answer === true || !this.#isLive(broker)) return true;
+      await this.#waiters.until(() => answer !== undefined || isExcused(), timeoutMs);
+      if (answer === true || isExcused()) return true;
       if (this.#leftMs(endMs) <= 0) return false;
-      await this.#waiters.until(() => !this.#isLive(broker), Math.min(REPEAT_PAUSE_MS, this.#leftMs(endMs)));
+      await this.#waiters.until(isExcused, Math.min(REPEAT_PAUSE_MS, this.#leftMs(endMs)));
     }
   }
 

@@ -59,7 +59,7 @@ export interface ChangeOptions {
 }
 
 export type Changed<Kind extends ChangeKind> =
-  /** Every live broker has applied it. */
+  /** Every live broker has applied it; one with a stalled disk only if it changes users or ACLs. */
   | { readonly kind: 'done'; readonly result: ChangeResults[Kind] }
   | { readonly kind: 'failed'; readonly outcome: Outcome };
 

@@ -33,6 +33,7 @@ export class Liveness {
   readonly #following: Following;
   readonly #table: LeaderTable;
   readonly #listeners: ((broker: BrokerId, live: boolean) => void)[] = [];
+  readonly #stallListeners: (() => void)[] = [];
   #nextHeartbeatMs: number;
   #nextProbeMs: number;
   #ownDiskStalled = false;
@@ -55,6 +56,10 @@ export class Liveness {
 
   onChanged(listener: (broker: BrokerId, live: boolean) => void): void {
     this.#listeners.push(listener);
+  }
+
+  onStalled(listener: () => void): void {
+    this.#stallListeners.push(listener);
   }
 
   get nextHeartbeatMs(): number {
@@ -126,6 +131,7 @@ export class Liveness {
     if (stalled) this.#following.peerLost(peer);
     else this.#following.peerBack(peer);
     this.#leading.peerChanged(peer);
+    if (stalled) for (const listener of this.#stallListeners) listener();
   }
 
   #spaceChanged(peer: Peer, isFull: boolean): void {

@@ -731,6 +731,14 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#table.onChanged(listener);
   }
 
+  isBrokerStalled(broker: BrokerId): boolean {
+    return this.peers.get(broker)?.stalled === true;
+  }
+
+  onBrokerStalled(listener: () => void): void {
+    this.#liveness.onStalled(listener);
+  }
+
   isBrokerLive(broker: BrokerId): boolean {
     return broker === this.brokerId || this.peers.get(broker)?.live === true;
   }

@@ -17,7 +17,6 @@ import { CHURNED_MEMBERS_MAX, type ClusterPlan } from './cluster-plan.ts';
 import type { ClusterTruth } from './cluster-truth.ts';
 import { ConfigSwitch, type TopicConfig } from './config-switch.ts';
 import { GroupAssignments, GroupMember, OffsetRegister } from './group-clients.ts';
-import { newestImage } from './node-image.ts';
 import { EndAsker, Follower, NO_TOPIC_ID, Poller } from './partition-reader.ts';
 import { PlainSender } from './plain-sender.ts';
 import { RevocationWatch } from './revocations.ts';
@@ -161,10 +160,6 @@ export class ClusterWorkload {
       const code = answer?.entries[0]?.errorCode;
       this.#options.log(`quota ${limit}: ${nameOfAnswer(code)}`);
       if (code === ErrorCode.NONE || code === ErrorCode.UNSUPPORTED_VERSION) return;
-      // The response waits for every live broker, and one with no room even for metadata never gets the change.
-      const { nodes } = this.#options;
-      const isCommitted = newestImage(nodes)?.security.quotas.size === (limit === undefined ? 0 : 1);
-      if (isCommitted && nodes.some(({ driver }) => driver?.diskFull === true)) return;
       client.switchBroker();
       await client.rest(RETRY_MS);
     }

@@ -44,6 +44,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
+import { stalledAdministration } from './stalled-administration.ts';
 import { explainedStalls } from './stalls/explained-stalls.ts';
 import { startWithoutSpace } from './start-without-space.ts';
 import { supersededRows } from './superseded-rows.ts';
@@ -99,6 +100,7 @@ export const STORIES = {
   rolledBackVolume,
   slowEndings,
   staleCoordinator,
+  stalledAdministration,
   startWithoutSpace,
   supersededRows,
   swallowedUploads,
