@@ -1,22 +1,23 @@
 import { expect, it } from 'vitest';
 import { MapObjectStore } from '../../test/fakes/map-object-store.ts';
 import { contentNaming, pointNaming } from '../../test/support/point-naming.ts';
+import { firstTermOf } from '../std/term-era.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { HOLDS, pointKey } from './backup-keys.ts';
 import { encodePoint } from './point.ts';
 import { TierNeeds } from './tier-needs.ts';
 
 const TOPIC = Buffer.alloc(16, 1).toString('base64url');
-const PARTITION = { topicId: TOPIC, partition: 0 };
+const PARTITION = { topicId: TOPIC, partition: 0, term: 1 };
 const STATE = 'data/000000000001/pack-1-00';
 
 /** The object of an extent that was dropped by the entry of this index. */
 const dropped = (index: number) => ({ key: `tier/${TOPIC}/0/${index}`, index });
 
 /** In which the partition is as it was at `index`. */
-function pointAt(number: number, index: number, named: readonly number[]): Uint8Array {
+function pointAt(number: number, index: number, named: readonly number[], term = 1): Uint8Array {
   const state = { key: STATE, position: 0, sizeBytes: 1, checksum: 0 };
-  const row = { ...PARTITION, index, term: 1, logStartOffset: 0, logEndOffset: 0, state, extents: [] };
+  const row = { ...PARTITION, index, term, logStartOffset: 0, logEndOffset: 0, state, extents: [] };
   return encodePoint({ ...pointNaming(number, [STATE, ...named.map((each) => dropped(each).key)]), rows: [row] });
 }
 
@@ -65,4 +66,15 @@ it('lets go what the oldest point does not know once two more points are made of
   await folder.store.remove([folder.keyOf(pointKey(2))]);
   await putPoint(4, []);
   expect(await isNeeded()).toEqual([false, false]);
+});
+
+it('does not compare indexes from before a recovery with those after it', async () => {
+  const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
+  const recovered = { ...PARTITION, term: firstTermOf(1) };
+  await folder.store.put(folder.keyOf(pointKey(1)), [pointAt(1, 5_000, [])]);
+  await folder.store.put(folder.keyOf(pointKey(2)), [pointAt(2, 10, [20], recovered.term)]);
+  const unneeded = async () => (await new TierNeeds(folder).look()).unneeded(recovered, [0, 20].map(dropped));
+  expect(await unneeded()).toEqual([]);
+  await folder.store.remove([folder.keyOf(pointKey(1))]);
+  expect(await unneeded()).toEqual([dropped(0)]);
 });

@@ -9,12 +9,19 @@
  * second new point on nothing names what was dropped before, and the points until then are looked at. It does not matter who leads the partition or keeps the backup, or thinks so: what was dropped is
  * committed, and points are created one after the other.
  *
+ * A recovery starts a new era of terms, and may take a partition back to a lower index. So a row of another era says
+ * nothing about what was dropped, and everything stays until the oldest point has one of the current era.
+ *
  * Points are listed before the holds are read, for the reason that `holds.ts` gives.
  */
+import { eraOf } from '../std/term-era.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId, tieredTopicOf } from './backup-keys.ts';
 import { readHolds } from './holds.ts';
-import type { Point } from './point.ts';
+import type { Point, PointRow } from './point.ts';
+
+/** With the term of the leader that asks. */
+type LedPartition = PartitionId & { readonly term: number };
 
 interface DroppedObject {
   /** Below the folder of the cluster. */
@@ -34,7 +41,7 @@ interface Look {
   /** Of all points, ascending. */
   readonly numbers: readonly number[];
   readonly oldest: Point | undefined;
-  readonly rows: ReadonlyMap<string, number>;
+  readonly rows: ReadonlyMap<string, PointRow>;
   readonly held: ReadonlySet<string>;
 }
 
@@ -51,7 +58,7 @@ export class TierNeeds {
 
   /** For what was dropped before the call. */
   async look(): Promise<{
-    unneeded<T extends DroppedObject>(partition: PartitionId, dropped: readonly T[]): Promise<readonly T[]>;
+    unneeded<T extends DroppedObject>(partition: LedPartition, dropped: readonly T[]): Promise<readonly T[]>;
     isTopicNeeded(topicId: string): Promise<boolean>;
   }> {
     const look = await this.#look();
@@ -77,26 +84,27 @@ export class TierNeeds {
       // Removed meanwhile: the next one says less.
       if (oldest !== undefined) break;
     }
-    const rows = new Map(oldest?.rows.map((row) => [nameOf(row), row.index]));
+    const rows = new Map(oldest?.rows.map((row) => [nameOf(row), row]));
     return { numbers, oldest, rows, held };
   }
 
   async #unneeded<T extends DroppedObject>(
     look: Look,
-    partition: PartitionId,
+    partition: LedPartition,
     dropped: readonly T[],
   ): Promise<readonly T[]> {
     const { oldest, rows, held } = look;
-    const throughIndex =
-      rows.get(nameOf(partition)) ?? (await this.#unnamedThrough(look, partition, dropped.at(-1)?.index ?? -1));
+    const row = rows.get(nameOf(partition));
+    if (row !== undefined && eraOf(row.term) !== eraOf(partition.term)) return [];
+    const throughIndex = row?.index ?? (await this.#unnamedThrough(look, partition, dropped.at(-1)?.index ?? -1));
     return dropped.filter(
       ({ key, index }) => index <= throughIndex && !held.has(key) && oldest?.objects.has(key) !== true,
     );
   }
 
   /** Nothing that was dropped up to this index is named by a point, now or later; -1 if that is not certain. */
-  async #unnamedThrough(look: Look, { topicId, partition }: PartitionId, throughIndex: number): Promise<number> {
-    const name = nameOf({ topicId, partition });
+  async #unnamedThrough(look: Look, { topicId, partition, term }: LedPartition, throughIndex: number): Promise<number> {
+    const name = `${nameOf({ topicId, partition })} ${eraOf(term)}`;
     const seen = this.#seen(look, name, throughIndex);
     if (seen === undefined || (await this.#isNamed(look, topicId))) return -1;
     this.#sightings.delete(name);

@@ -1074,6 +1074,15 @@ export const CANARIES: readonly Canary[] = [
     replace: 'throughIndex >= -1 && ',
   },
   {
+    name: 'lost-objects-swept',
+    bug: 'After a recovery the new leader deletes the tiered objects that it does not know, although the backup names them',
+    harness: 'story',
+    story: 'recoveredTieredTopic',
+    file: 'src/broker/partition/tier/tier-removals.ts',
+    find: 'eraOf(extent.term) === eraOf(ledTerm)',
+    replace: 'eraOf(extent.term) <= eraOf(ledTerm)',
+  },
+  {
     name: 'object-of-an-excluded-topic',
     bug: 'A topic was in the backup for a while: the points of that time lose its objects as soon as the oldest and the newest one do not have it',
     harness: 'backup',

@@ -15,6 +15,7 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
   readonly topic = 'orders';
   readonly topicId: string;
   readonly isTiered = true;
+  mayHaveObjects = true;
   readonly partition = 3;
   ledTerm: number | undefined = 1;
   logStart = 0;

@@ -117,6 +117,7 @@ export class ModelTier {
         return seen().term;
       },
       isTiered: true,
+      mayHaveObjects: true,
       untiered: () => undefined,
       heldBytes: 0,
       get extents() {

@@ -32,6 +32,7 @@ import { oneDiskLost } from './one-disk-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
+import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { removedReplica } from './removed-replica.ts';
 import { replacedWal } from './replaced-wal.ts';
@@ -84,6 +85,7 @@ export const STORIES = {
   pipelinedProducer,
   pipelinedSends,
   pointsBesideCompaction,
+  recoveredTieredTopic,
   recreatedTopic,
   rememberedDigests,
   removedReplica,

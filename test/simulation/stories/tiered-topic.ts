@@ -11,23 +11,28 @@ export const STEP_MS = 60_000;
 export const ANSWER_MS = 10_000;
 export const RECORDS = 100;
 const RECORD_BYTES = 2_000;
+export const TIERED_CONFIGS = [
+  { name: 'remote.storage.enable', value: 'true' },
+  { name: 'local.retention.bytes', value: '20000' },
+  { name: 'segment.bytes', value: '10000' },
+];
 
 export async function writeTieredTopic(
   seed: number,
   prepare: (backup: SimulatedBackup) => void = () => undefined,
 ): Promise<{ cluster: StoryCluster; backup: SimulatedBackup }> {
   const { cluster, backup } = await formBackedUpCluster(seed, {}, 300, prepare);
+  await cluster.createTopic(TOPIC, TIERED_CONFIGS);
+  await fillTieredTopic(cluster);
+  return { cluster, backup };
+}
+
+export async function fillTieredTopic(cluster: StoryCluster): Promise<void> {
   const { random, time } = cluster;
-  await cluster.createTopic(TOPIC, [
-    { name: 'remote.storage.enable', value: 'true' },
-    { name: 'local.retention.bytes', value: '20000' },
-    { name: 'segment.bytes', value: '10000' },
-  ]);
   for (let i = 0; i < RECORDS; i++) {
     await cluster.append(TOPIC, random.bytes(RECORD_BYTES), STEP_MS, 'A record is not taken');
   }
   await time.runFor(5_000);
-  return { cluster, backup };
 }
 
 /** Asks until it has all of them. */

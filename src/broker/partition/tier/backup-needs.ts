@@ -12,8 +12,11 @@ export interface BackupNeeds {
 }
 
 export interface NeedsNow {
-  /** Those that no point needs, and none will. */
-  unneeded(partition: TieredPartition, dropped: readonly DroppedObject[]): Promise<readonly DroppedObject[]>;
+  /** Those that no point needs, and none will. `term` is that of the leader whose state has them as dropped. */
+  unneeded(
+    partition: TieredPartition & { readonly term: number },
+    dropped: readonly DroppedObject[],
+  ): Promise<readonly DroppedObject[]>;
   /** Whether a point needs objects of a topic that is not there any more, or may need some soon. */
   isTopicNeeded(topicId: string): Promise<boolean>;
 }

@@ -65,6 +65,10 @@ export class PartitionTier implements TierablePartition {
     return this.#options.settings().remoteStorage.isEnabled || !this.#options.replica.tier.isNone;
   }
 
+  get mayHaveObjects(): boolean {
+    return this.isTiered || this.#options.settings().remoteStorage.isDeletedOnDisable;
+  }
+
   get extents(): readonly HeldExtent[] {
     return this.#options.replica.tier.extents;
   }

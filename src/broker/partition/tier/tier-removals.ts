@@ -3,14 +3,17 @@
  * uploaded and the state does not name.
  *
  * The last is safe because an extent is only taken from the leader of its own term, and a leader knows everything of earlier ones. It waits until nothing of theirs is under way any more.
+ * A recovery is the exception: it can lose extents that were committed and that the backup names. So unnamed objects of
+ * an earlier era count as dropped before the first entry, and wait for the backup like the others.
  */
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
+import { eraOf } from '../../../std/term-era.ts';
 import type { BackupNeeds, DroppedObject } from './backup-needs.ts';
 import type { BucketProblems } from './bucket-problems.ts';
 import type { TierRules } from './tier-rules.ts';
 import type { TierablePartition } from './tierable-partition.ts';
-import { TIER, termOfTieredKey, tieredKey } from './tiered-extent.ts';
+import { type DroppedExtent, parseTieredKey, tieredFolder, tieredKey } from './tiered-extent.ts';
 
 export interface TierRemovalsOptions {
   readonly store: ObjectStore;
@@ -27,17 +30,22 @@ export interface TierRemovalsOptions {
   takeRemains(): readonly string[];
 }
 
+/** The search for what earlier leaders left, once in a term. */
+interface Sweep {
+  readonly term: number;
+  readonly atMs: number;
+  isDone: boolean;
+  /** What it found of earlier eras, and is not deleted yet. */
+  lost: readonly DroppedExtent[];
+}
+
 const REMOVED_AT_ONCE = 1_000;
 /** Where deleting is forbidden a partition forgets what it dropped, and nobody needs, beyond that; the next leader finds the objects again. */
 const DROPPED_MAX = 1_000;
 
 export class TierRemovals {
   readonly #options: TierRemovalsOptions;
-  /** When what earlier leaders left can be looked for. */
-  readonly #sweeps = new WeakMap<
-    TierablePartition,
-    { readonly term: number; readonly atMs: number; isDone: boolean }
-  >();
+  readonly #sweeps = new WeakMap<TierablePartition, Sweep>();
   /** Of failed uploads, until they are gone: nobody else in this term looks for them. */
   #remains: readonly string[] = [];
   #isBusy = false;
@@ -69,7 +77,7 @@ export class TierRemovals {
   /** What was dropped first: after a failover there is much to look through. */
   async #work(): Promise<void> {
     const partitions = [...this.#options.partitions()].filter(({ ledTerm }) => ledTerm !== undefined);
-    await this.#removeDropped(partitions.filter(({ dropped }) => dropped.length > 0));
+    await this.#removeDropped(partitions.filter((each) => each.dropped.length + this.#lostOf(each).length > 0));
     this.#remains = [...this.#remains, ...this.#options.takeRemains()];
     await this.#remove(this.#remains);
     this.#remains = [];
@@ -83,15 +91,25 @@ export class TierRemovals {
     const { environment, rules, needs } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     if (partitions.length === 0 || nowMs < this.#lookedAtMs + rules.droppedMs) return;
-    const dropped = partitions.map((partition) =>
-      partition.dropped.map((extent) => ({ ...extent, key: tieredKey(partition, extent) })),
-    );
+    const candidates = partitions.map((partition) => ({
+      partition,
+      led: { topicId: partition.topicId, partition: partition.partition, term: partition.ledTerm! },
+      dropped: [...this.#lostOf(partition), ...partition.dropped].map((extent) => ({
+        ...extent,
+        key: tieredKey(partition, extent),
+      })),
+    }));
     const now = await needs.look();
-    for (const [at, partition] of partitions.entries()) {
+    for (const { partition, led, dropped } of candidates) {
       if (this.#timer === undefined) return;
-      await this.#removeUnneeded(partition, await now.unneeded(partition, dropped[at]!));
+      await this.#removeUnneeded(partition, await now.unneeded(led, dropped));
     }
     this.#lookedAtMs = nowMs;
+  }
+
+  #lostOf(partition: TierablePartition): readonly DroppedExtent[] {
+    const sweep = this.#sweeps.get(partition);
+    return sweep !== undefined && sweep.term === partition.ledTerm ? sweep.lost : [];
   }
 
   async #removeUnneeded(partition: TierablePartition, dropped: readonly DroppedObject[]): Promise<void> {
@@ -107,39 +125,42 @@ export class TierRemovals {
       // Whoever leads now repeats it if that fails.
       if (partition.ledTerm === undefined) return;
       await partition.forgetDropped(some).catch(() => undefined);
+      const sweep = this.#sweeps.get(partition);
+      const gone = new Set(some.map(({ nonce }) => nonce));
+      if (sweep !== undefined) sweep.lost = sweep.lost.filter(({ nonce }) => !gone.has(nonce));
     }
   }
 
   async #sweep(partition: TierablePartition): Promise<void> {
-    const { ledTerm, isTiered } = partition;
+    const { ledTerm } = partition;
     if (ledTerm === undefined) return;
-    const { environment, rules } = this.#options;
+    const { store, prefix, environment, rules } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     let sweep = this.#sweeps.get(partition);
     if (sweep?.term !== ledTerm) {
-      sweep = { term: ledTerm, atMs: nowMs + rules.failedUploadsMs, isDone: false };
+      sweep = { term: ledTerm, atMs: nowMs + rules.failedUploadsMs, isDone: false, lost: [] };
       this.#sweeps.set(partition, sweep);
     }
-    if (sweep.isDone || nowMs < sweep.atMs) return;
-    if (isTiered) {
-      const { store, prefix } = this.#options;
-      const folder = `${prefix}${TIER}${partition.topicId}/${partition.partition}/`;
-      for (let after = folder; ; ) {
-        const page = await store.list(folder, after);
-        // As the state is now: an extent that came in since is named.
-        if (partition.ledTerm !== ledTerm) return;
-        const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
-        const keys = page.objects
-          .map(({ key }) => key)
-          .filter((key) => {
-            const term = termOfTieredKey(key);
-            return term !== undefined && term < ledTerm && !needed.has(key.slice(key.lastIndexOf('-') + 1));
-          });
-        await this.#remove(keys);
-        if (page.isLast) break;
-        after = page.objects.at(-1)!.key;
+    if (sweep.isDone || nowMs < sweep.atMs || !partition.mayHaveObjects) return;
+    const folder = prefix + tieredFolder(partition);
+    const lost: DroppedExtent[] = [];
+    for (let after = folder; ; ) {
+      const page = await store.list(folder, after);
+      // As the state is now: an extent that came in since is named.
+      if (partition.ledTerm !== ledTerm) return;
+      const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
+      const unused: string[] = [];
+      for (const { key } of page.objects) {
+        const extent = parseTieredKey(key);
+        if (extent === undefined || extent.term >= ledTerm || needed.has(extent.nonce)) continue;
+        if (eraOf(extent.term) === eraOf(ledTerm)) unused.push(key);
+        else lost.push({ ...extent, index: 0 });
       }
+      await this.#remove(unused);
+      if (page.isLast) break;
+      after = page.objects.at(-1)!.key;
     }
+    sweep.lost = lost;
     sweep.isDone = true;
   }
 

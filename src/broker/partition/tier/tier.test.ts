@@ -6,6 +6,7 @@ import { testBatch } from '../../../../test/support/partition-fixture.ts';
 import type { Log } from '../../../std/log.ts';
 import { Pace } from '../../../std/pace.ts';
 import { SeededRandom } from '../../../std/seeded-random.ts';
+import { firstTermOf } from '../../../std/term-era.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import { Tier } from './tier.ts';
 import { TIER, tieredKey } from './tiered-extent.ts';
@@ -298,6 +299,36 @@ describe('Tier', () => {
     needed.clear();
     await time.runFor(120_000);
     expect([log.dropped, bucket.keys()]).toEqual([[], []]);
+  });
+
+  it('leaves the objects that a recovery lost until the backup no longer needs them', async () => {
+    const fixture = new Fixture();
+    const { time, bucket, needed } = fixture;
+    const log = fixture.partitions[0]!;
+    fixture.fill(log);
+    fixture.start();
+    await time.runFor(120_000);
+    const kept = tieredKey(log, log.extents[1]!);
+    needed.add(kept);
+    Object.assign(log, { extents: [], logStart: log.end, ledTerm: firstTermOf(1) });
+    await time.runFor(HOUR_MS);
+    expect(bucket.keys()).toEqual([PREFIX + kept]);
+    needed.clear();
+    await time.runFor(120_000);
+    expect(bucket.keys()).toEqual([]);
+  });
+
+  it('looks for the uploads of earlier leaders whenever the partition may have some', async () => {
+    const fixture = new Fixture();
+    const { time, bucket } = fixture;
+    const log = Object.assign(fixture.partitions[0]!, { ledTerm: 2, mayHaveObjects: false });
+    bucket.change(PREFIX + tieredKey(log, { base: 0, term: 1, nonce: 'ab'.repeat(8) }), new Uint8Array(1));
+    fixture.start();
+    await time.runFor(HOUR_MS);
+    expect(bucket.keys()).toHaveLength(1);
+    log.mayHaveObjects = true;
+    await time.runFor(120_000);
+    expect(bucket.keys()).toEqual([]);
   });
 
   it('removes objects of a deleted topic once it was missing for an hour, and only where the metadata is led', async () => {

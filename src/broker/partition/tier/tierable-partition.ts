@@ -13,8 +13,10 @@ export interface TierablePartition extends TieredPartition {
   readonly topic: string;
   /** In which this broker leads the partition and knows everything that was committed before; undefined elsewhere. */
   readonly ledTerm: number | undefined;
-  /** It may have objects in the bucket. */
+  /** Tiering is on, or the state names objects in the bucket. */
   readonly isTiered: boolean;
+  /** The same, or tiering was turned off: interrupted uploads may have left objects that the state does not name. */
+  readonly mayHaveObjects: boolean;
   /**
    * Records that belong into the bucket and are not there yet; undefined if there are none. Those that are still written to belong there once there are `objectBytes` of them. `from` is where the next extent
    * begins, or inside of its first batch.

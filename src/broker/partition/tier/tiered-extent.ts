@@ -46,7 +46,7 @@ export function tieredKey(
 }
 
 /** Undefined: the key is of nothing that this version uploads. */
-export function termOfTieredKey(key: string): number | undefined {
-  const term = /\/\d{20}-(\d+)-[0-9a-f]{16}$/.exec(key)?.[1];
-  return term === undefined ? undefined : Number(term);
+export function parseTieredKey(key: string): Pick<TieredExtent, 'base' | 'term' | 'nonce'> | undefined {
+  const [, base, term, nonce] = /\/(\d{20})-(\d+)-([0-9a-f]{16})$/.exec(key) ?? [];
+  return nonce === undefined ? undefined : { base: Number(base), term: Number(term), nonce };
 }
