@@ -1013,6 +1013,14 @@ export const CANARIES: readonly Canary[] = [
     replace: 'lastLsn === 0 || lastLsn >= this.#flushedLsn',
   },
   {
+    name: 'retry-after-later-batch',
+    bug: 'A gateway retries a batch but not the later one that was stored, so an old value of a key comes last',
+    harness: 'cluster',
+    file: 'src/broker/gateway/forwarded-produce.ts',
+    find: 'mayDuplicate: isFromKafkajs && !isIdempotent,',
+    replace: 'mayDuplicate: false,',
+  },
+  {
     name: 'snapshot-accepted',
     bug: 'A broker that was restored from a snapshot of its last run votes as if it had never acknowledged the rest',
     harness: 'story',

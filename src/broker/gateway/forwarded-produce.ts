@@ -15,7 +15,7 @@ import type { ProduceOptions, ProduceResult } from '../partition/partition-log.t
 import { appendForwarded, readResults, writeBatches } from './forwarded-batches.ts';
 import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS, reachableLeader } from './gateway-parts.ts';
 import { isKafkajsBatch } from './kafkajs-fingerprint.ts';
-import type { PartitionLane } from './partition-lane.ts';
+import type { PartitionLane, SentBatch } from './partition-lane.ts';
 import type { CallControl, CallOutcome } from './peer-calls.ts';
 
 /** Too few replicas or a full disk can last, and the application should hear of it about as soon as without a gateway. */
@@ -37,13 +37,15 @@ export interface ProduceSurroundings {
   sendWaitingSoon(): void;
 }
 
-interface Batch {
+interface Batch extends SentBatch {
   readonly topicId: string;
   readonly groupId: GroupId;
   readonly records: Uint8Array;
   readonly content: BatchContent | undefined;
   /** A retry may store it twice. Clients other than kafkajs decide that for themselves, as they do without a gateway. */
   readonly mayRetry: boolean;
+  /** Its retry is stored as a new batch, after the later ones that were in flight with it. */
+  readonly mayDuplicate: boolean;
   readonly lane: PartitionLane;
   readonly done: (result: ProduceResult) => void;
   state: 'waiting' | 'sent' | 'answered';
@@ -104,7 +106,9 @@ export class ForwardedProduce implements ProduceRoute {
       records,
       content,
       mayRetry: isFromKafkajs || isIdempotent,
+      mayDuplicate: isFromKafkajs && !isIdempotent,
       lane,
+      onOldest: undefined,
       done,
       state: 'waiting',
       term: -1,
@@ -139,7 +143,7 @@ export class ForwardedProduce implements ProduceRoute {
       }
       lacksLeader ||= target === undefined;
       const isDue = target !== undefined && (target.term > batch.term || nowMs >= batch.retryAtMs);
-      if (!isDue || !this.#around.hasRoomAt(target.leader) || !batch.lane.admit(target.term, pass)) {
+      if (!isDue || !this.#around.hasRoomAt(target.leader) || !batch.lane.admit(batch, target.term, pass)) {
         batch.lane.holdBack(pass);
         continue;
       }
@@ -209,6 +213,13 @@ export class ForwardedProduce implements ProduceRoute {
 
   #settle(batch: Batch, result: ProduceResult): void {
     if (batch.state !== 'sent') return;
+    if (batch.mayDuplicate && !batch.lane.isOldest(batch)) {
+      batch.onOldest = () => this.#settle(batch, result);
+      return;
+    }
+    // An earlier batch is sent again. This one follows it, or an old value of a key would come after the new one.
+    const isOvertaken = batch.mayDuplicate && batch.lane.hasFailure && result.errorCode === ErrorCode.NONE;
+    if (isOvertaken) return this.#settle(batch, NOT_LEADER);
     if (result.errorCode === ErrorCode.NONE) return this.#answer(batch, result);
     const nowMs = this.#parts.clock.monotonicMs();
     if (result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && batch.content !== undefined) {
@@ -221,14 +232,15 @@ export class ForwardedProduce implements ProduceRoute {
     batch.retryAtMs = nowMs + RETRY_MS;
     if (result.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) batch.lastFailure = result;
     this.#waiting++;
-    batch.lane.ended(true);
+    batch.lane.ended(batch, true);
     this.#around.sendWaitingSoon();
   }
 
   #answer(batch: Batch, result: ProduceResult): void {
-    if (batch.state === 'sent') batch.lane.ended(false);
-    else this.#waiting--;
+    const wasSent = batch.state === 'sent';
     batch.state = 'answered';
+    if (wasSent) batch.lane.ended(batch, false);
+    else this.#waiting--;
     this.#unanswered--;
     if (this.#unanswered === 0 || batch.lane.isIdle) this.#around.sendWaitingSoon();
     batch.done(result);

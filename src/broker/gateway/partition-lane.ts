@@ -1,18 +1,24 @@
 import { SequenceWitness } from './sequence-witness.ts';
 
+export interface SentBatch {
+  /** Set while its result waits for those of earlier batches. */
+  onOldest: (() => void) | undefined;
+}
+
 /**
  * Keeps the batches of one connection for one partition in order. Several may be in flight, but only to one leader.
  * After a failure nothing is sent until all of them are back, so that the retries begin with the oldest.
  */
 export class PartitionLane {
   readonly witness = new SequenceWitness();
-  #inFlight = 0;
+  /** Oldest first. */
+  readonly #inFlight: SentBatch[] = [];
   #term = -1;
   #hasFailure = false;
   #heldBackInPass = -1;
 
   get isIdle(): boolean {
-    return this.#inFlight === 0;
+    return this.#inFlight.length === 0;
   }
 
   /** A batch waits for its retry while later ones are still in flight. */
@@ -21,10 +27,10 @@ export class PartitionLane {
   }
 
   /** Counts a batch as sent to the leader of `term`, unless it would overtake an earlier one. */
-  admit(term: number, pass: number): boolean {
+  admit(batch: SentBatch, term: number, pass: number): boolean {
     if (pass === this.#heldBackInPass) return false;
-    if (this.#inFlight > 0 && (this.#hasFailure || term !== this.#term)) return false;
-    this.#inFlight++;
+    if (!this.isIdle && (this.#hasFailure || term !== this.#term)) return false;
+    this.#inFlight.push(batch);
     this.#term = term;
     return true;
   }
@@ -34,8 +40,14 @@ export class PartitionLane {
     this.#heldBackInPass = pass;
   }
 
-  ended(willRetry: boolean): void {
-    this.#inFlight--;
-    this.#hasFailure = this.#inFlight > 0 && (this.#hasFailure || willRetry);
+  isOldest(batch: SentBatch): boolean {
+    return this.#inFlight[0] === batch;
+  }
+
+  ended(batch: SentBatch, willRetry: boolean): void {
+    this.#inFlight.splice(this.#inFlight.indexOf(batch), 1);
+    batch.onOldest = undefined;
+    this.#hasFailure = !this.isIdle && (this.#hasFailure || willRetry);
+    this.#inFlight[0]?.onOldest?.();
   }
 }
