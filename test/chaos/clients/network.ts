@@ -18,7 +18,7 @@ const FIND_COORDINATOR_VERSION = 2;
 const CONNECT_TIMEOUT_MS = 1_000;
 const METADATA_TIMEOUT_MS = 1_500;
 /** After this time another broker is asked too. */
-const HEDGE_MS = 250;
+export const HEDGE_MS = 250;
 /** Pause between two looks for a leader that is not there. */
 const LOOK_PAUSE_MS = 50;
 

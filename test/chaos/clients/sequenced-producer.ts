@@ -30,6 +30,8 @@ export interface SequencedProducerOptions {
   readonly requestTimeoutMs: number;
   /** From the first attempt at a batch until it counts as unknown. */
   readonly deadlineMs: number;
+  /** While this holds, an acknowledgement may come from another topic of the same name, and counts as unknown. */
+  readonly mayBeOtherTopic?: () => boolean;
 }
 
 interface Batch {
@@ -247,6 +249,10 @@ export class SequencedProducer {
   }
 
   #settle(batch: Batch, type: EventType, value: readonly SendMop[], error?: readonly (string | number)[]): void {
+    if (type === 'ok' && this.#options.mayBeOtherTopic?.() === true) {
+      this.#settle(batch, 'info', sends(this.#options.key, batch.values), ['topic-may-be-recreated']);
+      return;
+    }
     this.#options.recorder.client(batch.process, type, 'send', value, error === undefined ? {} : { error });
     if (type !== 'info') this.#idleProcesses.push(batch.process);
     batch.settled();

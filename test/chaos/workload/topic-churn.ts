@@ -7,7 +7,7 @@ import { deleteTopicsApi } from '../../../src/kafka-protocol/messages/delete-top
 import { metadataApi } from '../../../src/kafka-protocol/messages/metadata.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { Keys } from '../clients/keys.ts';
-import { ClientNetwork, pause } from '../clients/network.ts';
+import { ClientNetwork, HEDGE_MS, pause } from '../clients/network.ts';
 import { OffsetRegister } from '../clients/offset-register.ts';
 import { PartitionReader } from '../clients/reader.ts';
 import { SequencedProducer } from '../clients/sequenced-producer.ts';
@@ -48,6 +48,9 @@ const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 export class TopicChurn {
   readonly #options: TopicChurnOptions;
   #keys: readonly number[] = [];
+  /** A paused broker may still carry out a CreateTopics that it did not answer, as soon as the name is free. */
+  #hasUnansweredCreation = false;
+  #isDeleting = false;
   /** Lives that ended. */
   deletions = 0;
 
@@ -69,10 +72,12 @@ export class TopicChurn {
     await pause(random.between(LIFE_MS.min, LIFE_MS.max));
     if (!isLast) {
       recorder.nemesis(Mark.topicDeleted, this.#keys);
+      this.#isDeleting = true;
       const deleted = this.#delete(id);
       await Promise.race([deleted, pause(OVERLAP_MS)]);
       life.stop();
       await Promise.all([deleted, life.ended]);
+      this.#isDeleting = false;
       keys.retire(this.#keys);
       this.deletions += 1;
       return true;
@@ -87,7 +92,13 @@ export class TopicChurn {
     const common = { network, recorder, keys, requestTimeoutMs };
     let isStopped = false;
     const threads = this.#keys.flatMap((key) => {
-      const producer = new SequencedProducer({ ...common, key, window: WINDOW, deadlineMs: SEND_DEADLINE_MS });
+      const producer = new SequencedProducer({
+        ...common,
+        key,
+        window: WINDOW,
+        deadlineMs: SEND_DEADLINE_MS,
+        mayBeOtherTopic: () => this.#isDeleting && this.#hasUnansweredCreation,
+      });
       const generator = new SendGenerator(random.fork(), values, STEPS_PER_SECOND);
       const reader = new PartitionReader(common, key);
       const produce = async (): Promise<void> => {
@@ -142,6 +153,7 @@ export class TopicChurn {
   async #create(deadlineMs: number): Promise<string | undefined> {
     const { network, replicationFactor } = this.#options;
     while (performance.now() < deadlineMs) {
+      const askedMs = performance.now();
       const answer = await network.askAny(
         createTopicsApi,
         CREATE_VERSION,
@@ -152,6 +164,8 @@ export class TopicChurn {
         },
         4_000,
       );
+      // A slow request is sent to a second broker, too.
+      this.#hasUnansweredCreation ||= answer === undefined || performance.now() >= askedMs + HEDGE_MS;
       const code = answer?.topics[0]?.errorCode;
       const id = code === CODE.none || code === CODE.exists ? await this.#id() : undefined;
       if (id !== undefined && code === CODE.none) return id;
