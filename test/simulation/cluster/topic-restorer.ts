@@ -54,7 +54,10 @@ export class TopicRestorer {
 
   /** In a healthy cluster, whose backup has everything, nothing may stand against it. */
   async restoreLast(): Promise<void> {
-    const refusal = await this.#restore(this.#pick([TOPIC_NAMES[0]]), 'copy-last', () => true);
+    const topic = this.#pick([TOPIC_NAMES[0]]);
+    const restore = (): Promise<string | undefined> => this.#restore(topic, 'copy-last', () => true);
+    // Simulated points expire within a second, so the chosen one can be gone before it is held.
+    const refusal = (await restore()) && (await restore());
     if (refusal !== undefined) throw new Violation(`A topic can not be restored: ${refusal}`);
   }
 
