@@ -107,7 +107,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'pipelinedSends',
     file: 'src/broker/gateway/partition-lane.ts',
-    find: 'if (this.#inFlight > 0 && (this.#hasFailure || term !== this.#term)) return false;',
+    find: 'if (!this.isIdle && (this.#hasFailure || term !== this.#term)) return false;',
     replace: '',
   },
   {
