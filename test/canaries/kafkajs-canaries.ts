@@ -109,6 +109,14 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
     file: 'src/broker/gateway/partition-lane.ts',
     find: 'if (!this.isIdle && (this.#hasFailure || term !== this.#term)) return false;',
     replace: '',
+    // Otherwise the later batch is sent a second time, which restores the order.
+    also: [
+      {
+        file: 'src/broker/gateway/forwarded-produce.ts',
+        find: 'mayDuplicate: isFromKafkajs && !isIdempotent,',
+        replace: 'mayDuplicate: false,',
+      },
+    ],
   },
   {
     name: 'later-batch-overtakes',
