@@ -1068,7 +1068,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'catch-up-without-extents',
     bug: 'A replica that is filled again does not learn what is in the bucket: once it leads, old records are gone',
-    harness: 'backup',
+    harness: 'story',
+    story: 'refilledTieredReplica',
     file: 'src/broker/partition/partition-state-machine.ts',
     find: 'tier: this.#tier,',
     replace: 'tier: TierState.NONE,',

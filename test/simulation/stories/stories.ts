@@ -34,6 +34,7 @@ import { pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
 import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
 import { recreatedTopic } from './recreated-topic.ts';
+import { refilledTieredReplica } from './refilled-tiered-replica.ts';
 import { removedReplica } from './removed-replica.ts';
 import { replacedWal } from './replaced-wal.ts';
 import { restoredCluster } from './restored-cluster.ts';
@@ -87,6 +88,7 @@ export const STORIES = {
   pointsBesideCompaction,
   recoveredTieredTopic,
   recreatedTopic,
+  refilledTieredReplica,
   rememberedDigests,
   removedReplica,
   lostForGood,
