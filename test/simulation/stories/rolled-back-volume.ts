@@ -34,7 +34,7 @@ export async function rolledBackVolume(seed: number): Promise<void> {
   snapshot.crash(random);
   victim.disk = snapshot;
   if (witnessRestarts) witness.start();
-  else cluster.reconnect(witness);
+  else cluster.network.heal();
 
   let refusals = 0;
   cluster.onFailed = (node, error) => {

@@ -317,14 +317,6 @@ export class StoryCluster {
     for (const other of this.nodes) if (other !== node) this.cut(node, other);
   }
 
-  /** Undoes {@link isolate}. */
-  reconnect(node: SimulatedNode): void {
-    for (const other of this.nodes) {
-      this.network.unblock(brokerId(node.brokerId), brokerId(other.brokerId));
-      this.network.unblock(brokerId(other.brokerId), brokerId(node.brokerId));
-    }
-  }
-
   /** Both ways. */
   cut(some: SimulatedNode, other: SimulatedNode): void {
     this.network.block(brokerId(some.brokerId), brokerId(other.brokerId));
