@@ -12,6 +12,7 @@ import type { EncodeTask } from './lake/encoder.ts';
 import { initialColumns } from './lake/encoding/initial-columns.ts';
 import { InlineEncoder } from './lake/encoding/inline-encoder.ts';
 import { pageCompression } from './lake/encoding/page-codec.ts';
+import { rejectFingerprint } from './lake/reject-fingerprint.ts';
 import { NodeThread } from './node/node-thread.ts';
 import { createTableEncoder } from './table-encoder.ts';
 
@@ -32,13 +33,15 @@ function taskOf(count: number, move = (bytes: Uint8Array) => bytes): EncodeTask 
     move,
   );
   const slices = [{ partition: 2, from: 1, to: 2 * count - 1, batches }];
-  return { mode: 'json', schema, partitionSpec: 'day', slices, rejected: new Map([[2, [{ from: 5, to: 7 }]]]) };
+  const [key, value] = [Buffer.from('key 10'), Buffer.from('"no object"')];
+  const reject = { partition: 2, offset: 10, timestampMs: 10, key, value, headers: Uint8Array.of(0) };
+  return { mode: 'json', schema, partitionSpec: 'day', slices, rejected: new Set([rejectFingerprint(reject)]) };
 }
 
 /** With a hash in the place of bytes, which may be views of any kind. */
 function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return createHash('sha256').update(Buffer.from(value)).digest('hex');
-  if (value instanceof Map) return [...value].map(plain);
+  if (value instanceof Map || value instanceof Set) return [...value].map(plain);
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, plain(item)]));
@@ -59,7 +62,7 @@ describe('createTableEncoder()', () => {
     expect(plain(task)).toEqual(before);
 
     if (result.kind !== 'files') throw new Error(result.kind);
-    expect(result.rejects).toHaveLength(399);
+    expect(result.rejects).toHaveLength(398);
     const files = result.files.map(({ content }) => Buffer.concat(content));
     expect(plain(await encoder.merge(schema, files))).toEqual(plain(await inline.merge(schema, files)));
   });

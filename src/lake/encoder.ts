@@ -29,8 +29,8 @@ export interface EncodeTask {
   readonly schema: TableSchema;
   readonly partitionSpec: PartitionSpec;
   readonly slices: readonly RecordSlice[];
-  /** Offsets of a partition that are in the table of rejects already, and must not get into this one whatever its schema is by now. */
-  readonly rejected: ReadonlyMap<number, readonly OffsetRange[]>;
+  /** Fingerprints of records that are among the rejects already, and must not get into this table whatever its schema is by now. */
+  readonly rejected: ReadonlySet<string>;
 }
 
 export interface OffsetRange {

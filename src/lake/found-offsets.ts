@@ -1,6 +1,11 @@
+import type { OffsetRange } from './encoder.ts';
 import { columnPrefix } from './encoding/initial-columns.ts';
 import type { LiveFile } from './live-files.ts';
 import { OffsetCounts } from './offset-counts.ts';
+
+/** The names of the record's own columns in tables of both modes: a JSON value may have a field named like a raw table's column. */
+export const PARTITION: readonly string[] = [`${columnPrefix('json')}partition`, 'partition'];
+export const OFFSET: readonly string[] = [`${columnPrefix('json')}offset`, 'offset'];
 
 export class FoundOffsets {
   /** Of rows that queries see. */
@@ -16,7 +21,7 @@ export async function findOffsets(
 ): Promise<ReadonlyMap<number, number>> {
   const rows = new Map<number, number>();
   for await (const file of files) {
-    for await (const { columns, isDeleted } of file.rows([namesOf('partition'), namesOf('offset')])) {
+    for await (const { columns, isDeleted } of file.rows([PARTITION, OFFSET])) {
       const [partitions, offsets] = columns;
       for (const [row, value] of partitions!.entries()) {
         const partition = Number(value);
@@ -33,7 +38,13 @@ export async function findOffsets(
   return rows;
 }
 
-/** Of the record's own column, in tables of both modes: a JSON value may have a field that is called like that of a raw table. */
-function namesOf(name: string): readonly string[] {
-  return [columnPrefix('json') + name, name];
+/** Whether the bounds of a file allow a row in one of the `ranges`, which are by partition. */
+export function mayHaveOffsets(file: LiveFile, ranges: ReadonlyMap<number, OffsetRange>): boolean {
+  const partitions = file.boundsOf(PARTITION);
+  const offsets = file.boundsOf(OFFSET);
+  if (partitions === undefined || offsets === undefined) return true;
+  return [...ranges].some(([partition, { from, to }]) => {
+    const isPartition = partition >= partitions[0] && partition <= partitions[1];
+    return isPartition && offsets[1] >= from && offsets[0] < to;
+  });
 }

@@ -4,11 +4,13 @@
  */
 import type { DataFile } from '../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest, ExportTable, Watermark } from '../iceberg/export-table.ts';
-import type { OffsetRange } from './encoder.ts';
+import type { OffsetRange, RecordSlice } from './encoder.ts';
 import type { ExportCounters } from './export-status.ts';
 import { decodeWatermark, type ExportWatermark, encodeWatermark } from './export-watermark.ts';
-import { type FoundOffsets, findOffsets } from './found-offsets.ts';
+import { type FoundOffsets, findOffsets, mayHaveOffsets } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
+import { readRejects } from './read-rejects.ts';
+import { rejectFingerprint } from './reject-fingerprint.ts';
 import { TableAppender } from './table-appender.ts';
 
 export interface RejectsTableOptions {
@@ -19,10 +21,10 @@ export interface RejectsTableOptions {
 
 export class RejectsTable {
   readonly table: ExportTable;
-  /** Offsets that are here, of those that the other table is still to pass. */
+  /** Offsets that are here and that the other table is still to pass. Some may be those of other records. */
   readonly rejected: ReadonlyMap<number, readonly OffsetRange[]>;
   readonly #appender: TableAppender;
-  readonly #counters: ExportCounters;
+  readonly #options: RejectsTableOptions;
   #files: DataFile[] = [];
   /** Belongs to an append of the other table. */
   #request: (AppendRequest & { isAppended: boolean }) | undefined;
@@ -42,23 +44,47 @@ export class RejectsTable {
     const isAhead = [...(before?.next ?? [])].some(([partition, { offset }]) => offset > nextOf(partition));
     const inFiles = new Map<number, FoundOffsets>();
     if (isAhead) await findOffsets(files(), inFiles);
+    // An earlier topic of this name may have had the same records, and its rejects do not stand for these.
+    const endOf = (partition: number): number =>
+      current.earlier.length === 0 ? Number.POSITIVE_INFINITY : (before?.next.get(partition)?.offset ?? 0);
     // Those that somebody deleted meanwhile are not to come back either.
     const rejected = [...inFiles].map(
       ([partition, { all }]) =>
-        [partition, all.surplusIn({ from: nextOf(partition), to: Number.POSITIVE_INFINITY }, [])] as const,
+        [partition, all.surplusIn({ from: nextOf(partition), to: endOf(partition) }, [])] as const,
     );
     return new RejectsTable(options, appender, new Map(rejected));
   }
 
   private constructor(
-    { table, counters }: RejectsTableOptions,
+    options: RejectsTableOptions,
     appender: TableAppender,
     rejected: ReadonlyMap<number, readonly OffsetRange[]>,
   ) {
-    this.table = table;
+    this.table = options.table;
     this.rejected = rejected;
     this.#appender = appender;
-    this.#counters = counters;
+    this.#options = options;
+  }
+
+  /** Of the rejects at the offsets of `slices`. */
+  async fingerprintsIn(slices: readonly RecordSlice[]): Promise<ReadonlySet<string>> {
+    const wanted = new Map<number, OffsetRange>();
+    for (const { partition, from, to } of slices) {
+      const ranges = this.rejected.get(partition)?.filter((range) => range.from < to && range.to > from) ?? [];
+      if (ranges.length > 0) wanted.set(partition, { from, to: Math.min(to, ranges.at(-1)!.to) });
+    }
+    const fingerprints = new Set<string>();
+    if (wanted.size === 0) return fingerprints;
+    for await (const file of this.#options.files()) {
+      if (!mayHaveOffsets(file, wanted)) continue;
+      for await (const rejects of readRejects(file)) {
+        for (const reject of rejects) {
+          const { from = 0, to = 0 } = wanted.get(reject.partition) ?? {};
+          if (reject.offset >= from && reject.offset < to) fingerprints.add(rejectFingerprint(reject));
+        }
+      }
+    }
+    return fingerprints;
   }
 
   add(files: readonly DataFile[]): void {
@@ -82,7 +108,7 @@ export class RejectsTable {
     if (request.isAppended) return 'appended';
     if ((await this.#appender.append(request)) === 'overtaken') return 'overtaken';
     request.isAppended = true;
-    for (const { recordCount } of request.files) this.#counters.rejects += recordCount;
+    for (const { recordCount } of request.files) this.#options.counters.rejects += recordCount;
     return 'appended';
   }
 }

@@ -3,32 +3,22 @@ import { RecordBatch } from '../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../kafka-protocol/records.ts';
 import type { RecordSlice } from './encoder.ts';
 import type { LiveFile } from './live-files.ts';
-
-const COLUMNS = [['partition'], ['offset'], ['timestamp'], ['key'], ['value'], ['headers']];
+import { readRejects, type StoredReject } from './read-rejects.ts';
 
 export async function slicesOfRejects(file: LiveFile): Promise<readonly RecordSlice[]> {
   const slices: RecordSlice[] = [];
-  for await (const { columns, isDeleted } of file.rows(COLUMNS)) {
-    const [partitions, offsets, timestamps, keys, values, headers] = columns;
-    for (const [row, partition] of partitions!.entries()) {
-      if (isDeleted(row)) continue;
-      const offset = Number(offsets![row]);
-      const value = values![row] as Uint8Array | null;
-      const ofRecord = headers![row] as Uint8Array | null;
-      const whole = ofRecord === null && value !== null ? batchIn(value) : undefined;
-      if (whole !== undefined) {
-        slices.push({ partition: Number(partition), from: offset, to: whole.lastOffset + 1, batches: [whole.bytes] });
-        continue;
-      }
-      const timestamp = Number(BigInt(timestamps![row] as bigint | number) / 1000n);
-      const batch = encodeRecordBatch([
-        { timestamp, key: keys![row] as Uint8Array | null, value, headers: ofRecord ?? [] },
-      ]);
-      new DataView(batch.buffer, batch.byteOffset).setBigInt64(0, BigInt(offset));
-      slices.push({ partition: Number(partition), from: offset, to: offset + 1, batches: [batch] });
-    }
+  for await (const rejects of readRejects(file)) {
+    for (const reject of rejects) if (!reject.isDeleted) slices.push(sliceOf(reject));
   }
   return slices;
+}
+
+function sliceOf({ partition, offset, timestampMs, key, value, headers }: StoredReject): RecordSlice {
+  const whole = headers === null && value !== null ? batchIn(value) : undefined;
+  if (whole !== undefined) return { partition, from: offset, to: whole.lastOffset + 1, batches: [whole.bytes] };
+  const batch = encodeRecordBatch([{ timestamp: timestampMs, key, value, headers: headers ?? [] }]);
+  new DataView(batch.buffer, batch.byteOffset).setBigInt64(0, BigInt(offset));
+  return { partition, from: offset, to: offset + 1, batches: [batch] };
 }
 
 /**

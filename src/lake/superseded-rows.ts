@@ -9,10 +9,10 @@ import type { Field, TableSchema } from '../iceberg/table-schema.ts';
 import { type Column, leavesOf } from '../parquet/columns.ts';
 import type { Random } from '../std/environment.ts';
 import type { EncodedFile, Encoder, OffsetRange } from './encoder.ts';
-import { columnPrefix } from './encoding/initial-columns.ts';
 import { columnOf } from './encoding/table-columns.ts';
 import { ExportError } from './export-error.ts';
 import { decodeWatermark, type ExportWatermark, encodeWatermark } from './export-watermark.ts';
+import { mayHaveOffsets, OFFSET, PARTITION } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
 import { isOwnFile, newFilePath } from './own-file.ts';
 import { TableAppender } from './table-appender.ts';
@@ -57,8 +57,6 @@ interface SortedRows {
   readonly found: ReadonlyMap<number, number>;
 }
 
-const PARTITION = [`${columnPrefix('json')}partition`, 'partition'];
-const OFFSET = [`${columnPrefix('json')}offset`, 'offset'];
 const ADDABLE: ReadonlySet<unknown> = new Set<NewColumn['type']>(['boolean', 'long', 'double', 'string']);
 
 export class SupersededRows {
@@ -81,7 +79,7 @@ export class SupersededRows {
     const copies: DataFile[] = [];
     const found = new Map<number, number>();
     for await (const file of files()) {
-      if (!mayHave(file, succession.superseded)) continue;
+      if (!mayHaveOffsets(file, succession.superseded)) continue;
       const rows = await sortRows(file, succession.superseded, known);
       for (const [partition, count] of rows.found) found.set(partition, (found.get(partition) ?? 0) + count);
       if (rows.superseded === 0) continue;
@@ -177,16 +175,6 @@ function stillWithoutRows({ before, superseded }: Succession, found: ReadonlyMap
       return [partition, Math.max(0, count - (to - from - (found.get(partition) ?? 0)))];
     }),
   );
-}
-
-function mayHave(file: LiveFile, superseded: Succession['superseded']): boolean {
-  const partitions = file.boundsOf(PARTITION);
-  const offsets = file.boundsOf(OFFSET);
-  if (partitions === undefined || offsets === undefined) return true;
-  return [...superseded].some(([partition, { from, to }]) => {
-    const isPartition = partition >= partitions[0] && partition <= partitions[1];
-    return isPartition && offsets[1] >= from && offsets[0] < to;
-  });
 }
 
 async function sortRows(

@@ -16,7 +16,7 @@ import { SILENT_LOG } from '../std/log.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
 import { columnPrefix, initialColumns, rejectsColumns } from './encoding/initial-columns.ts';
 import { InlineEncoder } from './encoding/inline-encoder.ts';
-import { WATERMARK_PREFIX } from './export-watermark.ts';
+import { type NextOffset, WATERMARK_PREFIX } from './export-watermark.ts';
 import { countTableRows, liveFiles } from './live-files.ts';
 import { TableExporter } from './table-exporter.ts';
 import { TaskGate } from './task-gate.ts';
@@ -38,6 +38,7 @@ class Topic implements RecordSource {
   topicId = 'AAAAAAAAAAAAAAAAAAAAAQ';
   readonly partitions: { start: number; end: number; batches: { base: number; bytes: Uint8Array }[] }[] = [];
   noted = new Map<number, number>();
+  readonly #recoveredAt = new Map<number, number>();
   hasLeaders = true;
   isDeleted = false;
   valueAt = (partition: number, offset: number): string => `${partition}/${offset}`;
@@ -63,9 +64,18 @@ class Topic implements RecordSource {
     const bytes = encodeRecordBatch(
       values.map((value) => ({ timestamp: timestampMs, key: Buffer.from('key'), value: Buffer.from(value), headers })),
     );
-    new DataView(bytes.buffer, bytes.byteOffset).setBigInt64(0, BigInt(log.end));
+    const header = new DataView(bytes.buffer, bytes.byteOffset);
+    header.setBigInt64(0, BigInt(log.end));
+    header.setInt32(12, this.#recoveredAt.has(partition) ? 1 : 0);
     log.batches.push({ base: log.end, bytes });
     log.end += records;
+  }
+
+  /** The partition loses its records from `end` on, and goes on in another epoch. */
+  recover(partition: number, end: number): void {
+    const log = this.partitions[partition]!;
+    Object.assign(log, { end, batches: log.batches.filter(({ base }) => base < end) });
+    this.#recoveredAt.set(partition, end);
   }
 
   /** As compaction does it. */
@@ -93,8 +103,10 @@ class Topic implements RecordSource {
   /** By partition: where the records of a lost cluster end. */
   restoredTo: readonly number[] = [];
 
-  async keptUpTo(next: ReadonlyMap<number, { offset: number }>): Promise<ReadonlyMap<number, number>> {
-    return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
+  async keptUpTo(next: ReadonlyMap<number, NextOffset>): Promise<ReadonlyMap<number, number>> {
+    const keptOf = (partition: number, { offset, epoch }: NextOffset): number =>
+      epoch === 0 ? Math.min(offset, this.#recoveredAt.get(partition) ?? offset) : offset;
+    return new Map([...next].map(([partition, position]) => [partition, keptOf(partition, position)]));
   }
 
   async ownSince(): Promise<ReadonlyMap<number, number>> {
@@ -277,6 +289,19 @@ async function underFaults(rounds: number): Promise<void> {
   Object.assign(bucket.faults, { lostAnswers: 0, failedWrites: 0, lateWrites: 0 });
   start();
   await time.runFor(120_000);
+}
+
+/** Writes records of which some do not fit, and ends their exporter between the rejects and the table. */
+async function endBetweenTables(exporter: TableExporter, records: number): Promise<void> {
+  bucket.onStored = (key) => {
+    if (/orders__rejects\/metadata\/v\d+\.metadata/.test(key)) bucket.faults.denied = true;
+  };
+  topic.write(0, records);
+  await time.runFor(15_000);
+  expect(bucket.faults.denied).toBe(true);
+  exporter.stop();
+  bucket.onStored = () => undefined;
+  bucket.faults.denied = false;
 }
 
 const text = (value: unknown): string => Buffer.from(value as Uint8Array).toString();
@@ -933,6 +958,47 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ next: 8, rows: 5 + 1 + 8, rejects: 6 + 1 + 3, duplicates: 0, missing: 0 });
     await time.runFor(3_700_000);
     expect(exporter.counters).toMatchObject({ duplicates: 0, missing: 0 });
+  });
+
+  it.each([
+    ['other records', (_: number, offset: number) => (offset === 3 ? 'no JSON either' : `{"n":${offset}}`), 11],
+    ['some of the same records', (_: number, offset: number) => (offset % 3 === 0 ? 'no JSON' : `{"n":${offset}}`), 8],
+  ])("exports a new topic with %s at the offsets of an earlier one's rejects", async (_, valueAt, rows) => {
+    settings = { ...settings, mode: 'json' };
+    topic = new Topic(1);
+    topic.valueAt = () => 'no JSON';
+    topic.write(0, 12);
+    const earlier = start();
+    await time.runFor(5_000);
+    earlier.stop();
+    topic = Object.assign(new Topic(1), { topicId: 'BAAAAAAAAAAAAAAAAAAAAQ', valueAt });
+    topic.write(0, 2);
+    const first = start();
+    await time.runFor(5_000);
+    await endBetweenTables(first, 4);
+    topic.write(0, 6);
+    const exporter = start();
+    await time.runFor(15_000);
+    const [verified] = await time.settle(exporter.verify());
+    expect(verified).toMatchObject({ next: 12, rows, rejects: 24 - rows, duplicates: 0, missing: 0 });
+  });
+
+  it('sets aside rejects that a recovery lost before the table passed them, and exports the records in their place', async () => {
+    settings = { ...settings, mode: 'json' };
+    topic = new Topic(1);
+    topic.valueAt = () => 'no JSON';
+    topic.write(0, 2);
+    const first = start();
+    await time.runFor(5_000);
+    await endBetweenTables(first, 4);
+    topic.recover(0, 2);
+    topic.valueAt = (_, offset) => `{"n":${offset}}`;
+    topic.write(0, 6);
+    const exporter = start();
+    await time.runFor(15_000);
+    const [verified] = await time.settle(exporter.verify());
+    expect(verified).toMatchObject({ next: 8, rows: 6, rejects: 2, duplicates: 0, missing: 0 });
+    expect((await rowsOf(supersededOf('rejects'))).map(({ offset }) => Number(offset))).toEqual(upTo(6, 2));
   });
 
   it('leaves the table of another cluster, or of a topic with more records, alone', async () => {

@@ -146,7 +146,7 @@ export class TableRepairs {
     if (records.some(isAhead)) return { replayed: 0, rejects: records.length };
     const written: { files: DataFile[]; rejects: DataFile[] } = { files: [], rejects: [] };
     for (const slices of withoutOverlaps(records)) {
-      const part = await writer.write(slices, { table: rejects, rejected: new Map() });
+      const part = await writer.write(slices, { table: rejects, fingerprintsIn: async () => new Set() });
       assert(part !== 'needsRejects', 'There is a table for rejects');
       written.files.push(...part.files);
       written.rejects.push(...part.rejects);

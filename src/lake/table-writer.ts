@@ -2,15 +2,7 @@
 import type { DataFile } from '../iceberg/data-file.ts';
 import type { ExportTable } from '../iceberg/export-table.ts';
 import type { Random } from '../std/environment.ts';
-import type {
-  EncodedFile,
-  EncodeResult,
-  Encoder,
-  OffsetRange,
-  PartitionSpec,
-  RecordSlice,
-  TableMode,
-} from './encoder.ts';
+import type { EncodedFile, EncodeResult, Encoder, PartitionSpec, RecordSlice, TableMode } from './encoder.ts';
 import { ExportError } from './export-error.ts';
 import { newFilePath } from './own-file.ts';
 import type { RejectsTable } from './rejects-table.ts';
@@ -38,7 +30,7 @@ export interface CreatedFiles {
   readonly files: readonly DataFile[];
 }
 
-type Rejects = Pick<RejectsTable, 'table' | 'rejected'>;
+type Rejects = Pick<RejectsTable, 'table' | 'fingerprintsIn'>;
 
 export class TableWriter {
   readonly #options: TableWriterOptions;
@@ -72,7 +64,7 @@ export class TableWriter {
     created: CreatedFiles[],
   ): Promise<WrittenFiles | 'needsRejects'> {
     const { table, encoder } = this.#options;
-    const result = await this.encode(slices, rejects?.rejected ?? new Map());
+    const result = await this.encode(slices, (await rejects?.fingerprintsIn(slices)) ?? new Set());
     if (result.kind === 'files') {
       if (result.rejects.length > 0 && rejects === undefined) return 'needsRejects';
       const files = await this.#create(table, result.files, created);
@@ -107,7 +99,7 @@ export class TableWriter {
 
   async encode(
     slices: readonly RecordSlice[],
-    rejected: ReadonlyMap<number, readonly OffsetRange[]>,
+    rejected: ReadonlySet<string>,
   ): Promise<Exclude<EncodeResult, { kind: 'schema' }>> {
     const { encoder, table, mode, partitionSpec } = this.#options;
     for (let round = 0; round < SCHEMA_ROUNDS_MAX; round++) {

@@ -205,19 +205,27 @@ export class TopicTables {
 
   /** A recovery gives the offsets of lost records to new ones, so the rows of the lost ones leave the table. */
   async #followRecovery(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
-    const { source, countRows } = this.#options;
     const before = this.readWatermark(table);
     if (before === undefined) return 'appended';
-    const ownSince = await lostByRecovery(source, before.next);
-    if (ownSince.size === 0) return 'appended';
-    if (before.replayed !== undefined) await this.finishReplay(before.replayed);
-    if ((await countRows('rejects')).rows > 0) {
-      const { table: rejects } = await this.open('rejects');
-      await rejects.refresh();
-      const outcome = await this.#succeedIn('rejects', rejects, this.readWatermark(rejects), { positions, ownSince });
-      if (outcome === 'overtaken') return outcome;
+    // The rejects are ahead of the table if an exporter ended between the two, so they alone may have lost records.
+    for (const kind of ['rejects', 'records'] as const) {
+      const watermark = kind === 'records' ? before : await this.#rejectsWatermark();
+      if (watermark?.topicId !== before.topicId || watermark.clusterId !== before.clusterId) continue;
+      const ownSince = await lostByRecovery(this.#options.source, watermark.next);
+      if (ownSince.size === 0) continue;
+      if (before.replayed !== undefined) await this.finishReplay(before.replayed);
+      const opened = kind === 'records' ? table : (await this.open(kind)).table;
+      if ((await this.#succeedIn(kind, opened, watermark, { positions, ownSince })) === 'overtaken') return 'overtaken';
     }
-    return this.#succeedIn('records', table, before, { positions, ownSince });
+    return 'appended';
+  }
+
+  /** Undefined if there are no rejects. */
+  async #rejectsWatermark(): Promise<ExportWatermark | undefined> {
+    if ((await this.#options.countRows('rejects')).rows === 0) return undefined;
+    const { table } = await this.open('rejects');
+    await table.refresh();
+    return table.watermark && decodeWatermark(table.watermark);
   }
 
   /** Undefined unless the table belongs to a cluster that this one took over. */
@@ -297,10 +305,7 @@ export class TopicTables {
 
   /** Where there may be rejects that the table of a deleted topic never got to: its exporter ended between the two tables. */
   async #unpassedRejects({ topicId, next }: ExportWatermark): Promise<readonly PartitionRange[]> {
-    if ((await this.#options.countRows('rejects')).rows === 0) return [];
-    const { table } = await this.open('rejects');
-    await table.refresh();
-    const refused = this.#readAnyWatermark(table);
+    const refused = await this.#rejectsWatermark();
     if (refused?.topicId !== topicId) return [];
     return [...refused.next]
       .map(([partition, { offset: to }]) => ({ partition, from: next.get(partition)?.offset ?? 0, to }))

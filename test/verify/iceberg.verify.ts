@@ -72,7 +72,7 @@ async function exportNext(table: CatalogTable): Promise<string> {
     schema: table.schema,
     partitionSpec: 'day',
     slices: [slice],
-    rejected: new Map(),
+    rejected: new Set(),
   });
   if (result.kind !== 'files') throw new Error(result.kind);
   const files: DataFile[] = [];

@@ -7,6 +7,7 @@ import { RecordBatch, stampedHeader } from '../../kafka-protocol/record-batch.ts
 import { type BatchOptions, encodeRecordBatch, type NewRecord, readRecords } from '../../kafka-protocol/records.ts';
 import { ParquetReader, type Row } from '../../parquet/parquet-reader.ts';
 import type { EncodedFile, EncodeResult, EncodeTask, RecordSlice } from '../encoder.ts';
+import { rejectFingerprint } from '../reject-fingerprint.ts';
 import { initialColumns } from './initial-columns.ts';
 import { InlineEncoder } from './inline-encoder.ts';
 import { decompressPage, pageCompression } from './page-codec.ts';
@@ -34,7 +35,7 @@ async function encode(slices: readonly RecordSlice[], options: Partial<EncodeTas
     schema: rawSchema,
     partitionSpec: 'none',
     slices,
-    rejected: new Map(),
+    rejected: new Set(),
     ...options,
   };
   return filesOf(await encoder.encode(task));
@@ -141,14 +142,18 @@ describe('raw tables', () => {
     const data = RecordBatch.at(encodeRecordBatch(records(4), { baseOffset: 4 }))!;
     const stamp = { baseOffset: 4, leaderEpoch: 1, maxTimestamp: 5000, logAppendTime: true };
     const appended = Buffer.concat([stampedHeader(data, stamp), data.records]);
-    const rejected = new Map([
-      [
-        0,
-        [
-          { from: 1, to: 2 },
-          { from: 6, to: 9 },
-        ],
-      ],
+    const rejectAt = (offset: number, timestampMs: number, value: string) =>
+      rejectFingerprint({
+        partition: 0,
+        offset,
+        timestampMs,
+        key: null,
+        value: text(value),
+        headers: Uint8Array.of(0),
+      });
+    const rejected = new Set([
+      ...[rejectAt(1, 1, 'value 1'), rejectAt(6, 5000, 'value 2'), rejectAt(7, 5000, 'value 3')],
+      ...[rejectAt(0, 0, 'another value'), rejectAt(2, 77, 'value 2')],
     ]);
     const result = await encode([slice(0, 8, encodeRecordBatch(records(3)), control, appended)], { rejected });
     expect(result.skipped).toBe(1);
@@ -170,7 +175,7 @@ describe('raw tables', () => {
     expect(rowsOf(files[0]!).map((row) => row.offset)).toEqual([3]);
     expect(rejects).toMatchObject([{ partition: 0, offset: 1, key: null, value: new Uint8Array(broken) }]);
     expect(rejects[0]!.reason).toMatch(/^The record batch of offsets 1 to 2 can not be read: /);
-    expect((await encode(slices, { rejected: new Map([[0, [{ from: 1, to: 2 }]]]) })).rejects).toEqual([]);
+    expect((await encode(slices, { rejected: new Set(rejects.map(rejectFingerprint)) })).rejects).toEqual([]);
   });
 
   it('have up to so many headers of a record, and a record with more is a reject with all of them', async () => {
@@ -219,7 +224,7 @@ describe('raw tables', () => {
         schema: rawSchema,
         partitionSpec: 'day',
         slices: [slice(0, to, batch)],
-        rejected: new Map(),
+        rejected: new Set(),
       };
     };
     expect(await encoder.encode(task(FILES_MAX + 1))).toEqual({ kind: 'split' });

@@ -26,7 +26,7 @@ function encode(schema: TableSchema, values: readonly (string | Uint8Array | nul
     values.map((value) => ({ timestamp: 0, value: value === null ? null : Buffer.from(value as string) })),
   );
   const slices = [{ partition: 0, from: 0, to: values.length, batches: [batch] }];
-  return encoder.encode({ mode: 'json', schema, partitionSpec: 'none', slices, rejected: new Map() });
+  return encoder.encode({ mode: 'json', schema, partitionSpec: 'none', slices, rejected: new Set() });
 }
 
 /** Rows without the columns of the record itself, strings as strings, and the reasons of the rejects. */

@@ -11,6 +11,7 @@ import { boundedTime, RECORD_BATCH_HEADER_BYTES, RecordBatch } from '../../kafka
 import { RecordCursor } from '../../kafka-protocol/record-cursor.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { EncodeTask, OffsetRange, RecordSlice, Reject } from '../encoder.ts';
+import { rejectFingerprint } from '../reject-fingerprint.ts';
 import { boundedTableTime } from './time-unit.ts';
 
 /** The fields in front of a batch's own bytes. */
@@ -41,12 +42,12 @@ export function walkRecords(task: EncodeTask, visitor: RecordVisitor): number {
       throw new Error(`Two slices of partition ${slice.partition} have offset ${slice.from}`);
     }
     previous = slice;
-    controlOffsets += walkSlice(slice, task.rejected.get(slice.partition) ?? [], visitor);
+    controlOffsets += walkSlice(slice, task.rejected, visitor);
   }
   return controlOffsets;
 }
 
-function walkSlice(slice: RecordSlice, rejected: readonly OffsetRange[], visitor: RecordVisitor): number {
+function walkSlice(slice: RecordSlice, rejected: EncodeTask['rejected'], visitor: RecordVisitor): number {
   const { partition, from, to } = slice;
   let controlOffsets = 0;
   let next = from;
@@ -75,12 +76,10 @@ interface BatchPlace {
   readonly partition: number;
   /** Offsets of the batch that are asked for. */
   readonly range: OffsetRange;
-  readonly rejected: readonly OffsetRange[];
+  readonly rejected: EncodeTask['rejected'];
 }
 
 function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlace, visitor: RecordVisitor): void {
-  const inBatch = rejected.filter((other) => other.from < range.to && other.to > range.from);
-  const isRejected = (offset: number) => inBatch.some((other) => offset >= other.from && offset < other.to);
   // Not the producer's fault: another broker, or this one in another environment, can read it.
   if (!canDecompress(batch.codec)) throw new Error(`Compression codec ${batch.codec} is not available on this machine`);
   let records: Uint8Array;
@@ -89,8 +88,7 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
     checkRecords(batch, records);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    if (isRejected(range.from)) return;
-    visitor.reject({
+    const reject = {
       partition,
       offset: range.from,
       timestampMs: boundedTableTime(batch.maxTimestamp),
@@ -98,7 +96,8 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
       key: null,
       headers: null,
       value: batch.bytes,
-    });
+    };
+    if (!rejected.has(rejectFingerprint(reject))) visitor.reject(reject);
     return;
   }
   const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime } = batch;
@@ -107,9 +106,12 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
     const offset = baseOffset + cursor.offsetDelta;
     if (offset < range.from) continue;
     if (offset >= range.to) break;
-    if (inBatch.length > 0 && isRejected(offset)) continue;
     const timestamp = isLogAppendTime ? maxTimestamp : boundedTime(baseTimestamp + cursor.timestampDelta);
     const timestampMs = boundedTableTime(timestamp);
+    if (rejected.size > 0) {
+      const fingerprint = rejectFingerprint(rejectOf(cursor, { partition, offset, timestampMs, reason: '' }));
+      if (rejected.has(fingerprint)) continue;
+    }
     if (cursor.headerCount > HEADERS_MAX) {
       const reason = `The record has ${cursor.headerCount} headers, and ${HEADERS_MAX} is the most that a table gets`;
       visitor.reject(rejectOf(cursor, { partition, offset, timestampMs, reason }));
