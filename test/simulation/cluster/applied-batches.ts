@@ -15,7 +15,7 @@ export class AppliedBatches {
   /** Group → base offset → batch. */
   readonly #batches = new Map<number, Map<number, Batch>>();
   readonly #ends = new Map<number, number>();
-
+  readonly #compactedTo = new Map<number, number>();
   readonly #sources = new Map<number, number>();
   readonly #keyed: (groupId: number) => KeyedHistory | undefined;
 
@@ -50,16 +50,16 @@ export class AppliedBatches {
     return this.#ends.get(groupId) ?? 0;
   }
 
-  /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. A restored topic compacts by itself, up to `ownCompactedTo`. */
-  flawOf(
-    groupId: number,
-    { base, next }: { readonly base: number; readonly next: number },
-    copy: Uint8Array,
-    ownCompactedTo = 0,
-  ) {
+  didCompact(groupId: number, to: number): void {
+    this.#compactedTo.set(groupId, Math.max(to, this.#compactedTo.get(groupId) ?? 0));
+  }
+
+  /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. */
+  flawOf(groupId: number, { base, next }: { readonly base: number; readonly next: number }, copy: Uint8Array) {
     const history = this.keyedHistoryOf(groupId);
-    if (history !== undefined && history.compactedTo + ownCompactedTo > 0)
-      return history.flawOfBatches({ start: base, end: next }, copy, ownCompactedTo);
+    const compactedTo = this.#sources.has(groupId) ? (this.#compactedTo.get(groupId) ?? 0) : 0;
+    if (history !== undefined && history.compactedTo + compactedTo > 0)
+      return history.flawOfBatches({ start: base, end: next }, copy, { compactedTo, end: this.endOf(groupId) });
     const batches = this.#batches.get(groupId);
     let offset = base;
     for (let at = 0; at < copy.length; at += storedSizeBytes(copy, at)) {

@@ -177,6 +177,7 @@ export class ClusterSimulation {
       this.#kafkajs?.appended(groupId, bytes);
     };
     this.#oracle.onApplied = (groupId, machine) => {
+      this.#backup?.applied.didCompact(groupId, machine.compaction.to);
       this.#backup?.tier.didApply(groupId, machine.tier);
       const history = this.#combined?.historyOf(groupId);
       if (history !== undefined) history.compactedTo = machine.compaction.to;

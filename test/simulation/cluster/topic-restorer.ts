@@ -87,7 +87,8 @@ export class TopicRestorer {
               `${who} has offsets ${logStartOffset} to ${logEndOffset} instead of ${start} to ${end}, or producers`,
             );
           }
-          const flaw = applied.flawOf(groupId, { base, next: logEndOffset }, batches, compaction.to);
+          applied.didCompact(groupId, compaction.to);
+          const flaw = applied.flawOf(groupId, { base, next: logEndOffset }, batches);
           if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
           this.restored++;
         }

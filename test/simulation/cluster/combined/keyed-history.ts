@@ -59,15 +59,19 @@ export class KeyedHistory {
 
   /**
    * What is wrong with stored batches that stand for a range of offsets; undefined if nothing is. A restored topic
-   * compacts by itself, up to `ownCompactedTo`, and that removes the transactions that the restore aborted.
+   * compacts by itself, up to `restored.compactedTo`, and that removes the transactions that the restore aborted.
    */
-  flawOfBatches({ start, end }: OffsetRange, batches: Uint8Array, ownCompactedTo = 0): string | undefined {
+  flawOfBatches(
+    { start, end }: OffsetRange,
+    batches: Uint8Array,
+    restored = { compactedTo: 0, end },
+  ): string | undefined {
     const records = recordsIn(batches);
     const found = new Set(records.map(({ offset }) => offset));
     for (const [offset, written] of this.#written) {
       if (offset < start || offset >= end || found.has(offset)) continue;
-      if (offset < ownCompactedTo && isOpenAt(written, end)) continue;
-      if (!this.mayBeGone(offset, Math.max(this.compactedTo, ownCompactedTo))) return `lacks offset ${offset}`;
+      if (offset < restored.compactedTo && isOpenAt(written, restored.end)) continue;
+      if (!this.mayBeGone(offset, Math.max(this.compactedTo, restored.compactedTo))) return `lacks offset ${offset}`;
     }
     return this.#flawOfRecords(records);
   }
