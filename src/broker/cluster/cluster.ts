@@ -80,7 +80,7 @@ export interface Cluster {
   partitionByGroup(groupId: GroupId): PartitionLog | undefined;
   partitions(): Iterable<PartitionLog>;
 
-  /** Answered when every live broker has applied the change and each new partition has a leader, or after `timeoutMs` with 7. */
+  /** Resolves when the change is done (see {@link Changed}) and each new partition has a leader, or with REQUEST_TIMED_OUT after `timeoutMs`. */
   createTopics(
     topics: readonly NewTopic[],
     options: ChangeOptions & { validateOnly: boolean; internal?: boolean },

@@ -158,7 +158,10 @@ export async function noteStart(policy: HandshakePolicy, peer: PeerIdentity): Pr
   return refuseStale(policy, peer);
 }
 
-function refuseStale(policy: HandshakePolicy, peer: PeerIdentity): Refusal | undefined {
+export function refuseStale(
+  policy: Pick<HandshakePolicy, 'sessions' | 'refuseRollback'>,
+  peer: PeerIdentity,
+): Refusal | undefined {
   const reason = refuseStart(peer, policy.sessions.highest(peer.storeId)) ?? policy.refuseRollback(peer);
   if (reason === undefined) return undefined;
   return { code: 'staleStore', reason: `Store ${peer.storeId} of broker ${peer.brokerId} is refused: ${reason}` };

@@ -2,11 +2,10 @@
  * How simulated brokers reach each other: the questions of formation as messages with latency that partitions stop, and links over {@link SimulatedNetwork} that begin with what a real
  * handshake proves: cluster, store and start of the store.
  */
-import type { PeerIdentity } from '../../../src/raft/grpc/handshake.ts';
+import { type PeerIdentity, refuseStale } from '../../../src/raft/grpc/handshake.ts';
 import type { VoterAddress } from '../../../src/raft/identity/cluster-identity.ts';
 import type { ClusterFormation, FormationNetwork, Presence } from '../../../src/raft/identity/formation.ts';
 import type { PeerNetwork, PeerTransportOptions } from '../../../src/raft/peer-network.ts';
-import { refuseStart } from '../../../src/raft/peer-sessions.ts';
 import type { HostPort, LinkInfo, Transport } from '../../../src/raft/transport.ts';
 import { type BrokerId, brokerId } from '../../../src/std/brands.ts';
 import type { SimulatedMachineTime } from '../simulated-clock.ts';
@@ -79,10 +78,10 @@ class SimulatedPeerNetwork implements PeerNetwork {
   }
 
   createTransport(options: PeerTransportOptions): Transport {
-    const { local, sessions, acceptPeer, refuseRollback } = options;
+    const { local, sessions, acceptPeer } = options;
     this.#ports.transports.set(local.incarnation, { machine: this.#machine, options });
     const isStale = (peer: PeerIdentity): boolean => {
-      const reason = refuseStart(peer, sessions.highest(peer.storeId)) ?? refuseRollback(peer);
+      const reason = refuseStale(options, peer)?.reason;
       if (reason === undefined) return false;
       const refused = this.#ports.transports.get(peer.incarnation);
       refused?.machine.after(1, () => refused.options.ownStoreIsStale(reason));
