@@ -1237,6 +1237,15 @@ export const CANARIES: readonly Canary[] = [
     find: 'offset >= (known.get(partition) ?? 0)',
     replace: 'offset >= (known.get(-1) ?? 0)',
   },
+  {
+    name: 'reject-known-by-offset',
+    bug: "An exporter takes an earlier topic's reject for the record at the same offset, and leaves that record out",
+    harness: 'story',
+    story: 'earlierRejects',
+    file: 'src/lake/reject-fingerprint.ts',
+    find: '[partition, offset, timestampMs, ...contents]',
+    replace: '[partition, offset]',
+  },
   ...TRANSACTION_CANARIES,
   ...KAFKAJS_CANARIES,
 ];

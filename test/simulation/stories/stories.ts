@@ -8,6 +8,7 @@ import { compactedReplicas } from './compacted-replicas.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
+import { earlierRejects } from './earlier-rejects.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
 import { evictedProducers } from './evicted-producers.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
@@ -65,6 +66,7 @@ export const STORIES = {
   crowdedCompaction,
   deletedUser,
   diskStaysFull,
+  earlierRejects,
   earlyCoordinator,
   explainedStalls,
   firstPointOfTopic,

@@ -7,66 +7,41 @@ import { positionOf } from '../../../src/iceberg/watermark.ts';
 import { decodeWatermark } from '../../../src/lake/export-watermark.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { ownFiles } from '../../support/own-files.ts';
-import { identifierOf, WAREHOUSE, WATERMARK_PLACE } from '../cluster/lake-plan.ts';
+import { identifierOf, WATERMARK_PLACE } from '../cluster/lake-plan.ts';
 import { imageOf } from '../cluster/node-image.ts';
-import { SimulatedBackup } from '../cluster/simulated-backup.ts';
-import { SimulatedLake } from '../cluster/simulated-lake.ts';
+import type { SimulatedLake } from '../cluster/simulated-lake.ts';
 import { TransactionalProducer } from '../cluster/transactions/transactional-producer.ts';
 import { Violation } from '../raft-oracle.ts';
-import { SimulatedTime } from '../simulated-clock.ts';
+import { createExportedTopic, exportStage, restartAll } from './export-stage.ts';
 import { killBrokers, takeOver } from './heirs.ts';
-import { type SharedStage, StoryCluster } from './story-cluster.ts';
+import { StoryCluster } from './story-cluster.ts';
 import { TRANSACTION_PROPERTIES } from './transaction-stage.ts';
 
 const TOPIC = 'orders';
 const STEP_MS = 120_000;
 
 export async function supersededRows(seed: number): Promise<void> {
-  const time = new SimulatedTime();
   const random = new SeededRandom(seed);
-  const backup = new SimulatedBackup(time, {
-    seed,
-    properties: { 'remote.storage.url': 's3://backups/prod' },
-    overrides: { 'backup.interval.ms': 300 },
-    latencyMs: 10,
-    faultEveryMs: undefined,
-    excludedTopic: undefined,
-  });
-  const hasCatalog = random.chance(0.5);
-  const place: Record<string, string> = hasCatalog
-    ? { 'iceberg.catalog.uri': 'http://catalog' }
-    : { 'iceberg.warehouse': `s3://${WAREHOUSE.bucket}/${WAREHOUSE.folder}` };
-  const plan = {
-    seed,
-    mode: 'raw',
-    hasCatalog,
-    properties: { ...place, 'iceberg.namespace': WAREHOUSE.namespace },
-    topicConfigs: { 'iceberg.enable': 'true', 'iceberg.commit.interval.ms': '300' },
-    latencyMs: 10,
-    faultEveryMs: 0,
-    hasOlderTables: false,
-    endsReplayed: false,
-    endsVerified: false,
-  } as const;
   let heir: StoryCluster | undefined;
-  let diesBetween = random.chance(0.5);
   let withoutRows = 0;
-  const lake = new SimulatedLake(time, plan, (table, metadata) => {
-    const { snapshots = [] } = metadata;
-    const { watermark } = positionOf(metadata, WATERMARK_PLACE);
-    if (table === TOPIC && watermark) withoutRows = decodeWatermark(watermark)?.withoutRows?.get(0) ?? 0;
-    if (!diesBetween || table !== `${TOPIC}__superseded` || snapshots.length === 0) return;
-    diesBetween = false;
-    time.soon(() => void restartAll(heir!));
+  const stage = exportStage(seed, {
+    random,
+    mode: 'raw',
+    changed: (table, metadata) => {
+      const { snapshots = [] } = metadata;
+      const { watermark } = positionOf(metadata, WATERMARK_PLACE);
+      if (table === TOPIC && watermark) withoutRows = decodeWatermark(watermark)?.withoutRows?.get(0) ?? 0;
+      if (!diesBetween || table !== `${TOPIC}__superseded` || snapshots.length === 0) return;
+      diesBetween = false;
+      stage.time.soon(() => void restartAll(heir!));
+    },
   });
-  const stage: SharedStage = { time, backup, lake };
+  const { time, backup, lake } = stage;
+  let diesBetween = random.chance(0.5);
 
   const old = new StoryCluster(seed, [1, 1, 1], TRANSACTION_PROPERTIES, stage);
   await old.form();
-  await old.createTopic(
-    TOPIC,
-    Object.entries(plan.topicConfigs).map(([name, value]) => ({ name, value })),
-  );
+  await createExportedTopic(old, TOPIC, lake);
   const write = async (cluster: StoryCluster, by: string, count: number): Promise<string[]> => {
     const values = Array.from({ length: count }, (_, i) => `${by} ${i}`);
     for (const value of values) await cluster.append(TOPIC, Buffer.from(value), STEP_MS, 'A record is not taken');
@@ -118,13 +93,6 @@ export async function supersededRows(seed: number): Promise<void> {
   await untilRows(heir, lake, TOPIC, [...kept, ...open.map(() => undefined), ...added]);
   if (withoutRows !== open.length) throw new Violation(`The table counts ${withoutRows} offsets without rows`);
   await untilRows(heir, lake, `${TOPIC}__superseded`, lost, kept.length);
-}
-
-async function restartAll({ nodes, random, client }: StoryCluster): Promise<void> {
-  const running = nodes.filter(({ state }) => state !== 'down');
-  for (const node of running) node.crash(random, random.chance(0.5));
-  await client.sleep(200);
-  for (const node of running) if (node.state === 'down') node.start();
 }
 
 /** Each value once, at its offset; undefined: that offset has no row. */
