@@ -108,10 +108,10 @@ export class ExportRun {
       return 'recovered';
     this.#checkEnds(positions, this.#cursor);
     // Not of the copy: a cycle that fails after it would count them again.
-    counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.rejected);
+    counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.pending.certain);
     const cursor = this.#cursor.copy();
     const slices = await cursor.take(source, positions, TASK_BYTES);
-    const eraAfter = (partition: number): number => eraOf(cursor.next.get(partition)!.epoch);
+    const eraAfter = (partition: number): number => eraOf(cursor.next.get(partition)?.epoch ?? 0);
     if (await this.#isRecovered((partition, { epoch }) => epoch >= 0 && eraAfter(partition) > eraOf(epoch))) {
       return 'recovered';
     }
@@ -173,9 +173,13 @@ export class ExportRun {
     return appender.append({ files: [], watermark: encodeWatermark(this.#watermark) });
   }
 
-  /** Whether a recovery took records that the cursor has passed. Only suspect partitions are asked. */
+  /** Whether a recovery took records that the cursor has passed, or that are pending rejects. Only suspect partitions are asked. */
   async #isRecovered(isSuspect: (partition: number, next: NextOffset) => boolean): Promise<boolean> {
-    const suspects = new Map([...this.#cursor.next].filter(([partition, next]) => isSuspect(partition, next)));
+    const { next } = this.#cursor;
+    const pending = [...(this.#rejects?.pending.ends ?? [])].filter(
+      ([partition, { offset }]) => offset > (next.get(partition)?.offset ?? 0),
+    );
+    const suspects = new Map([...next, ...pending].filter(([partition, end]) => isSuspect(partition, end)));
     return (await lostByRecovery(this.#options.source, suspects)).size > 0;
   }
 
@@ -215,7 +219,7 @@ export class ExportRun {
     const beganMs = clock.monotonicMs();
     try {
       // What is refused here must not be missing there.
-      if ((await this.#rejects?.append(append.watermark)) === 'overtaken') return 'overtaken';
+      if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
       append.isGiven = true;
       if ((await appender.append(append)) === 'overtaken') return 'overtaken';
     } finally {

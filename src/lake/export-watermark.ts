@@ -5,7 +5,7 @@
  *     topic-id       a topic that was created anew has another one
  *     exporter-id    who wrote this: no two exporters write the same watermark
  *     first-offsets  PARTITION:OFFSET,… : where the export of each partition began
- *     next-offsets   PARTITION:OFFSET@EPOCH,… : records below the offset are in the table; the epoch is that of the last one
+ *     next-offsets   PARTITION:OFFSET@EPOCH,… : records below the offset are in the table; the epoch is that of the last one, or of a later leader
  *     complete-until milliseconds since 1970: everything that was acknowledged before is in the table
  *     replayed       a file of rejects whose records are in the table now, and files with those that still do not fit, as JSON: they are to
  *                    take its place
@@ -38,7 +38,7 @@ const EARLIER_RANGES_MAX = 1000;
 
 export interface NextOffset {
   readonly offset: number;
-  /** Of the record before; -1 if there is none. */
+  /** The epoch of the record before, or of a leader whose log reached the offset; -1 if neither is known. */
   readonly epoch: number;
 }
 

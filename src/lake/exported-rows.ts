@@ -9,7 +9,7 @@ export function exportedRows(watermark: Exported & Pick<ExportWatermark, 'earlie
   return [...watermark.earlier, ...ownRows(watermark)];
 }
 
-function ownRows({ first, next, lost }: Exported): PartitionRange[] {
+export function ownRows({ first, next, lost }: Exported): PartitionRange[] {
   return [...next].flatMap(([partition, { offset }]) => {
     const holes = lost.filter((range) => range.partition === partition);
     const whole = { from: first.get(partition) ?? 0, to: offset };

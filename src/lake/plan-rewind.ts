@@ -29,7 +29,7 @@ export function planRewind(
   let lost: readonly PartitionRange[] = current?.lost ?? [];
   const withoutRows = current?.withoutRows && new Map(current.withoutRows);
   let [repeated, skipped] = [0, 0];
-  for (const { partition, logStartOffset, endOffset } of positions) {
+  for (const { partition, logStartOffset, endOffset, epoch } of positions) {
     const before = next.get(partition)?.offset;
     const named = to === 'earliest' ? logStartOffset : to === 'latest' ? endOffset : to[partition];
     const offset = named ?? before ?? logStartOffset;
@@ -39,7 +39,7 @@ export function planRewind(
         `Partition ${partition} has offsets from ${logStartOffset} to ${endOffset}, not ${offset}`,
       );
     }
-    next.set(partition, { offset, epoch: -1 });
+    if (offset !== before) next.set(partition, { offset, epoch });
     first.set(partition, Math.min(first.get(partition) ?? offset, offset));
     // They are all counted again.
     if (offset === first.get(partition)) withoutRows?.delete(partition);

@@ -1,12 +1,13 @@
 /**
- * Records that do not fit their table are in one beside it, `TOPIC__rejects`, with the reason. It is appended to first: an exporter that
- * ends between the two leaves rejects that the next one finds and leaves out, however the other table looks by then.
+ * `TOPIC__rejects` holds the records that do not fit their table, with the reason. It is appended to first. An exporter
+ * that ends between the two commits leaves rejects that the next one finds and leaves out, whatever the table's columns
+ * are by then.
  */
 import type { DataFile } from '../iceberg/data-file.ts';
-import type { AppendOutcome, AppendRequest, ExportTable, Watermark } from '../iceberg/export-table.ts';
+import type { AppendOutcome, AppendRequest, ExportTable } from '../iceberg/export-table.ts';
 import type { OffsetRange, RecordSlice } from './encoder.ts';
 import type { ExportCounters } from './export-status.ts';
-import { decodeWatermark, type ExportWatermark, encodeWatermark } from './export-watermark.ts';
+import { decodeWatermark, type ExportWatermark, encodeWatermark, type NextOffset } from './export-watermark.ts';
 import { type FoundOffsets, findOffsets, mayHaveOffsets } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
 import { readRejects } from './read-rejects.ts';
@@ -19,15 +20,27 @@ export interface RejectsTableOptions {
   readonly counters: ExportCounters;
 }
 
+/** What earlier exporters rejected beyond the other table's watermark, by partition. */
+interface Pending {
+  readonly ends: ReadonlyMap<number, NextOffset>;
+  /** The offsets that cannot be those of an earlier topic's rejects. */
+  readonly certain: ReadonlyMap<number, readonly OffsetRange[]>;
+}
+
+interface Append extends AppendRequest {
+  /** The watermark of the other table's append that this one precedes. */
+  readonly precedes: ExportWatermark;
+  isAppended: boolean;
+}
+
 export class RejectsTable {
   readonly table: ExportTable;
-  /** Offsets that are here and that the other table is still to pass. Some may be those of other records. */
-  readonly rejected: ReadonlyMap<number, readonly OffsetRange[]>;
+  readonly pending: Pending;
   readonly #appender: TableAppender;
   readonly #options: RejectsTableOptions;
   #files: DataFile[] = [];
-  /** Belongs to an append of the other table. */
-  #request: (AppendRequest & { isAppended: boolean }) | undefined;
+  #append: Append | undefined;
+  #appends = 0;
 
   /** `current` is where the other table stands. Undefined: another exporter is at it. */
   static async open(options: RejectsTableOptions, current: ExportWatermark): Promise<RejectsTable | undefined> {
@@ -35,43 +48,27 @@ export class RejectsTable {
     await table.refresh();
     const appender = new TableAppender(table);
     const found = table.watermark === undefined ? undefined : decodeWatermark(table.watermark);
-    const before = found?.topicId === current.topicId ? found : undefined;
+    const before = found?.topicId === current.topicId ? found : current;
     const { clusterId, exporterId } = current;
     // An empty append keeps an earlier exporter, whose rejects would not be seen here, from appending more.
-    const watermark = encodeWatermark({ ...(before ?? current), clusterId, exporterId });
+    const watermark = encodeWatermark({ ...before, clusterId, exporterId });
     if ((await appender.append({ files: [], watermark })) === 'overtaken') return undefined;
-    const nextOf = (partition: number): number => current.next.get(partition)?.offset ?? 0;
-    const isAhead = [...(before?.next ?? [])].some(([partition, { offset }]) => offset > nextOf(partition));
-    const inFiles = new Map<number, FoundOffsets>();
-    if (isAhead) await findOffsets(files(), inFiles);
-    // An earlier topic of this name may have had the same records, and its rejects do not stand for these.
-    const endOf = (partition: number): number =>
-      current.earlier.length === 0 ? Number.POSITIVE_INFINITY : (before?.next.get(partition)?.offset ?? 0);
-    // Those that somebody deleted meanwhile are not to come back either.
-    const rejected = [...inFiles].map(
-      ([partition, { all }]) =>
-        [partition, all.surplusIn({ from: nextOf(partition), to: endOf(partition) }, [])] as const,
-    );
-    return new RejectsTable(options, appender, new Map(rejected));
+    return new RejectsTable(options, appender, await findPending(files, before, current));
   }
 
-  private constructor(
-    options: RejectsTableOptions,
-    appender: TableAppender,
-    rejected: ReadonlyMap<number, readonly OffsetRange[]>,
-  ) {
+  private constructor(options: RejectsTableOptions, appender: TableAppender, pending: Pending) {
     this.table = options.table;
-    this.rejected = rejected;
+    this.pending = pending;
     this.#appender = appender;
     this.#options = options;
   }
 
-  /** Of the rejects at the offsets of `slices`. */
+  /** The fingerprints of the pending rejects at the offsets of `slices`. */
   async fingerprintsIn(slices: readonly RecordSlice[]): Promise<ReadonlySet<string>> {
     const wanted = new Map<number, OffsetRange>();
     for (const { partition, from, to } of slices) {
-      const ranges = this.rejected.get(partition)?.filter((range) => range.from < to && range.to > from) ?? [];
-      if (ranges.length > 0) wanted.set(partition, { from, to: Math.min(to, ranges.at(-1)!.to) });
+      const end = this.pending.ends.get(partition)?.offset ?? 0;
+      if (from < end) wanted.set(partition, { from, to: Math.min(to, end) });
     }
     const fingerprints = new Set<string>();
     if (wanted.size === 0) return fingerprints;
@@ -98,17 +95,51 @@ export class RejectsTable {
     return files;
   }
 
-  /** What was added belongs to the append of the other table with this watermark; given again, it is settled what became of it. */
-  async append(watermark: Watermark): Promise<AppendOutcome> {
-    if (this.#request?.watermark !== watermark) {
-      const files = this.takeFiles();
-      this.#request = { files, watermark, isAppended: files.length === 0 };
-    }
-    const request = this.#request;
-    if (request.isAppended) return 'appended';
-    if ((await this.#appender.append(request)) === 'overtaken') return 'overtaken';
-    request.isAppended = true;
-    for (const { recordCount } of request.files) this.#options.counters.rejects += recordCount;
+  /** Appends what was added, before the other table gets `watermark`. Called again with it, settles the same append. */
+  async append(watermark: ExportWatermark): Promise<AppendOutcome> {
+    if (this.#append?.precedes !== watermark) this.#append = this.#newAppend(watermark);
+    const append = this.#append;
+    if (append.isAppended) return 'appended';
+    if ((await this.#appender.append(append)) === 'overtaken') return 'overtaken';
+    append.isAppended = true;
+    for (const { recordCount } of append.files) this.#options.counters.rejects += recordCount;
     return 'appended';
   }
+
+  #newAppend(precedes: ExportWatermark): Append {
+    // The next exporter looks for pending rejects only up to these offsets, so they must not go back.
+    const ahead = [...this.pending.ends].filter(([partition, { offset }]) => offset > offsetIn(precedes, partition));
+    const next = new Map([...precedes.next, ...ahead]);
+    // An append is recognised by its watermark, and two may have the same offsets.
+    const exporterId = `${precedes.exporterId}.${++this.#appends}`;
+    const files = this.takeFiles();
+    const watermark = encodeWatermark({ ...precedes, exporterId, next });
+    return { files, watermark, precedes, isAppended: files.length === 0 };
+  }
+}
+
+async function findPending(
+  files: RejectsTableOptions['files'],
+  rejects: ExportWatermark,
+  current: ExportWatermark,
+): Promise<Pending> {
+  const ahead = [...rejects.next].filter(([partition, { offset }]) => offset > offsetIn(current, partition));
+  const inFiles = new Map<number, FoundOffsets>();
+  if (ahead.length > 0) await findOffsets(files(), inFiles);
+  const ends = new Map<number, NextOffset>();
+  const certain = new Map<number, readonly OffsetRange[]>();
+  for (const [partition, end] of ahead) {
+    // Rows that another engine has deleted count too: they must not come back.
+    const found = inFiles.get(partition)?.all;
+    const range = { from: offsetIn(current, partition), to: end.offset };
+    if (found === undefined || found.surplusIn(range, []).length === 0) continue;
+    const earlier = [...current.earlier, ...current.earlierRejects].filter((each) => each.partition === partition);
+    ends.set(partition, end);
+    certain.set(partition, found.surplusIn(range, earlier));
+  }
+  return { ends, certain };
+}
+
+function offsetIn({ next }: ExportWatermark, partition: number): number {
+  return next.get(partition)?.offset ?? 0;
 }

@@ -1,50 +1,61 @@
 import type { OffsetRange } from './encoder.ts';
-import { ExportError } from './export-error.ts';
-import type { ExportWatermark, NextOffset } from './export-watermark.ts';
+import type { ExportWatermark, NextOffset, PartitionRange } from './export-watermark.ts';
+import { ownRows } from './exported-rows.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
 
+/** The topic as it is after a take-over or a recovery. */
 export interface Heir {
   readonly clusterId: string;
   readonly exporterId: string;
-  /** By partition: below, its records are those of the lost cluster. */
+  /** By partition, the offset from which it has other records than those that were exported. */
   readonly ownSince: ReadonlyMap<number, number>;
+  /** A partition of `ownSince` that is not here no longer exists. */
   readonly positions: readonly PartitionPosition[];
+  /** Rows of earlier topics of the same name, in the table or among its rejects. */
+  readonly earlier: readonly PartitionRange[];
 }
 
-/** How a table goes on that a lost cluster wrote, and which of its rows are of records that only that one had. */
-export function succeed(
-  before: ExportWatermark,
-  { clusterId, exporterId, ownSince, positions }: Heir,
-): { readonly after: ExportWatermark; readonly superseded: ReadonlyMap<number, OffsetRange> } {
+interface Succession {
+  readonly after: ExportWatermark;
+  /** By partition, the offsets whose rows must leave the table. */
+  readonly superseded: ReadonlyMap<number, OffsetRange>;
+}
+
+/** Sets a watermark back to the records that the topic still has. */
+export function succeed(before: ExportWatermark, heir: Heir): Succession {
+  const { clusterId, exporterId, ownSince, positions } = heir;
   const first = new Map(before.first);
   const next = new Map<number, NextOffset>(before.next);
+  const earlier = [...before.earlier];
   const superseded = new Map<number, OffsetRange>();
-  for (const { partition, logStartOffset } of positions) {
-    const since = ownSince.get(partition);
+  let { completeUntilMs } = before;
+  for (const [partition, since] of ownSince) {
     const to = before.next.get(partition)?.offset;
-    if (since === undefined || to === undefined || to <= since) continue;
+    if (to === undefined) continue;
+    const position = positions.find((each) => each.partition === partition);
+    if (position !== undefined && to <= since) continue;
+    completeUntilMs = 0;
     const begin = before.first.get(partition) ?? 0;
-    superseded.set(partition, { from: Math.max(since, begin), to });
-    // An export that began behind what was restored has nothing of it.
-    const offset = begin < since ? since : logStartOffset;
+    const from = Math.max(since, begin);
+    if (heir.earlier.some((range) => range.partition === partition && range.to > since)) {
+      // Nothing in a row says which topic of that name it came from, so these stay and count as earlier rows too.
+      const rows = ownRows(before).filter((range) => range.partition === partition && range.to > from);
+      earlier.push(...rows.map((range) => ({ ...range, from: Math.max(range.from, from) })));
+    } else superseded.set(partition, { from, to });
+    if (position === undefined) {
+      first.delete(partition);
+      next.delete(partition);
+      continue;
+    }
+    // An export that began after the restored records has none of them.
+    const offset = begin < since ? since : Math.min(since, position.logStartOffset);
     first.set(partition, Math.min(begin, offset));
-    next.set(partition, { offset, epoch: -1 });
-  }
-  const isOld = ({ partition, from, to }: (typeof before.earlier)[number]): boolean => {
-    const range = superseded.get(partition);
-    return range !== undefined && from < range.to && to > range.from;
-  };
-  if ([...before.earlier, ...before.earlierRejects].some(isOld)) {
-    throw new ExportError(
-      'foreign',
-      `The table has rows of cluster ${before.clusterId} that this cluster does not have, and others of an earlier topic with the same offsets: drop the table, or give iceberg.namespace another name`,
-    );
+    next.set(partition, { offset, epoch: position.epoch });
   }
   const lost = before.lost.flatMap((range) => {
-    const end = Math.min(range.to, next.get(range.partition)?.offset ?? range.to);
+    const end = Math.min(range.to, next.get(range.partition)?.offset ?? 0);
     return range.from < end ? [{ ...range, to: end }] : [];
   });
-  const changed = superseded.size === 0 ? {} : { completeUntilMs: 0 };
-  const after = { ...before, ...changed, clusterId, exporterId, first, next, lost, replayed: undefined };
-  return { after, superseded };
+  const changed = { clusterId, exporterId, completeUntilMs, first, next, lost, earlier, replayed: undefined };
+  return { after: { ...before, ...changed }, superseded };
 }

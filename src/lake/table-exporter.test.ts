@@ -14,6 +14,7 @@ import { encodeRecordBatch } from '../kafka-protocol/records.ts';
 import type { Row } from '../parquet/parquet-reader.ts';
 import { SILENT_LOG } from '../std/log.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
+import { firstTermOf } from '../std/term-era.ts';
 import { columnPrefix, initialColumns, rejectsColumns } from './encoding/initial-columns.ts';
 import { InlineEncoder } from './encoding/inline-encoder.ts';
 import { type NextOffset, WATERMARK_PREFIX } from './export-watermark.ts';
@@ -66,9 +67,13 @@ class Topic implements RecordSource {
     );
     const header = new DataView(bytes.buffer, bytes.byteOffset);
     header.setBigInt64(0, BigInt(log.end));
-    header.setInt32(12, this.#recoveredAt.has(partition) ? 1 : 0);
+    header.setInt32(12, this.#epochOf(partition));
     log.batches.push({ base: log.end, bytes });
     log.end += records;
+  }
+
+  #epochOf(partition: number): number {
+    return this.#recoveredAt.has(partition) ? firstTermOf(1) : 0;
   }
 
   /** The partition loses its records from `end` on, and goes on in another epoch. */
@@ -95,6 +100,7 @@ class Topic implements RecordSource {
       partition,
       logStartOffset: start,
       endOffset: end,
+      epoch: this.#epochOf(partition),
       exportedOffset: this.noted.get(partition),
     }));
     return this.hasLeaders ? positions : positions.slice(1);
@@ -104,9 +110,13 @@ class Topic implements RecordSource {
   restoredTo: readonly number[] = [];
 
   async keptUpTo(next: ReadonlyMap<number, NextOffset>): Promise<ReadonlyMap<number, number>> {
-    const keptOf = (partition: number, { offset, epoch }: NextOffset): number =>
-      epoch === 0 ? Math.min(offset, this.#recoveredAt.get(partition) ?? offset) : offset;
-    return new Map([...next].map(([partition, position]) => [partition, keptOf(partition, position)]));
+    const keptOf = (partition: number, { offset, epoch }: NextOffset): number => {
+      const recoveredAt = this.#recoveredAt.get(partition);
+      if (recoveredAt === undefined || epoch > 0) return offset;
+      return Math.min(offset, epoch < 0 ? this.partitions[partition]!.end : recoveredAt);
+    };
+    const known = [...next].filter(([partition]) => partition < this.partitions.length);
+    return new Map(known.map(([partition, position]) => [partition, keptOf(partition, position)]));
   }
 
   async ownSince(): Promise<ReadonlyMap<number, number>> {
@@ -297,13 +307,46 @@ async function endBetweenTables(exporter: TableExporter, records: number): Promi
     if (/orders__rejects\/metadata\/v\d+\.metadata/.test(key)) bucket.faults.denied = true;
   };
   topic.write(0, records);
-  await time.runFor(15_000);
+  await time.runFor(25_000);
   expect(bucket.faults.denied).toBe(true);
   exporter.stop();
   bucket.onStored = () => undefined;
   bucket.faults.denied = false;
 }
 
+/** As `PARTITION/OFFSET=VALUE`, of a raw table or of rejects. */
+async function valuesOf(identifier: TableIdentifier): Promise<string[]> {
+  return (await rowsOf(identifier))
+    .map(({ partition, offset, value }) => `${partition}/${offset}=${text(value)}`)
+    .sort();
+}
+
+async function drop(prefix: string): Promise<void> {
+  const store = bucket.connect();
+  const { objects } = await time.settle(store.list(prefix));
+  await time.settle(store.remove(objects.map(({ key }) => key)));
+}
+
+/** Lets an exporter export what the topic has, and ends it. */
+async function exportOnce(clusterId?: string): Promise<void> {
+  const exporter = start(clusterId);
+  await time.runFor(25_000);
+  exporter.stop();
+  await time.runFor(5_000);
+}
+
+async function verifyAfterExport(clusterId?: string) {
+  const exporter = start(clusterId);
+  await time.runFor(35_000);
+  expect(exporter.status.problem).toBeUndefined();
+  return time.settle(exporter.verify());
+}
+
+function createAgain(valueAt: Topic['valueAt']): void {
+  topic = Object.assign(new Topic(1), { topicId: 'BAAAAAAAAAAAAAAAAAAAAQ', valueAt });
+}
+
+const CLEAN = { duplicates: 0, missing: 0 };
 const text = (value: unknown): string => Buffer.from(value as Uint8Array).toString();
 const REASON = 'n is a string, the column is long';
 const upTo = (count: number, from = 0): number[] => Array.from({ length: count - from }, (_, index) => from + index);
@@ -971,7 +1014,7 @@ describe('TableExporter', () => {
     const earlier = start();
     await time.runFor(5_000);
     earlier.stop();
-    topic = Object.assign(new Topic(1), { topicId: 'BAAAAAAAAAAAAAAAAAAAAQ', valueAt });
+    createAgain(valueAt);
     topic.write(0, 2);
     const first = start();
     await time.runFor(5_000);
@@ -1015,5 +1058,201 @@ describe('TableExporter', () => {
     const restored = start();
     await time.runFor(5_000);
     expect(restored.status.problem).toContain('ends at offset 2');
+  });
+});
+
+describe('A table whose topic lost exported records', () => {
+  beforeEach(() => {
+    topic = new Topic(2);
+    topic.valueAt = () => 'old';
+    for (const count of [2, 3]) for (const partition of [0, 1]) topic.write(partition, count);
+  });
+
+  it.each([
+    ['another partition', { 0: 5 }, 0],
+    ['that partition', { 1: 4 }, 1],
+  ])('follows a recovery after a rewind of %s', async (_, to, twice) => {
+    const exporter = start();
+    await time.runFor(15_000);
+    settings = { ...settings, isPaused: true };
+    await time.settle(exporter.rewind(to, true));
+    exporter.stop();
+    settings = { ...settings, isPaused: false };
+    topic.recover(1, 2);
+    topic.valueAt = () => 'new';
+    topic.write(1, 5);
+    expect(await verifyAfterExport()).toMatchObject([CLEAN, { next: 7, duplicates: twice, missing: 0 }]);
+    expect((await valuesOf(IDENTIFIER)).filter((value) => value.endsWith('new'))).toHaveLength(5);
+  });
+
+  it('follows a recovery before a rewind gives it another watermark', async () => {
+    await exportOnce();
+    topic.recover(1, 2);
+    topic.write(1, 5);
+    settings = { ...settings, isPaused: true };
+    expect(await time.settle(start().rewind({ 1: 6 }, true))).toEqual({ repeated: 0, skipped: 4 });
+    expect(await valuesOf(supersededOf('records'))).toEqual(['1/2=old', '1/3=old', '1/4=old']);
+  });
+
+  it('sets aside the rows of a partition that was added after the recovery point', async () => {
+    await exportOnce('old');
+    topic.partitions.pop();
+    Object.assign(topic, { noted: new Map(), restoredTo: [5], valueAt: () => 'new' });
+    predecessor = { clusterId: 'old', isTakenOver: true };
+    topic.write(0, 1);
+    expect(await verifyAfterExport('heir')).toMatchObject([{ ...CLEAN, rows: 6 }]);
+    expect(await valuesOf(supersededOf('records'))).toEqual(upTo(5).map((offset) => `1/${offset}=old`));
+    topic.partitions.push({ start: 0, end: 0, batches: [] });
+    topic.write(1, 6);
+    await time.runFor(25_000);
+    expect((await valuesOf(IDENTIFIER)).slice(6)).toEqual(upTo(6).map((offset) => `1/${offset}=new`));
+  });
+
+  it('keeps the rows of a partition that this broker does not know yet', async () => {
+    await exportOnce();
+    const added = topic.partitions.pop()!;
+    topic.exists = async () => topic.partitions.push(added) > 0;
+    await exportOnce();
+    expect([(await rowsOf(IDENTIFIER)).length, await rowsOf(supersededOf('records'))]).toEqual([10, []]);
+  });
+
+  it('names the first records of a partition that started empty as lost, if they were deleted', async () => {
+    await exportOnce();
+    topic.recover(0, 0);
+    for (const count of [4, 2]) topic.write(0, count);
+    topic.partitions[0]!.start = 4;
+    expect(await verifyAfterExport()).toMatchObject([{ ...CLEAN, rows: 2, lost: 4 }, CLEAN]);
+  });
+
+  it('counts their rows as earlier ones where a topic of the same name had those offsets', async () => {
+    await exportOnce();
+    createAgain(() => 'second');
+    for (const count of [2, 1]) topic.write(0, count);
+    await exportOnce();
+    topic.recover(0, 2);
+    topic.valueAt = () => 'third';
+    topic.write(0, 2);
+    expect(await verifyAfterExport()).toMatchObject([{ ...CLEAN, next: 4, rows: 10, earlier: 6 }, CLEAN]);
+  });
+});
+
+describe('A table with rejects', () => {
+  beforeEach(() => {
+    settings = { ...settings, mode: 'json' };
+    topic = new Topic(2);
+    topic.valueAt = () => 'no JSON';
+  });
+
+  /** Gives a function that makes the partition readable again. */
+  function withhold(withheld: number): () => void {
+    const read = topic.read.bind(topic);
+    topic.read = async (partition, from) => (partition === withheld ? undefined : read(partition, from));
+    return () => {
+      topic.read = read;
+    };
+  }
+
+  it('goes on when its rejects are dropped', async () => {
+    topic.write(0, 3);
+    const exporter = start();
+    await time.runFor(15_000);
+    await drop('lake/kafka/orders__rejects');
+    topic.write(0, 1);
+    await time.runFor(900_000);
+    expect([exporter.status.state, await valuesOf(REJECTS)]).toEqual(['running', ['0/3=no JSON']]);
+  });
+
+  it('is made again by a rewind when both were dropped', async () => {
+    topic.write(0, 3);
+    const exporter = start();
+    await time.runFor(15_000);
+    await drop('lake/kafka/orders');
+    await time.settle(exporter.rewind('earliest', true));
+    await time.runFor(15_000);
+    expect(await time.settle(exporter.verify())).toMatchObject([{ ...CLEAN, rejects: 3 }, CLEAN]);
+  });
+
+  it('remembers pending rejects while another partition gets new ones', async () => {
+    topic.write(0, 2);
+    const first = start();
+    await time.runFor(5_000);
+    await endBetweenTables(first, 4);
+    const release = withhold(0);
+    topic.write(1, 1);
+    await exportOnce();
+    release();
+    expect(await verifyAfterExport()).toMatchObject([
+      { ...CLEAN, rejects: 6 },
+      { ...CLEAN, rejects: 1 },
+    ]);
+  });
+
+  it('notices a recovery that loses pending rejects while it waits for them', async () => {
+    topic.write(0, 2);
+    const first = start();
+    await time.runFor(5_000);
+    await endBetweenTables(first, 4);
+    const release = withhold(0);
+    const exporter = start();
+    await time.runFor(25_000);
+    topic.recover(0, 2);
+    topic.valueAt = () => 'no JSON either';
+    topic.write(0, 5);
+    release();
+    await time.runFor(25_000);
+    expect(await time.settle(exporter.verify())).toMatchObject([{ ...CLEAN, rejects: 7 }, CLEAN]);
+    expect(await valuesOf(supersededOf('rejects'))).toEqual(upTo(6, 2).map((offset) => `0/${offset}=no JSON`));
+  });
+
+  it('adds a reject to pending ones that end at the same offsets', async () => {
+    topic.valueAt = (_, offset) => ['{"n":1,"d":"a"}', 'no JSON', '{"d":"text"}'][offset]!;
+    topic.write(0, 1);
+    const first = start();
+    await time.runFor(5_000);
+    withhold(1);
+    topic.write(1, 1);
+    await endBetweenTables(first, 2);
+    await renameColumn('d', 'old_d');
+    await renameColumn('n', 'd');
+    expect(await verifyAfterExport()).toMatchObject([{ ...CLEAN, rows: 1, rejects: 2 }, CLEAN]);
+  });
+
+  it("names deleted records as lost although an earlier topic's rejects have their offsets", async () => {
+    topic.write(0, 12);
+    await exportOnce();
+    createAgain((_, offset) => (offset === 3 ? 'no JSON' : `{"n":${offset}}`));
+    topic.write(0, 2);
+    const first = start();
+    await time.runFor(5_000);
+    await endBetweenTables(first, 4);
+    topic.partitions[0]!.start = 6;
+    topic.write(0, 1);
+    expect(await verifyAfterExport()).toMatchObject([{ ...CLEAN, lost: 3 }]);
+  });
+
+  it.each(['a rewind', 'a new topic'])('finishes an interrupted replay before %s', async (next) => {
+    topic.valueAt = (_, offset) => (offset === 0 ? '{"n":1}' : '{"n":{"x":1}}');
+    topic.write(0, 1);
+    await exportOnce();
+    topic.write(0, 3);
+    await exportOnce();
+    await renameColumn('n', 'old_n');
+    settings = { ...settings, isPaused: true };
+    const exporter = start();
+    bucket.onStored = (key, content) => {
+      const isReplay = key.includes('orders/metadata/v') && Buffer.from(content).includes('flotilla.replayed');
+      if (isReplay) bucket.faults.denied = true;
+    };
+    await expect(time.settle(exporter.replay())).rejects.toThrow('refused');
+    bucket.onStored = () => undefined;
+    bucket.faults.denied = false;
+    if (next === 'a rewind') await time.settle(exporter.rewind({ 0: 4 }, true));
+    exporter.stop();
+    if (next === 'a new topic') {
+      createAgain(() => '{"m":1}');
+      topic.write(0, 1);
+    }
+    settings = { ...settings, isPaused: false };
+    expect((await verifyAfterExport())[0]).toMatchObject({ ...CLEAN, rejects: 0 });
   });
 });

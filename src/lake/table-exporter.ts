@@ -162,7 +162,7 @@ export class TableExporter {
       // A cycle may fail before it asks how far the topic is.
       if (this.#isPaused || this.#problem !== undefined) await this.#look();
       if (this.#isPaused) return 'done';
-      const isMore = await this.#inTurn(() => this.#cycle());
+      const isMore = await this.#inTurn(() => this.#cycle().catch((error: unknown) => this.#cycleFailed(error)));
       if (this.#problem !== undefined)
         this.#options.log.info({ event: 'export-resumed', ...this.#names }, 'The export goes on');
       this.#problem = undefined;
@@ -178,8 +178,7 @@ export class TableExporter {
   #failed(error: unknown): void {
     const type = errorTypeOf(error);
     const message = error instanceof Error ? error.message : String(error);
-    const isDropped = error instanceof TableError && error.kind === 'gone';
-    const problem = isDropped ? `${message}: ${remakeHint(this.#options.source.topic)}` : message;
+    const problem = isDropped(error) ? `${message}: ${remakeHint(this.#options.source.topic)}` : message;
     if (problem !== this.#problem) {
       const details = type === 'internal' && error instanceof Error ? { stack: error.stack } : {};
       this.#options.log.error(
@@ -230,6 +229,15 @@ export class TableExporter {
     return false;
   }
 
+  /** A dropped table of rejects is created again by the next run; the topic's own table waits for a rewind. */
+  #cycleFailed(error: unknown): never {
+    if (isDropped(error)) {
+      this.#endRun();
+      this.#tables.forget(['rejects']);
+    }
+    throw error;
+  }
+
   #endRun(): void {
     this.#run?.end();
     this.#run = undefined;
@@ -255,4 +263,8 @@ export class TableExporter {
     }
     this.#isTriggered = false;
   }
+}
+
+function isDropped(error: unknown): boolean {
+  return error instanceof TableError && error.kind === 'gone';
 }

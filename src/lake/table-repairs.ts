@@ -85,11 +85,11 @@ export class TableRepairs {
     const positions = await this.#options.source.positions();
     this.#tables.checkWhole(positions);
     this.#tables.forget();
-    const { table } = await this.#tables.open('records');
+    const table = isConfirmed ? await this.#tables.reconcile(positions) : (await this.#tables.open('records')).table;
+    if (table === undefined) throw overtaken();
     const current = this.#tables.readWatermark(table);
     const rewind = planRewind(current, positions, to);
     if (!isConfirmed) return rewind.meaning;
-    this.#tables.checkOwner();
     const identity = await this.#tables.newIdentity(table);
     const watermark = encodeWatermark({ ...identity, ...rewind, completeUntilMs: current?.completeUntilMs ?? 0 });
     if ((await table.append({ files: [], watermark })) === 'overtaken') throw overtaken();

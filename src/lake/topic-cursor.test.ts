@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { TopicCursor } from './topic-cursor.ts';
 
 test('what is among the rejects already is not lost when it is gone from the topic', () => {
-  const position = { partition: 0, logStartOffset: 0, endOffset: 30 };
+  const position = { partition: 0, logStartOffset: 0, endOffset: 30, epoch: 0 };
   const cursor = TopicCursor.atStart([position, { ...position, partition: 1 }]);
   const rejected = new Map([
     [

@@ -14,6 +14,8 @@ export interface PartitionPosition {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
+  /** The leader's epoch; -1 if it runs a version that does not say. */
+  readonly epoch: number;
   /** Records below were in the lake once; undefined if none ever was. */
   readonly exportedOffset?: number | undefined;
 }
@@ -58,7 +60,9 @@ export class TopicCursor {
   /** Begins with the oldest records that a topic still has. */
   static atStart(positions: readonly PartitionPosition[]): TopicCursor {
     const first = new Map(positions.map(({ partition, logStartOffset }) => [partition, logStartOffset]));
-    const next = [...first].map(([partition, offset]) => [partition, { offset, epoch: -1 }] as const);
+    const next = positions.map(
+      ({ partition, logStartOffset: offset, epoch }) => [partition, { offset, epoch }] as const,
+    );
     return new TopicCursor({ first, next: new Map(next), lost: [] });
   }
 
@@ -76,10 +80,10 @@ export class TopicCursor {
     rejected: ReadonlyMap<number, readonly OffsetRange[]> = new Map(),
   ): number {
     let count = 0;
-    for (const { partition, logStartOffset } of positions) {
+    for (const { partition, logStartOffset, epoch } of positions) {
       const gone = { from: this.#offsetOf(partition), to: logStartOffset };
       if (gone.from >= gone.to) continue;
-      this.next.set(partition, { offset: logStartOffset, epoch: -1 });
+      this.next.set(partition, { offset: logStartOffset, epoch });
       const lost = without(gone, rejected.get(partition) ?? []);
       this.lost = [...this.lost, ...lost.map((range) => ({ partition, ...range }))];
       count += lengthOf(lost);

@@ -106,9 +106,12 @@ export class TopicTables {
     return opened;
   }
 
-  /** It may have been dropped: the next look at it opens it anew. */
-  forget(): void {
-    this.#opened.delete('records');
+  /** They may have been dropped: they are opened again when they are needed. */
+  forget(kinds: readonly TableKind[] = ['records', 'rejects']): void {
+    for (const kind of kinds) {
+      this.#opened.delete(kind);
+      this.#keepers.delete(kind);
+    }
   }
 
   /** What fails here is done later, or by somebody else. */
@@ -130,12 +133,8 @@ export class TopicTables {
   /** Behind the watermark of the table, if it has one for this topic. Undefined: another exporter is at it. */
   async begin(positions: readonly PartitionPosition[]): Promise<ExportRun | undefined> {
     const { source, encoder, clock, random, settings, readFiles } = this.#options;
-    this.checkOwner();
-    this.checkWhole(positions);
-    const { table } = await this.open('records');
-    await table.refresh();
-    if ((await this.#takeOver(table, positions)) === 'overtaken') return undefined;
-    if ((await this.#followRecovery(table, positions)) === 'overtaken') return undefined;
+    const table = await this.reconcile(positions);
+    if (table === undefined) return undefined;
     const identity = await this.newIdentity(table);
     const watermark = this.readWatermark(table);
     if (watermark === undefined && positions.some(({ exportedOffset }) => exportedOffset !== undefined)) {
@@ -145,9 +144,6 @@ export class TopicTables {
         `${table.location} has nothing of this topic any more: ${remakeHint(source.topic)}`,
       );
     }
-    const replayed = watermark?.replayed;
-    if (replayed !== undefined && replayed.file !== this.#justFinished) await this.finishReplay(replayed);
-    this.#justFinished = undefined;
     const cursor = watermark === undefined ? TopicCursor.atStart(positions) : new TopicCursor(watermark);
     const completeUntilMs = watermark?.completeUntilMs ?? 0;
     if (watermark !== undefined) await source.noteExported(cursor.offsets);
@@ -174,6 +170,22 @@ export class TopicTables {
     return mode === 'raw' || (await run.openRejects()) ? run : undefined;
   }
 
+  /**
+   * Finishes what a replay left, and follows a take-over or a recovery. That must precede every new watermark, which
+   * would erase their traces. Gives the table, or undefined if another exporter is at it.
+   */
+  async reconcile(positions: readonly PartitionPosition[]): Promise<ExportTable | undefined> {
+    this.checkOwner();
+    this.checkWhole(positions);
+    const { table } = await this.open('records');
+    await table.refresh();
+    const replayed = (this.#lostWatermark(table) ?? this.#readAnyWatermark(table))?.replayed;
+    if (replayed !== undefined && replayed.file !== this.#justFinished) await this.finishReplay(replayed);
+    this.#justFinished = undefined;
+    if ((await this.#takeOver(table, positions)) === 'overtaken') return undefined;
+    return (await this.#followRecovery(table, positions)) === 'overtaken' ? undefined : table;
+  }
+
   /** An old cluster that came back must not write beside its heir. */
   checkOwner(): void {
     const refusal = this.#options.ownership.refusal();
@@ -189,10 +201,9 @@ export class TopicTables {
   async #takeOver(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
     const before = this.#lostWatermark(table);
     if (before === undefined) return 'appended';
-    if (before.replayed !== undefined) await this.finishReplay(before.replayed);
     const ownSince = await this.#options.source.ownSince();
     if (positions.some(({ partition }) => !ownSince.has(partition))) throw leaderless();
-    const heir = { positions, ownSince };
+    const heir = { positions, ownSince, earlier: earlierIn(before) };
     // Else they would keep the new records at their offsets out of the table.
     if ((await this.#options.countRows('rejects')).rows > 0) {
       const { table: rejects } = await this.open('rejects');
@@ -211,13 +222,25 @@ export class TopicTables {
     for (const kind of ['rejects', 'records'] as const) {
       const watermark = kind === 'records' ? before : await this.#rejectsWatermark();
       if (watermark?.topicId !== before.topicId || watermark.clusterId !== before.clusterId) continue;
-      const ownSince = await lostByRecovery(this.#options.source, watermark.next);
-      if (ownSince.size === 0) continue;
-      if (before.replayed !== undefined) await this.finishReplay(before.replayed);
+      const heir = { positions, ownSince: await this.#lostSince(watermark, positions), earlier: earlierIn(before) };
+      if (heir.ownSince.size === 0) continue;
       const opened = kind === 'records' ? table : (await this.open(kind)).table;
-      if ((await this.#succeedIn(kind, opened, watermark, { positions, ownSince })) === 'overtaken') return 'overtaken';
+      if ((await this.#succeedIn(kind, opened, watermark, heir)) === 'overtaken') return 'overtaken';
     }
     return 'appended';
+  }
+
+  /** By partition, the offset from which the topic no longer has the records that a watermark has passed. */
+  async #lostSince({ next }: ExportWatermark, positions: readonly PartitionPosition[]): Promise<Heir['ownSince']> {
+    const { source } = this.#options;
+    const present = new Map([...next].filter(([partition]) => partition < positions.length));
+    const absent = [...next.keys()].filter((partition) => !present.has(partition));
+    // A restore or a recovery can undo the addition of partitions, but this broker's metadata may just be behind.
+    if (absent.length > 0) {
+      if ((await source.exists()) !== true) throw leaderless();
+      this.checkWhole(positions);
+    }
+    return new Map([...(await lostByRecovery(source, present)), ...absent.map((partition) => [partition, 0] as const)]);
   }
 
   /** Undefined if there are no rejects. */
@@ -239,7 +262,7 @@ export class TopicTables {
     kind: TableKind,
     table: ExportTable,
     before: ExportWatermark | undefined,
-    heir: Pick<Heir, 'positions' | 'ownSince'>,
+    heir: Omit<Heir, 'clusterId' | 'exporterId'>,
   ): Promise<AppendOutcome> {
     const { ownership, source, random, log, encoder, readFiles, openSuperseded } = this.#options;
     if (before === undefined) return 'appended';
@@ -249,7 +272,7 @@ export class TopicTables {
       clusterId,
       exporterId: toHex(random.bytes(8)),
       // Of an earlier topic of that name nothing is superseded.
-      positions: before.topicId === source.topicId ? heir.positions : [],
+      ownSince: before.topicId === source.topicId ? heir.ownSince : new Map(),
     });
     const rows = new SupersededRows({
       table,
@@ -336,6 +359,10 @@ export class TopicTables {
     }
     return watermark;
   }
+}
+
+function earlierIn({ earlier, earlierRejects }: ExportWatermark): readonly PartitionRange[] {
+  return [...earlier, ...earlierRejects];
 }
 
 function leaderless(): ExportError {

@@ -5,6 +5,7 @@
  * Questions between brokers, each with a version (int8, 0):
  *
  *     export.positions  topic id uuid                                        → count × (partition int32 | log start int64 | last stable offset int64 | exported int64, -1: nothing)
+ *                       | count × leader epoch int32, which older versions leave out
  *     export.read       topic id uuid | partition int32 | offset int64 | bytes int32 → record batches, the first one holds the offset
  *     export.own        topic id uuid                                        → count × (partition int32 | offset int64): what is below came from a backup
  *     export.kept       topic id uuid | count × (partition int32 | offset int64 | epoch int32) → count × (partition int32 | offset int64): see keptUpTo
@@ -39,6 +40,8 @@ export interface PartitionPosition {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
+  /** The leader's epoch; -1 if it runs a version that does not say. */
+  readonly epoch: number;
   /** Undefined: nothing was exported yet. */
   readonly exportedOffset: number | undefined;
 }
@@ -78,14 +81,14 @@ export class TopicSource {
   async positions(): Promise<readonly PartitionPosition[]> {
     const answers = await this.#askAll(SERVICE.positions, start(this.topicId));
     return answers.flatMap((answer) => {
-      const positions: PartitionPosition[] = [];
+      const positions: Omit<PartitionPosition, 'epoch'>[] = [];
       for (let left = answer.int32(); left > 0; left--) {
         const partition = answer.int32();
         const [logStartOffset, endOffset, exported] = [answer.int64(), answer.int64(), answer.int64()];
         const exportedOffset = exported === -1 ? undefined : exported;
         positions.push({ partition, logStartOffset, endOffset, exportedOffset });
       }
-      return positions;
+      return positions.map((position) => ({ ...position, epoch: answer.remaining > 0 ? answer.int32() : -1 }));
     });
   }
 
@@ -186,6 +189,7 @@ export function serveTopicSources(
       answer.int64(lastStableOffset);
       answer.int64(exportedOffset ?? -1);
     }
+    for (const { leaderEpoch } of led) answer.int32(leaderEpoch);
   });
   serve(SERVICE.own, (logs, _, answer) => {
     const led = logs.all().filter((log) => log.isReady);
