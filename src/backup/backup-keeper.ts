@@ -415,7 +415,7 @@ export class BackupKeeper {
     const { topicId, partition } = row;
     const number = kept.last.number + 1;
     const { extents: before, index = 0 } = kept.settled.get(name) ?? {};
-    const extents = before === undefined ? row.extents : withSettled(row.extents, before)!;
+    const extents = before === undefined ? row.extents : withSettled(row, before)!;
     const range = unsettled({ ...row, extents }, this.#outdated(kept.last));
     const isOther = before !== undefined && range !== undefined && range.to !== before[0]!.base;
     // What is not connected with the first one waits for the next round.
@@ -431,7 +431,7 @@ export class BackupKeeper {
           ? [...answer.extents, ...(before ?? [])]
           : following.map((extent, at) => (at === 0 ? { ...extent, base: emptyFrom } : extent));
       const isNews = answer.extents.length > 0 || emptyFrom !== undefined;
-      if (!isNews || withSettled(row.extents, settled) === undefined) return this.#drop(kept, name);
+      if (!isNews || withSettled(row, settled) === undefined) return this.#drop(kept, name);
       kept.settled.set(name, { extents: settled, index: Math.max(index, answer.index ?? 0) });
       for (const [key, sizeBytes] of answer.objects) kept.settledObjects.set(key, sizeBytes);
     } catch (error) {

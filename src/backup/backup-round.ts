@@ -273,18 +273,20 @@ export class BackupRound {
 
   /** What the backup has of the partition, if that can go on. */
   #extentsBefore({ partition, log }: Captured): readonly Extent[] {
-    const previous = this.#rows.get(nameOf(partition));
-    if (log !== 'same' && isRecoveredSince(previous, log)) {
-      this.#begun.add(nameOf(partition));
-      return [];
-    }
-    const extents = previous?.extents ?? [];
-    const compacted = log === 'same' ? undefined : log.compacted;
-    if (extents.length === 0 || compacted === undefined) return extents;
-    // Deletions that it does not have yet are gone: their keys would come back. And what only it had is lost with it.
-    if (extents.at(-1)!.next >= compacted.removeTo && !this.#isDamaged(extents)) return extents;
+    const row = this.#rows.get(nameOf(partition));
+    if (row === undefined || log === 'same' || this.#continues(row, log)) return row?.extents ?? [];
     this.#begun.add(nameOf(partition));
     return [];
+  }
+
+  #continues(row: PointRow, log: CapturedLog): boolean {
+    if (isRecoveredSince(row, log)) return false;
+    const end = row.extents.at(-1)?.next;
+    if (end === undefined) return true;
+    // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
+    if (end < log.logStartOffset && this.#options.gaps.has(nameOf(row))) return false;
+    // Deletions that it does not have yet are gone: their keys would come back. And what only it had is lost with it.
+    return log.compacted === undefined || (end >= log.compacted.removeTo && !this.#isDamaged(row.extents));
   }
 
   #learnTiered(answer: UploadedPartition | string): void {
@@ -346,7 +348,7 @@ export class BackupRound {
     // No copies of what the partition has in the store itself by now.
     const isWanted =
       settled !== undefined && !row.extents.some(({ key, next }) => isTiered(key) && next > settled[0]!.base);
-    const extents = isWanted && row.extents.length > 0 ? withSettled(row.extents, settled) : undefined;
+    const extents = isWanted && row.extents.length > 0 ? withSettled(row, settled) : undefined;
     return extents?.some(({ next }) => next === row.logEndOffset) ? { ...row, extents } : row;
   }
 

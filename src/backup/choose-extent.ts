@@ -47,11 +47,15 @@ export function withUploaded(extents: readonly Extent[], uploaded: readonly Exte
 }
 
 /** With others in the place of the same records, or in front; undefined if they do not fit any more. */
-export function withSettled(extents: readonly Extent[], settled: readonly Extent[]): readonly Extent[] | undefined {
+export function withSettled(
+  { extents, logStartOffset }: PointRow,
+  settled: readonly Extent[],
+): readonly Extent[] | undefined {
   const from = settled[0]!.base;
   const to = settled.at(-1)!.next;
   const all = [...extents.filter(({ next }) => next <= from), ...settled, ...extents.filter(({ base }) => base >= to)];
   const isWhole = all.every(({ base }, i) => i === 0 || base === all[i - 1]!.next);
-  const isAll = all[0]!.base <= extents[0]!.base && all.at(-1)!.next === extents.at(-1)!.next;
+  // The first extent may begin with deleted records, which cannot be uploaded again.
+  const isAll = all[0]!.base <= Math.max(extents[0]!.base, logStartOffset) && all.at(-1)!.next === extents.at(-1)!.next;
   return isWhole && isAll ? all : undefined;
 }
