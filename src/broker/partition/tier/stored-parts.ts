@@ -39,7 +39,14 @@ export function untieredParts(
       isSealed: segment.isSealed,
       isTiered: false,
     }));
-  return [...missing.map((extent) => partOf(extent, extent.maxTimestampMs)), ...local];
+  const inBackup = missing
+    .map((extent) => partOf(extent, extent.maxTimestampMs))
+    .map((part) => ({
+      ...part,
+      baseOffset: Math.max(part.baseOffset, tieredEnd),
+      sizeBytes: bytesFrom(part, tieredEnd),
+    }));
+  return [...inBackup, ...local];
 }
 
 function partOf({ base, next, sizeBytes }: TieredExtent, maxTimestampMs: number): StoredPart {
