@@ -112,15 +112,12 @@ export class TransactionGate {
     }
   }
 
+  /** Only what the coordinator told this leader: a transaction that is open in the log may have lost its marker to a recovery. */
   #grantOf(producerId: number, producerEpoch: number): TransactionGrant | undefined {
-    const producers = this.#options.producers();
-    const { openNumber, endedNumber } = producers.transactionsOf(producerId);
+    const { endedNumber } = this.#options.producers().transactionsOf(producerId);
     const known = this.#granted.get(producerId);
     const isKnown = known?.producerEpoch === producerEpoch && known.grant.number > endedNumber && known.grant.isValid();
     if (isKnown) return known.grant;
-    if (openNumber > 0 && producers.epochOf(producerId) === producerEpoch) {
-      return this.#grant(producerId, producerEpoch, openNumber, producers.expiries);
-    }
     this.#granted.delete(producerId);
     return undefined;
   }
