@@ -15,7 +15,7 @@ export const EVICTION_FEATURE_LEVEL = 10;
 /** A producer whose clock is further ahead is kept this long, and not for ever. */
 const AHEAD_MS_MAX = 86_400_000;
 /** kafkajs stamps each retry again, so only time protects its producers. Its default retries end within a few minutes. */
-const RESTAMPING_MS = 600_000;
+export const RESTAMPING_MS = 600_000;
 
 export interface StampedBatch {
   readonly producerId: number;

@@ -46,13 +46,38 @@ describe('NewProducers', () => {
     expect(judge(7)).toBe('waits');
   });
 
-  it('has nothing to say about a producer that begins at 0, is known or was forgotten', () => {
+  it('has nothing to say about a producer that begins at 0 or is known', () => {
     producers.leadershipBegan(false);
     expect([judge(0), judge(1)]).toEqual(['proceeds', 'proceeds']);
     states.didAppend(batch(0, 0, 9), 0, -1, 1);
     expect(judge(5, 0, 9)).toBe('proceeds');
-    states.expire(2, 0, 2);
-    expect([judge(5, 0, 9), judge(5, 0, 8)]).toEqual(['proceeds', 'proceeds']);
+  });
+
+  describe('with an id below that of an expired producer', () => {
+    beforeEach(() => {
+      states.didAppend(batch(0, 0, 9), 0, -1, 1);
+      states.expire(2, 0, 2);
+      producers.leadershipBegan(false);
+    });
+
+    it('waits under a new leader for a batch that may be on its way', () => {
+      expect([judge(1), judge(0), judge(1)]).toEqual(['waits', 'proceeds', 'proceeds']);
+      expect(judge(5, 0, 9)).toBe('waits');
+      nowMs = MINUTE_MS;
+      expect([judge(6, 0, 9), judge(5, 0, 9), judge(6, 0, 9)]).toEqual(['waits', 'proceeds', 'proceeds']);
+    });
+
+    it('goes on at once under a leader that every client knows', () => {
+      nowMs = 6 * MINUTE_MS;
+      expect([judge(5, 0, 9), judge(6, 0, 9)]).toEqual(['proceeds', 'proceeds']);
+    });
+
+    it('holds later batches back while the earliest was refused or has failed', () => {
+      producers.arrived(batch(0));
+      expect([judge(1), judge(0), judge(1)]).toEqual(['waits', 'proceeds', 'proceeds']);
+      producers.failed(batch(0));
+      expect([judge(2), judge(0), judge(1)]).toEqual(['waits', 'proceeds', 'proceeds']);
+    });
   });
 
   it('lets a batch come again that came before the leadership began', () => {

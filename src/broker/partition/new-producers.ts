@@ -8,7 +8,10 @@
  *    repeat what was refused before it led.
  *  - Any other leader waits until the batch has come again and again for as long as clients wait for an answer: by then
  *    they would have repeated an earlier one.
- *  - For a producer that may have been evicted, it also counts that the leader has led for longer than clients keep metadata.
+ *  - For a producer that may have expired or been evicted, it also counts that the leader has led for longer than clients keep metadata.
+ *
+ * Apply takes any sequence from an id that may have expired, and a new producer can have such an id too, because each
+ * broker gives out ids from a block of its own. So the leader holds back its later batches until the earliest is proposed.
  *
  * Memory of the leader, not state: what it decides is in the entry.
  */
@@ -33,6 +36,8 @@ interface Newcomer {
   seenMs: number;
   /** That batch found no room, and has to come again before any later one. */
   isTurnedAway?: boolean;
+  /** That batch was admitted, and has not failed since. */
+  isAdmitted?: boolean;
 }
 
 /** `proceeds`: apply judges it; `resumes`: apply shall take it wherever it begins; `waits`: the client has to send it again. */
@@ -87,19 +92,35 @@ export class NewProducers {
   /** Asked by a leader that is ready, when the batch is about to be proposed. */
   beginningOf({ producerId, producerEpoch, baseSequence, content }: SequencedBatch): Beginning {
     const states = this.#states();
-    if (states.has(producerId) || producerId <= states.highestExpiredId) return 'proceeds';
-    if (baseSequence === 0 || content !== undefined) return 'proceeds';
+    if (states.has(producerId) || content !== undefined) return 'proceeds';
     const newcomer = this.#newcomers.get(producerId);
+    const isEarliest = newcomer?.epoch === producerEpoch && newcomer.sequence === baseSequence;
+    if (isEarliest && baseSequence === 0) newcomer.isAdmitted = true;
+    if (baseSequence === 0) return 'proceeds';
     // Forgotten, or it came before this leadership: the next attempt is noted.
     if (newcomer === undefined) return 'waits';
+    if (producerId <= states.highestExpiredId) {
+      if (isEarliest) newcomer.isAdmitted = this.#isCertain(producerId, newcomer);
+      return newcomer.epoch === producerEpoch && newcomer.isAdmitted === true ? 'proceeds' : 'waits';
+    }
     if (newcomer.epoch !== producerEpoch || newcomer.sequence === 0) return 'proceeds';
-    const certainMs =
-      this.#firstLedMs === undefined ? newcomer.sinceMs + ANSWER_MS_MAX : this.#firstLedMs + SETTLING_MS;
+    if (!this.#isCertain(producerId, newcomer)) return 'waits';
+    return isEarliest ? 'resumes' : 'proceeds';
+  }
+
+  /** A batch of a producer that was not known got an error. */
+  failed({ producerId, producerEpoch, baseSequence }: SequencedBatch): void {
+    const newcomer = this.#newcomers.get(producerId);
+    if (newcomer?.epoch === producerEpoch && newcomer.sequence === baseSequence) newcomer.isAdmitted = false;
+  }
+
+  /** Whether no batch before the earliest that came can still be on its way. */
+  #isCertain(producerId: number, { sinceMs }: Newcomer): boolean {
+    const { highestExpiredId, highestEvictedId = -1 } = this.#states();
     const nowMs = this.#clock.monotonicMs();
-    const isReturning =
-      producerId <= (states.highestEvictedId ?? -1) && nowMs >= this.#ledSinceMs + KNOWN_EVERYWHERE_MS;
-    if (nowMs < certainMs && !isReturning) return 'waits';
-    return baseSequence === newcomer.sequence ? 'resumes' : 'proceeds';
+    const mayBeForgotten = producerId <= Math.max(highestExpiredId, highestEvictedId);
+    if (mayBeForgotten && nowMs >= this.#ledSinceMs + KNOWN_EVERYWHERE_MS) return true;
+    return nowMs >= (this.#firstLedMs === undefined ? sinceMs + ANSWER_MS_MAX : this.#firstLedMs + SETTLING_MS);
   }
 
   #makeRoom(): void {

@@ -351,7 +351,7 @@ export class Partition implements PartitionLog {
       // Whoever does not ask for all replicas is told when the batch is committed, or that this broker leads no more.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,
-      done,
+      done: sequence === undefined ? done : this.#notingFailure(sequence, done),
     };
     if (!batch.isTransactional) return this.#queue.add(queued);
     const { transactionalId, apiVersion } = options;
@@ -394,6 +394,14 @@ export class Partition implements PartitionLog {
     done: (outcome: ProposalOutcome) => void,
   ): void {
     this.#transactions.proposeExtension(transaction, pieces, done);
+  }
+
+  #notingFailure(sequence: SequencedBatch, done: QueuedBatch['done']): QueuedBatch['done'] {
+    if (this.#machine.producers.has(sequence.producerId)) return done;
+    return (result) => {
+      if (result.errorCode !== ErrorCode.NONE) this.#newProducers.failed(sequence);
+      done(result);
+    };
   }
 
   #noteArrival(sequence: SequencedBatch): void {

@@ -1,7 +1,7 @@
 /** Keeps what a partition remembers of producers bounded: its leader has those forgotten that were idle for too long, and the longest unused ones when there are too many, here or on a broker with a replica. */
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { Clock } from '../../std/environment.ts';
-import { EVICTION_FEATURE_LEVEL } from './evicted-producers.ts';
+import { EVICTION_FEATURE_LEVEL, RESTAMPING_MS } from './evicted-producers.ts';
 import { encodeEvictProducers, encodeExpireProducers } from './partition-command.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { TRANSACTIONS_FEATURE_LEVEL } from './transaction.ts';
@@ -40,7 +40,7 @@ export class ProducerLimits {
   /** The term that this broker leads in, and since when it does its housekeeping. */
   #led = { term: -1, sinceMs: 0 };
   #isForgetting = false;
-  #searchedMs = Number.NEGATIVE_INFINITY;
+  #searchesAtMs = Number.NEGATIVE_INFINITY;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ProducerLimitsOptions) {
@@ -90,9 +90,13 @@ export class ProducerLimits {
   #evict(count: number): void {
     const { machine, clock, nextTimeMs, ledMs } = this.#options;
     const { producers, appliedIndex } = machine;
-    if (producers.highestEvictedId === undefined) return this.#propose(encodeEvictProducers(nextTimeMs() ?? -1, 0, 0));
-    if (count <= 0 || ledMs() < EVICTION_IDLE_MS || clock.monotonicMs() < this.#searchedMs + EVICTION_PAUSE_MS) return;
-    this.#searchedMs = clock.monotonicMs();
+    if (producers.highestEvictedId === undefined) {
+      // kafkajs producers that wrote before the partition was prepared did not get the time that protects their retries.
+      if (producers.hasDigests()) this.#searchesAtMs = clock.monotonicMs() + RESTAMPING_MS;
+      return this.#propose(encodeEvictProducers(nextTimeMs() ?? -1, 0, 0));
+    }
+    if (count <= 0 || ledMs() < EVICTION_IDLE_MS || clock.monotonicMs() < this.#searchesAtMs) return;
+    this.#searchesAtMs = clock.monotonicMs() + EVICTION_PAUSE_MS;
     const timeMs = nextTimeMs() ?? -1;
     const beforeMs = producers.evictionTime(count, timeMs - EVICTION_IDLE_MS, appliedIndex);
     if (beforeMs !== undefined) this.#propose(encodeEvictProducers(timeMs, beforeMs, appliedIndex));

@@ -3,7 +3,7 @@
  *
  * Applied state: a pure function of the commands applied. Per producer id: its epoch, its last five batches (as many as a client may have in flight) and when it was last
  * heard of. Unlike Kafka, an unknown producer must begin at sequence 0: otherwise, when a leader changes, the second of two pipelined batches could be taken before the first
- * one is repeated. Only an id that may have been forgotten here, one up to the highest forgotten id, may resume anywhere, or one of which the leader is certain (new-producers.ts). A repeated batch older than the five is known for what it is,
+ * one is repeated. An id up to the highest forgotten one may resume anywhere, and so may one that the leader vouches for; the leader keeps both in order (new-producers.ts). A repeated batch older than the five is known for what it is,
  * although its offset is not, if all sequences of the epoch were seen from 0 on: a client whose oldest batch timed out twice has had more than five behind it.
  *
  * Producers that are evicted before their time leave a trace, see evicted-producers.ts.
@@ -171,6 +171,11 @@ export class ProducerStates {
     for (const [producerId, { epoch, batches, lastTimeMs }] of this.#producers) {
       yield { producerId, producerEpoch: epoch, lastSequence: batches.at(-1)?.lastSequence ?? -1, lastTimeMs };
     }
+  }
+
+  /** Whether a kafkajs producer is among them. */
+  hasDigests(): boolean {
+    return [...this.#producers.values()].some(({ batches }) => batches.some(({ digest }) => digest !== NO_DIGEST));
   }
 
   epochOf(producerId: number): number | undefined {
