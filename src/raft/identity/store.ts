@@ -39,7 +39,7 @@ const KEY = {
 } as const;
 
 /** Files that say nothing about whether the directory holds data of a broker. */
-const IGNORED = /^\.|^lost\+found$|^lock$|\.lock$|\.tmp$/;
+const IGNORED = /^\.|^lost\+found$|^lock$|^reserve$|\.lock$|\.tmp$/;
 
 const MOUNT_POINTS: ReadonlySet<string> = new Set(['wal', 'topics']);
 
