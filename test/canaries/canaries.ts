@@ -318,8 +318,17 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'pipelinedProducer',
     file: 'src/broker/partition/new-producers.ts',
-    find: "    if (nowMs < certainMs && !isReturning) return 'waits';\n",
-    replace: '    void [certainMs, isReturning];\n',
+    find: "    if (!this.#isCertain(producerId, newcomer)) return 'waits';\n",
+    replace: '',
+  },
+  {
+    name: 'low-id-begins-anywhere',
+    bug: 'A new producer whose id is below an expired one gets its second batch stored before its first',
+    harness: 'story',
+    story: 'expiredNeighbour',
+    file: 'src/broker/partition/new-producers.ts',
+    find: 'newcomer.isAdmitted = this.#isCertain(producerId, newcomer)',
+    replace: 'newcomer.isAdmitted = true',
   },
   {
     name: 'ack-of-unknown',
@@ -808,13 +817,13 @@ export const CANARIES: readonly Canary[] = [
     bug: 'A table is appended to before the rejects of the same records: who dies between the two loses them',
     harness: 'lake',
     file: 'src/lake/export-run.ts',
-    find: `      if ((await this.#rejects?.append(append.watermark)) === 'overtaken') return 'overtaken';
+    find: `      if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
       append.isGiven = true;
       if ((await appender.append(append)) === 'overtaken') return 'overtaken';
 `,
     replace: `      append.isGiven = true;
       if ((await appender.append(append)) === 'overtaken') return 'overtaken';
-      if ((await this.#rejects?.append(append.watermark)) === 'overtaken') return 'overtaken';
+      if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
 `,
   },
   {
@@ -822,8 +831,8 @@ export const CANARIES: readonly Canary[] = [
     bug: 'An exporter does not look at what the one before it rejected and did not pass: those records are there twice',
     harness: 'lake',
     file: 'src/lake/rejects-table.ts',
-    find: 'if (isAhead) await',
-    replace: 'if (isAhead && !files) await',
+    find: 'if (ahead.length > 0) await',
+    replace: 'if (!files) await',
   },
   {
     name: 'replay-forgets-the-rest',
@@ -1245,6 +1254,24 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/lake/reject-fingerprint.ts',
     find: '[partition, offset, timestampMs, ...contents]',
     replace: '[partition, offset]',
+  },
+  {
+    name: 'backup-waits-for-deleted-records',
+    bug: "A backup that retention has overtaken discards each round's uploads, and never catches up",
+    harness: 'story',
+    story: 'trimmedBackup',
+    file: 'src/backup/backup-round.ts',
+    find: 'end < log.logStartOffset &&',
+    replace: 'end < 0 &&',
+  },
+  {
+    name: 'trimmed-extent-not-repaired',
+    bug: 'A missing backup object that begins with deleted records is never replaced',
+    harness: 'story',
+    story: 'trimmedBackup',
+    file: 'src/backup/choose-extent.ts',
+    find: 'Math.max(extents[0]!.base, logStartOffset)',
+    replace: 'Math.min(extents[0]!.base, logStartOffset)',
   },
   ...TRANSACTION_CANARIES,
   ...KAFKAJS_CANARIES,

@@ -58,13 +58,24 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
     replace: 'return isOther',
   },
   {
+    name: 'open-transaction-taken-for-current',
+    bug: 'A leader stores a batch in the transaction that is open in its log, although a recovery lost the marker of that one',
+    harness: 'story',
+    story: 'recoveredMarker',
+    file: 'src/broker/partition/transactions/transaction-gate.ts',
+    find: '    if (isKnown) return known.grant;',
+    replace: `    if (isKnown) return known.grant;
+    const { openNumber } = this.#options.producers().transactionsOf(producerId);
+    if (openNumber > 0) return this.#grant(producerId, producerEpoch, openNumber, this.#options.producers().expiries);`,
+  },
+  {
     name: 'next-epoch-in-last-transaction',
     bug: 'A batch of the next epoch joins the transaction that is still ending (KAFKA-18575)',
     harness: 'story',
     story: 'slowEndings',
     file: 'src/broker/partition/transactions/transaction-gate.ts',
-    find: 'openNumber > 0 && producers.epochOf(producerId) === producerEpoch',
-    replace: 'openNumber > 0',
+    find: 'known?.producerEpoch === producerEpoch &&',
+    replace: 'known !== undefined &&',
     also: [
       {
         file: 'src/broker/partition/transactions/producer-transactions.ts',

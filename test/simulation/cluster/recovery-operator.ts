@@ -20,13 +20,22 @@ export function planRecovery(client: VirtualClient, brokers: readonly number[]):
 
 /** Resolves when everything has a leader, with the number of orphaned transactions. */
 export async function recover(client: VirtualClient, brokers: readonly number[]): Promise<number> {
+  await recoverGroups(client, brokers);
+  return endOrphanedTransactions(client);
+}
+
+export async function recoverGroups(client: VirtualClient, brokers: readonly number[]): Promise<void> {
   const directoryIds = (await planRecovery(client, brokers)).lost.map(({ directoryId }) => directoryId);
   for (;;) {
     const { lost, metadata, partitions } = await ask<RecoveryPlan>(client, recoveryApi, 'step', { directoryIds });
-    const isLed = lost.length === 0 && metadata === null && partitions.length === 0;
-    const { ended } = isLed
-      ? await ask<EndedTransactions>(client, recoveryApi, 'endTransactions', {})
-      : { ended: null };
+    if (lost.length === 0 && metadata === null && partitions.length === 0) return;
+    await client.sleep(PAUSE_MS);
+  }
+}
+
+export async function endOrphanedTransactions(client: VirtualClient): Promise<number> {
+  for (;;) {
+    const { ended } = await ask<EndedTransactions>(client, recoveryApi, 'endTransactions', {});
     if (ended !== null) return ended;
     await client.sleep(PAUSE_MS);
   }

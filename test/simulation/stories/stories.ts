@@ -11,6 +11,7 @@ import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
 import { earlyCoordinator } from './early-coordinator.ts';
 import { evictedProducers } from './evicted-producers.ts';
+import { expiredNeighbour } from './expired-neighbour.ts';
 import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
@@ -33,6 +34,7 @@ import { oneDiskLost } from './one-disk-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
+import { recoveredMarker } from './recovered-marker.ts';
 import { recoveredTieredTopic } from './recovered-tiered-topic.ts';
 import { recreatedTopic } from './recreated-topic.ts';
 import { refilledTieredReplica } from './refilled-tiered-replica.ts';
@@ -54,6 +56,7 @@ import { supersededRows } from './superseded-rows.ts';
 import { swallowedUploads } from './swallowed-uploads.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
+import { trimmedBackup } from './trimmed-backup.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
@@ -69,6 +72,7 @@ export const STORIES = {
   earlierRejects,
   earlyCoordinator,
   explainedStalls,
+  expiredNeighbour,
   firstPointOfTopic,
   evictedProducers,
   followerAhead,
@@ -88,6 +92,7 @@ export const STORIES = {
   pipelinedProducer,
   pipelinedSends,
   pointsBesideCompaction,
+  recoveredMarker,
   recoveredTieredTopic,
   recreatedTopic,
   refilledTieredReplica,
@@ -112,6 +117,7 @@ export const STORIES = {
   swallowedUploads,
   takenOver,
   transactionSteps,
+  trimmedBackup,
   trimmedTieredTopic,
   uninformedCoordinator,
   uncommittedMove,

@@ -65,6 +65,7 @@ export class TransactionOracle {
   /** By transactional id: the identities that were given out since the last newcomer came. */
   readonly #entitled = new Map<string, Set<string>>();
   readonly #partitions = new Map<number, PartitionFacts>();
+  readonly #unfollowed = new Set<number>();
   #coordinatorChanges = 0;
 
   constructor(fail: (what: string) => void, nowMs: () => number) {
@@ -85,6 +86,12 @@ export class TransactionOracle {
     for (const { openIn } of this.#unsettled.values()) openIn.delete(groupId);
   }
 
+  /** A recovery is about to lose markers of a partition, which these books cannot undo. */
+  losesMarkers(groupId: number): void {
+    this.deleted(groupId);
+    this.#unfollowed.add(groupId);
+  }
+
   /** Gives what is to be called when the client is told that it succeeded. */
   commitBegins(identity: ProducerIdentity): () => void {
     const transaction = [...this.#unsettled.values()].find((each) => nameOf(each.identity) === nameOf(identity));
@@ -100,6 +107,7 @@ export class TransactionOracle {
 
   firstApplied(applied: FirstApplied): void {
     const { brokerId, groupId, machine } = applied;
+    if (this.#unfollowed.has(groupId)) return;
     const step = this.#follow(applied);
     const { firstOffsets, stable } = this.#factsOf(groupId);
     const { startOffset, endOffset } = machine.log;
@@ -110,7 +118,7 @@ export class TransactionOracle {
   /** After each entry, on every replica. */
   applied(groupId: number, { appliedIndex, lastStableOffset }: PartitionStateMachine): void {
     const expected = this.#factsOf(groupId).stable[appliedIndex];
-    if (lastStableOffset === expected) return;
+    if (lastStableOffset === expected || this.#unfollowed.has(groupId)) return;
     this.#fail(`The last stable offset of group ${groupId} is ${lastStableOffset} instead of ${expected}`);
   }
 
