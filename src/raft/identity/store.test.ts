@@ -95,6 +95,7 @@ describe('Store', () => {
     await m.time.settle(m.disk.removeDirectory('wal'));
     await m.time.settle(m.disk.makeDirectory('wal/lost+found'));
     await put(m, 'lock', '');
+    await put(m, 'reserve', '');
     await put(m, `${META_FILE}.tmp`, 'left over');
     await open(m);
   });
