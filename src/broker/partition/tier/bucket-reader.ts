@@ -10,7 +10,13 @@ import type { EpochTable } from '../log/epoch-table.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import { type BatchStart, batchFlaw, type ExpectedBatch } from '../log/segment-reader.ts';
 import type { LogRead } from '../log/segmented-log.ts';
-import { BATCH_HEADER_BYTES, storedMaxTimestampMs, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
+import {
+  BATCH_HEADER_BYTES,
+  storedBaseOffset,
+  storedMaxTimestampMs,
+  storedNextOffset,
+  storedSizeBytes,
+} from '../log/stored-batch.ts';
 import type { TimestampAndOffset } from '../partition-log.ts';
 import { findInStoredBatch } from '../timestamp-lookup.ts';
 import type { ChunkCache } from './chunk-cache.ts';
@@ -142,11 +148,7 @@ export class BucketReader implements ColdReader {
     const index = await this.#indexOf(object);
     const starts = [index.beforeTimestamp(timestampMs), index.beforeOffset(Math.max(from, extent.base))];
     let { position, baseOffset } = starts[0]!.position > starts[1]!.position ? starts[0]! : starts[1]!;
-    const window = new ExtentWindow(
-      this.#options.chunks,
-      object,
-      Math.min(LOOKUP_CHUNK_BYTES, this.#options.chunkBytes),
-    );
+    const window = this.#lookupWindowOf(object);
     while (position < extent.sizeBytes) {
       const header = await window.header(position, baseOffset);
       const sizeBytes = storedSizeBytes(header.bytes, header.at);
@@ -179,17 +181,26 @@ export class BucketReader implements ColdReader {
     return found;
   }
 
-  async #indexOf({ key, extent }: TieredObject): Promise<ExtentIndex> {
+  async #indexOf(object: TieredObject): Promise<ExtentIndex> {
+    const { key, extent } = object;
     const { base, sizeBytes, indexBytes } = extent;
     if (indexBytes === 0) return new ExtentIndex(base);
     try {
       const bytes = await this.#options.chunks.get({ key, from: sizeBytes, to: sizeBytes + indexBytes });
       if (bytes === undefined) throw new ObjectGoneError(`${key} is gone`);
-      return new ExtentIndex(base, bytes);
+      return new ExtentIndex(await this.#firstOffsetOf(object), bytes);
     } catch (error) {
       if (error instanceof PartitionDamageError) return new ExtentIndex(base);
       throw error;
     }
+  }
+
+  /** The offset of an object's first batch, which its index counts from. Compaction may have left a gap before it. */
+  async #firstOffsetOf(object: TieredObject): Promise<number> {
+    const { extent, gapsTo } = object;
+    if (extent.base >= gapsTo || extent.sizeBytes === 0) return extent.base;
+    const { bytes, at } = await this.#lookupWindowOf(object).header(0, extent.base);
+    return storedBaseOffset(bytes, at);
   }
 
   /** Whoever read up to there will probably go on. */
@@ -229,6 +240,10 @@ export class BucketReader implements ColdReader {
 
   #objectOf(log: ColdLog, extent: TieredExtent): TieredObject {
     return { key: this.#options.keyOf(log, extent), extent, gapsTo: log.gapsTo };
+  }
+
+  #lookupWindowOf(object: TieredObject): ExtentWindow {
+    return new ExtentWindow(this.#options.chunks, object, Math.min(LOOKUP_CHUNK_BYTES, this.#options.chunkBytes));
   }
 
   #windowOf(object: TieredObject): ExtentWindow {

@@ -1,7 +1,7 @@
 /**
  * The sparse index of a tiered extent, in its object behind the batches: where who looks for an offset or a time has to begin.
  *
- *     version int8 = 0 | entries × (offset int64 relative to the extent's, position uint32, largest timestamp before it int64) | CRC-32C uint32
+ *     version int8 = 0 | entries × (offset int64 relative to the first batch's, position uint32, largest timestamp before it int64) | CRC-32C uint32
  *
  * It follows from the batches: without an intact one a lookup reads them from the first on.
  */

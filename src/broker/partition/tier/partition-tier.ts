@@ -29,7 +29,7 @@ export interface PartitionTierOptions {
   readonly replica: TieredReplica & { readonly timeMs: number };
   readonly records: Pick<TieredLog, 'untieredParts' | 'isBackupNeeded'>;
   readonly timers: Timers;
-  readonly settings: () => Pick<TopicSettings, 'remoteStorage'>;
+  readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
   readonly featureLevel: () => number;
   /** The disk of this broker is full. One that leads all the same does so because no majority has more space. */
   readonly isSpaceShort: () => boolean;
@@ -152,11 +152,14 @@ export class PartitionTier implements TierablePartition {
   maintain(nowMs: number | undefined): void {
     this.#heldBytes = 0;
     if (this.ledTerm === undefined) return;
-    const { isEnabled, isDeletedOnDisable } = this.#options.settings().remoteStorage;
-    if (isEnabled) {
+    const { remoteStorage, cleanupPolicy } = this.#options.settings();
+    // Tiering is only turned off with the flag, but a later change may have reset it. Compaction never sees the bucket's
+    // records, so deleted keys would come back.
+    const isGivenUp = remoteStorage.isDeletedOnDisable || cleanupPolicy !== 'delete';
+    if (remoteStorage.isEnabled) {
       this.#rest(nowMs);
       this.#release(nowMs);
-    } else if (isDeletedOnDisable && this.extents.length > 0) {
+    } else if (isGivenUp && this.extents.length > 0) {
       this.#giveUp();
     }
   }
