@@ -67,6 +67,11 @@ describe('NewProducers', () => {
       expect([judge(6, 0, 9), judge(5, 0, 9), judge(6, 0, 9)]).toEqual(['waits', 'proceeds', 'proceeds']);
     });
 
+    it('does not let a transaction wait until it times out', () => {
+      producers.arrived(batch(5));
+      expect(producers.beginningOf(batch(5), true)).toBe('proceeds');
+    });
+
     it('goes on at once under a leader that every client knows', () => {
       nowMs = 6 * MINUTE_MS;
       expect([judge(5, 0, 9), judge(6, 0, 9)]).toEqual(['proceeds', 'proceeds']);

@@ -90,9 +90,14 @@ export class NewProducers {
   }
 
   /** Asked by a leader that is ready, when the batch is about to be proposed. */
-  beginningOf({ producerId, producerEpoch, baseSequence, content }: SequencedBatch): Beginning {
+  beginningOf(
+    { producerId, producerEpoch, baseSequence, content }: SequencedBatch,
+    isTransactional = false,
+  ): Beginning {
     const states = this.#states();
     if (states.has(producerId) || content !== undefined) return 'proceeds';
+    // A minute's wait would time the transaction out. If a batch is overtaken, its error aborts the transaction instead.
+    if (isTransactional && producerId <= states.highestExpiredId) return 'proceeds';
     const newcomer = this.#newcomers.get(producerId);
     const isEarliest = newcomer?.epoch === producerEpoch && newcomer.sequence === baseSequence;
     if (isEarliest && baseSequence === 0) newcomer.isAdmitted = true;

@@ -521,7 +521,7 @@ export class Partition implements PartitionLog {
       const message = 'The producer was forgotten while the batch waited';
       return { kind: 'refused', errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message };
     }
-    switch (this.#newProducers.beginningOf(batch)) {
+    switch (this.#newProducers.beginningOf(batch, transaction !== undefined)) {
       case 'proceeds':
         return { kind: 'normal' };
       case 'waits':
