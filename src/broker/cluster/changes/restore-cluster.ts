@@ -2,7 +2,7 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../change-outcomes.ts';
 import type { Outcome } from '../cluster.ts';
 import type { MetadataState } from '../metadata-state.ts';
-import { decodeMetadataState } from '../metadata-state-codec.ts';
+import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
 import { loadOf, placePartitions } from '../placement.ts';
 import { type BackupOrigin, RESTORE_FEATURE_LEVEL, readOrigin, writeOrigin } from '../restored-from.ts';
 import { restoredState, topicsToRestore } from '../restored-state.ts';
@@ -11,6 +11,12 @@ import type { ChangeDefinition, CommandDefinition } from './change-definition.ts
 import { type PartitionBrokers, readPartitionBrokers, writePartitionBrokers } from './partition-brokers.ts';
 import { restoredFactorRefusal } from './placement-refusals.ts';
 import type { PlanContext } from './plan.ts';
+
+/**
+ * Each restore gives out producer ids from a random place in this range. A producer may outlive one restored cluster and
+ * write to the next, which would take its batches for retries of another producer with the same id.
+ */
+const PRODUCER_ID_SPREAD = 2 ** 44;
 
 /** An empty cluster takes over all that a backup has, in one step. */
 export interface RestoreCluster {
@@ -49,14 +55,16 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
   }),
   plan(context, { origin, metadata: text, replicationFactor, validateOnly }) {
     const done = (outcome: Outcome) => ({ command: undefined, finish: () => outcome });
-    const metadata = Buffer.from(text, 'base64');
     const { restored } = context.state;
     if (restored?.clusterId === origin.clusterId && restored.point === origin.point) return done(OK);
     const refusal = restoreRefusal(context.state);
     if (refusal !== undefined) return done(refusal);
-    const placed = place(context, decodeMetadataState(metadata), replicationFactor);
+    const captured = decodeMetadataState(Buffer.from(text, 'base64'));
+    const placed = place(context, captured, replicationFactor);
     if ('errorCode' in placed) return done(placed);
     if (validateOnly) return done(OK);
+    const nextProducerId = captured.nextProducerId + Math.floor(context.random.next() * PRODUCER_ID_SPREAD);
+    const metadata = encodeMetadataState(captured.with({ nextProducerId }));
     return {
       command: { kind: 'restoreCluster', origin, metadata, partitions: placed },
       finish: (applied) => toOutcome(itemOutcomes(applied)[0]!),
