@@ -72,13 +72,14 @@ export class ReplicaReplacement {
     this.#filling = undefined;
     for (const { groupId, replicaId } of lost) {
       const found = placementOf(stateMachine, groupId, replicaId);
-      if (found === undefined || found.placement.removing.length > 0) continue;
+      // One that is being removed needs no successor, but a reassignment may wait for one that stays or joins.
+      if (found === undefined || found.placement.removing.some((each) => each.replicaId === replicaId)) continue;
       const { topicId, placement } = found;
       const leader = groups.leaderOf(groupId);
       if (leader?.ready !== true) continue;
-      const { replicas } = placement;
-      const whole = replicas.filter((other) => other.replicaId !== replicaId && leader.inSync.includes(other.brokerId));
-      if (whole.length < majority(replicas.length)) continue;
+      const voters = placement.movedFrom ?? placement.replicas.map((replica) => replica.brokerId);
+      const whole = voters.filter((other) => other !== brokerId && leader.inSync.includes(other));
+      if (whole.length < majority(voters.length)) continue;
       const { partition, version } = placement;
       const executed = await changes.execute<'replaceReplica'>(
         { kind: 'replaceReplica', topicId, partition, version, replicaId },
