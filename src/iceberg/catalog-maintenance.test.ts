@@ -273,3 +273,22 @@ describe('CatalogMaintenance', () => {
     expect(lake.keys('metadata').filter((key) => /v\d+\.metadata/.test(key)).length).toBe(100);
   });
 });
+
+it('does not call a merge outdated that may be in the table although its snapshot has expired', async () => {
+  const lake = await Lake.open();
+  for (let i = 0; i < 4; i++) await lake.append();
+  const [rewrite] = await lake.maintenance.planRewrites(REWRITES);
+  const merged = await lake.merge(rewrite!);
+  const commit = lake.catalog.commit.bind(lake.catalog);
+  lake.catalog.commit = async (table, change) => {
+    lake.catalog.commit = commit;
+    await commit(table, change);
+    const { nowMs } = lake;
+    await lake.append();
+    lake.nowMs = nowMs;
+    const older = (await lake.load()).metadata.snapshots!.slice(0, -1);
+    await lake.change([{ action: 'remove-snapshots', 'snapshot-ids': older.map((each) => each['snapshot-id']) }]);
+    return 'unknown';
+  };
+  await expect(lake.maintenance.rewrite([merged])).rejects.toThrow('took a change is not known');
+});

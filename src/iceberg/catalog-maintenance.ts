@@ -151,6 +151,7 @@ export class CatalogMaintenance implements TableMaintenance {
   async #replace(plan: Plan, operation: SnapshotContent['operation'] = 'replace'): Promise<boolean> {
     const attempts = new Attempts(this.#machine, this.#options.timeoutMs);
     const attempted = new Set<Long>();
+    let isUncertain = false;
     do {
       const table = await this.#load(attempted.size > 0 ? 'all' : 'refs');
       if ([...attempted].some((id) => snapshotById(table.metadata, id) !== undefined)) return true;
@@ -158,6 +159,10 @@ export class CatalogMaintenance implements TableMaintenance {
       if (manifests === undefined) continue;
       const id = newSnapshotId(this.#machine.random);
       const content = await plan(table, manifests, id);
+      // An attempt may have succeeded although its snapshot has expired since, and then its files must stay.
+      if (content === undefined && isUncertain) {
+        throw new TableError('unavailable', `Whether table ${tableName(this.#options)} took a change is not known`);
+      }
       if (content === undefined) return false;
       const place = this.#options.watermark;
       const watermark = watermarkSummary(positionOf(table.metadata, place).watermark ?? new Map(), place);
@@ -165,7 +170,9 @@ export class CatalogMaintenance implements TableMaintenance {
       const changed = { ...content, summary, id, operation, before: manifests };
       const snapshot = await writeSnapshot(table, changed, this.#machine);
       attempted.add(id);
-      if (typeof (await this.#catalog.commit(table, mainChange(table, snapshot))) === 'object') return true;
+      const outcome = await this.#catalog.commit(table, mainChange(table, snapshot));
+      if (typeof outcome === 'object') return true;
+      isUncertain ||= outcome === 'unknown';
     } while (await attempts.next());
     throw this.#tooLate();
   }
