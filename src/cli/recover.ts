@@ -1,15 +1,11 @@
 /** `flotilla recover`: says what a lost majority means for each partition, and puts the survivors back into service. */
 import type { Command } from 'commander';
 import { askRecovery } from '../client/ask-recovery.ts';
+import type { RewoundGroup } from '../client/group-rewind.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { type RewoundGroup, rewindGroups } from '../client/rewind-groups.ts';
+import { isLossy, isRecovery, OFFSETS_TOPIC, type RecoveryOutcome, recoverCluster } from '../client/recover-cluster.ts';
 import { byName, nameOf } from '../client/topic-partition.ts';
-import type {
-  EndedTransactions,
-  GroupRecovery,
-  PartitionRecovery,
-  RecoveryPlan,
-} from '../kafka-protocol/messages/recovery.ts';
+import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../kafka-protocol/messages/recovery.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList } from './option-values.ts';
 import { brokers, type Column, capital, counted, print, printable, progress, table } from './terminal.ts';
@@ -20,11 +16,8 @@ interface RecoverOptions extends ConnectionOptions {
   readonly json?: boolean;
 }
 
-interface Outcome extends RecoveryPlan {
+interface Outcome extends RecoveryOutcome {
   readonly clusterId: string | null;
-  readonly isDone: boolean;
-  readonly endedTransactions: number;
-  readonly groups: readonly RewoundGroup[];
 }
 
 export function addRecoverCommand(program: Command): void {
@@ -43,63 +36,18 @@ async function recover(client: KafkaClient, { lost = [], execute, json }: Recove
   const { clusterId } = await client.metadata([]);
   const plan = await askRecovery<RecoveryPlan>(client, 'plan', { brokers: lost });
   const planned: Outcome = { ...plan, clusterId, isDone: false, endedTransactions: 0, groups: [] };
-  const outcome = execute ? await carryOut(client, planned) : planned;
+  const outcome = execute ? { ...planned, ...(await carryOut(client, plan)) } : planned;
   if (json) print(JSON.stringify(outcome));
   else print(paragraphs(outcome, lost).join('\n\n'));
   if (execute && !outcome.isDone) process.exitCode = 1;
 }
 
-async function carryOut(client: KafkaClient, planned: Outcome): Promise<Outcome> {
-  const directoryIds = planned.lost.map(({ directoryId }) => directoryId);
-  const recovered = new Map<string, PartitionRecovery>();
-  let { metadata } = planned;
-  let last: RecoveryPlan = planned;
-  let left = Number.POSITIVE_INFINITY;
-  let progressMs = client.clock.monotonicMs();
+async function carryOut(client: KafkaClient, plan: RecoveryPlan): Promise<RecoveryOutcome> {
   try {
-    // Nothing else can be recovered before the metadata is.
-    while (last.metadata === null || (last.metadata.action !== 'blocked' && last.metadata.action !== 'empty')) {
-      last = await askRecovery<RecoveryPlan>(client, 'step', { directoryIds });
-      if (last.metadata?.action === 'continue') metadata = last.metadata;
-      for (const each of last.partitions) if (isRecovery(each)) recovered.set(nameOf(each), each);
-      const pending = last.lost.length + [last.metadata, ...last.partitions].filter(isPending).length;
-      if (pending === 0) break;
-      if (pending < left) [left, progressMs] = [pending, client.clock.monotonicMs()];
-      if (client.clock.monotonicMs() - progressMs > client.timeoutMs) break;
-      progress(`Recovering ${counted(last.partitions.length, 'partition')}`);
-      await client.pause();
-    }
+    return await recoverCluster(client, plan, (left) => progress(`Recovering ${counted(left, 'partition')}`));
   } finally {
     progress('');
   }
-  const unfinished = new Set(last.partitions.map(nameOf));
-  const done = [...recovered.values()].filter((each) => !unfinished.has(nameOf(each)));
-  const outcome = { ...planned, metadata: last.metadata ?? metadata, partitions: [...done, ...last.partitions] };
-  if (last.metadata !== null) return { ...outcome, partitions: last.partitions };
-  const groups = await rewindGroups(
-    client,
-    done.filter(({ isComplete }) => !isComplete),
-  );
-  const ended = await endTransactions(client);
-  const isDone = last.lost.length === 0 && unfinished.size === 0 && ended !== null;
-  return { ...outcome, groups, endedTransactions: ended ?? 0, isDone };
-}
-
-async function endTransactions(client: KafkaClient): Promise<number | null> {
-  const untilMs = client.clock.monotonicMs() + client.timeoutMs;
-  for (;;) {
-    const { ended } = await askRecovery<EndedTransactions>(client, 'endTransactions', {});
-    if (ended !== null || client.clock.monotonicMs() >= untilMs) return ended;
-    await client.pause();
-  }
-}
-
-function isRecovery({ action }: GroupRecovery): boolean {
-  return action === 'continue' || action === 'empty';
-}
-
-function isPending(group: GroupRecovery | null): boolean {
-  return group !== null && group.action !== 'blocked';
 }
 
 function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
@@ -120,6 +68,9 @@ function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
     metadata?.action === 'empty' && 'No replica of the metadata is left. Only a backup helps: flotilla restore',
     waitsFor.length > 0 &&
       `${capital(brokers(waitsFor))} may have more. Start ${waitsFor.length === 1 ? 'it' : 'them'} or, if the data is gone for good: flotilla recover --lost ${allLost.join(',')}`,
+    partitions.some(({ topic, action }) => topic === OFFSETS_TOPIC && action === 'blocked') &&
+      partitions.some(isLossy) &&
+      `Partitions that may have lost records wait for ${OFFSETS_TOPIC}, so that no group skips their new records.`,
     outcome.endedTransactions > 0 &&
       `Ended ${counted(outcome.endedTransactions, 'open transaction')} that no coordinator knew any more.`,
     ...outcome.groups.map(groupNote),

@@ -91,7 +91,8 @@ export class Recovery {
         return { kind: 'refused', message: `Brokers of this version have no command "${name}"` };
       }
       const lost = this.#lostStores(options);
-      return { kind: 'done', result: await this.#inTurn(() => this.#recover(lost, name === 'step')) };
+      const holdsLossy = (JSON.parse(options) as Record<string, unknown>).holdsLossy === true;
+      return { kind: 'done', result: await this.#inTurn(() => this.#recover(lost, name === 'step', holdsLossy)) };
     } catch (error) {
       if (error instanceof RefusedRecoveryError) return { kind: 'refused', message: error.message };
       throw error;
@@ -147,7 +148,8 @@ export class Recovery {
     return lost.map(({ storeId }) => storeId);
   }
 
-  async #recover(lostStoreIds: readonly string[], isExecuting: boolean): Promise<RecoveryPlan> {
+  /** `holdsLossy`: users' partitions that may have lost records get no leader yet. */
+  async #recover(lostStoreIds: readonly string[], isExecuting: boolean, holdsLossy = false): Promise<RecoveryPlan> {
     const { image } = this.#options.stateMachine;
     const fresh = lostStoreIds.filter((storeId) => !image.retiredStores.has(storeId));
     const isLost = (storeId: string): boolean => image.retiredStores.has(storeId) || fresh.includes(storeId);
@@ -165,8 +167,10 @@ export class Recovery {
     if (isExecuting && hasWork) {
       if (metadata !== undefined) await this.#recoverMetadata(metadata, fresh);
       else if (fresh.length > 0 || raisesLevel) await this.#retire(fresh);
-      else if (this.#isController)
-        await this.#recoverPartitions(partitions.filter(({ plan }) => needsAppointment(plan)));
+      else if (this.#isController) {
+        const due = partitions.filter(({ topic, plan }) => !holdsLossy || plan.isComplete || topic.isInternal);
+        await this.#recoverPartitions(due.filter(({ plan }) => needsAppointment(plan)));
+      }
     }
     return {
       lost: [...image.brokers.values()]

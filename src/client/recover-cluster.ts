@@ -1,0 +1,104 @@
+/**
+ * Carries out a recovery. Partitions that may have lost records get their leaders last, after the consumer groups have
+ * been moved back: once such a partition has a leader, a repeated command could not tell that this is still to do.
+ */
+import type {
+  EndedTransactions,
+  GroupRecovery,
+  PartitionRecovery,
+  RecoveryPlan,
+} from '../kafka-protocol/messages/recovery.ts';
+import { askRecovery } from './ask-recovery.ts';
+import { GroupRewind, type RewoundGroup } from './group-rewind.ts';
+import type { KafkaClient } from './kafka-client.ts';
+import { nameOf } from './topic-partition.ts';
+
+export const OFFSETS_TOPIC = '__consumer_offsets';
+const INTERNAL_TOPICS: readonly string[] = [OFFSETS_TOPIC, '__transaction_state'];
+
+export interface RecoveryOutcome extends RecoveryPlan {
+  readonly isDone: boolean;
+  readonly endedTransactions: number;
+  readonly groups: readonly RewoundGroup[];
+}
+
+/** `onProgress` gets the number of partitions that have no leader. */
+export async function recoverCluster(
+  client: KafkaClient,
+  plan: RecoveryPlan,
+  onProgress: (partitions: number) => void,
+): Promise<RecoveryOutcome> {
+  const directoryIds = plan.lost.map(({ directoryId }) => directoryId);
+  const recovered = new Map<string, PartitionRecovery>();
+  let { metadata } = plan;
+  let last = plan;
+
+  const step = async (holdsLossy: boolean): Promise<void> => {
+    let left = Number.POSITIVE_INFINITY;
+    let progressMs = client.clock.monotonicMs();
+    // Nothing else can be recovered before the metadata is.
+    while (last.metadata === null || (last.metadata.action !== 'blocked' && last.metadata.action !== 'empty')) {
+      last = await askRecovery<RecoveryPlan>(client, 'step', { directoryIds, holdsLossy });
+      if (last.metadata?.action === 'continue') metadata = last.metadata;
+      for (const each of last.partitions) if (isRecovery(each)) recovered.set(nameOf(each), each);
+      const due = last.partitions.filter((each) => !(holdsLossy && isLossy(each)));
+      const pending = last.lost.length + [last.metadata, ...due].filter(isPending).length;
+      if (pending === 0) return;
+      if (pending < left) [left, progressMs] = [pending, client.clock.monotonicMs()];
+      if (client.clock.monotonicMs() - progressMs > client.timeoutMs) return;
+      onProgress(last.partitions.length);
+      await client.pause();
+    }
+  };
+
+  await step(true);
+  if (last.metadata !== null) {
+    return {
+      ...last,
+      lost: plan.lost,
+      raisesLevelTo: plan.raisesLevelTo,
+      isDone: false,
+      endedTransactions: 0,
+      groups: [],
+    };
+  }
+  const rewind = new GroupRewind(client);
+  if (last.partitions.every(({ topic }) => topic !== OFFSETS_TOPIC)) {
+    await rewind.toSurvivors(last.partitions.filter(isLossy));
+    await step(false);
+  }
+  const unfinished = new Set(last.partitions.map(nameOf));
+  const done = [...recovered.values()].filter((each) => !unfinished.has(nameOf(each)));
+  // Ending a transaction may commit offsets.
+  const ended = await endTransactions(client);
+  return {
+    ...plan,
+    metadata,
+    partitions: [...done, ...last.partitions],
+    groups: await rewind.toFirstNewRecords(done.filter(({ isComplete }) => !isComplete)),
+    endedTransactions: ended ?? 0,
+    isDone: last.lost.length === 0 && last.metadata === null && unfinished.size === 0 && ended !== null,
+  };
+}
+
+async function endTransactions(client: KafkaClient): Promise<number | null> {
+  const untilMs = client.clock.monotonicMs() + client.timeoutMs;
+  for (;;) {
+    const { ended } = await askRecovery<EndedTransactions>(client, 'endTransactions', {});
+    if (ended !== null || client.clock.monotonicMs() >= untilMs) return ended;
+    await client.pause();
+  }
+}
+
+export function isRecovery({ action }: GroupRecovery): boolean {
+  return action === 'continue' || action === 'empty';
+}
+
+/** A partition of users that gives the offsets of lost records to new ones. */
+export function isLossy(partition: PartitionRecovery): boolean {
+  return isRecovery(partition) && !partition.isComplete && !INTERNAL_TOPICS.includes(partition.topic);
+}
+
+function isPending(group: GroupRecovery | null): boolean {
+  return group !== null && group.action !== 'blocked';
+}
