@@ -4,6 +4,7 @@
  */
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
+import { changedPolicies } from './changed-policies.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { deletedUser } from './deleted-user.ts';
@@ -16,6 +17,7 @@ import { firstPointOfTopic } from './first-point-of-topic.ts';
 import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
+import { interruptedRecovery } from './interrupted-recovery.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -45,6 +47,7 @@ import { restoredCompactedTopic } from './restored-compacted-topic.ts';
 import { restoredTieredTopic } from './restored-tiered-topic.ts';
 import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
+import { restoredTwice } from './restored-twice.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
@@ -66,6 +69,7 @@ export const STORIES = {
   campaignBeforeCatchUp,
   compactedReplicas,
   cancelledMove,
+  changedPolicies,
   crowdedCompaction,
   deletedUser,
   diskStaysFull,
@@ -81,6 +85,7 @@ export const STORIES = {
   gentleRestarts,
   guardedGateway,
   idleProducers,
+  interruptedRecovery,
   grownAndShrunk,
   largeRecord,
   lateRequests,
@@ -106,6 +111,7 @@ export const STORIES = {
   restoredTieredTopic,
   restoredTopic,
   restoredTransactions,
+  restoredTwice,
   returningGateway,
   revokedMeanwhile,
   rolledBackVolume,
