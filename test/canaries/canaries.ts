@@ -1309,6 +1309,15 @@ export const CANARIES: readonly Canary[] = [
     find: '.holdsLossy === true',
     replace: '.holdsLossy === 0',
   },
+  {
+    name: 'gap-skips-segment',
+    bug: 'A fetch in a compaction gap whose next batch does not fit skips the rest of the segment',
+    harness: 'story',
+    story: 'crowdedFetch',
+    file: 'src/broker/partition/log/segmented-log.ts',
+    find: 'this.read(nextOffset, maxBytes, atLeastOne)',
+    replace: 'this.read(segment.nextOffset, maxBytes, atLeastOne)',
+  },
   ...TRANSACTION_CANARIES,
   ...KAFKAJS_CANARIES,
 ];

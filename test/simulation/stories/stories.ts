@@ -7,6 +7,7 @@ import { cancelledMove } from './cancelled-move.ts';
 import { changedPolicies } from './changed-policies.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
+import { crowdedFetch } from './crowded-fetch.ts';
 import { deletedUser } from './deleted-user.ts';
 import { diskStaysFull } from './disk-stays-full.ts';
 import { earlierRejects } from './earlier-rejects.ts';
@@ -71,6 +72,7 @@ export const STORIES = {
   cancelledMove,
   changedPolicies,
   crowdedCompaction,
+  crowdedFetch,
   deletedUser,
   diskStaysFull,
   earlierRejects,

@@ -453,17 +453,11 @@ export class SegmentedLog implements TailOwner {
       return now === segment ? undefined : this.#readFile(now, offset, maxBytes, atLeastOne);
     }
     const { bytes, nextOffset } = read;
-    if (bytes.length === 0 && nextOffset > offset) return this.#readBehind(segment, maxBytes, atLeastOne);
-    return { pieces: bytes.length === 0 ? [] : [bytes], sizeBytes: bytes.length, nextOffset };
-  }
-
-  /** Compaction left nothing from where the reader is to the end of the segment. */
-  #readBehind(segment: LogSegment, maxBytes: number, atLeastOne: boolean): LogRead | Promise<LogRead | undefined> {
-    const next = this.#segments.find(({ baseOffset }) => baseOffset > segment.baseOffset);
-    if (next === undefined || next.baseOffset >= this.#endOffset) {
-      return { pieces: [], sizeBytes: 0, nextOffset: this.#endOffset };
+    // Compaction left a gap. The read goes on where that ends, in whichever segment has that offset by now.
+    if (bytes.length === 0 && nextOffset > offset && nextOffset < this.#endOffset) {
+      return nextOffset < this.localStartOffset ? undefined : this.read(nextOffset, maxBytes, atLeastOne);
     }
-    return this.read(Math.max(next.baseOffset, this.localStartOffset), maxBytes, atLeastOne);
+    return { pieces: bytes.length === 0 ? [] : [bytes], sizeBytes: bytes.length, nextOffset };
   }
 
   /** Writes the next piece of the tail to its file; false if everything is written. */
