@@ -24,7 +24,8 @@ export async function rebuildSegment(
   const rebuilt = new ReplacementSegments(log, [damaged], log.gapsTo);
   try {
     for (let offset = baseOffset; offset < nextOffset; ) {
-      const bytes = await read(offset);
+      // Nobody serves what is before the log start, so that becomes a gap.
+      const bytes = await read(Math.max(offset, log.localStartOffset));
       const next = bytes && addIntact(bytes, { offset, nextOffset, log, rebuilt });
       if (next === undefined || !(await rebuilt.write())) return undefined;
       offset = next;
