@@ -4,6 +4,7 @@ import { decodeMessage, encodeMessage } from '../broker/cluster/metadata-change.
 import type { PartitionPlacement } from '../broker/cluster/metadata-image.ts';
 import type { MetadataState } from '../broker/cluster/metadata-state.ts';
 import { isRestored } from '../broker/cluster/restored-from.ts';
+import { originOf } from '../broker/cluster/restored-topic.ts';
 import { PartitionStateMachine } from '../broker/partition/partition-state-machine.ts';
 import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import type { BrokerId } from '../std/brands.ts';
@@ -72,13 +73,17 @@ export class RestoreProgress {
     let replicas = 0;
     let copying = 0;
     let problem: string | undefined;
-    for (const { groupId, replicas: placed } of placementsIn(image, topicId)) {
-      const own = placed.find((replica) => replica.brokerId === brokerId);
-      if (own === undefined) continue;
+    for (const placement of placementsIn(image, topicId)) {
+      const { groupId } = placement;
+      const own = [...placement.replicas, ...placement.removing].find((replica) => replica.brokerId === brokerId);
+      // Partitions that were added later have nothing to restore.
+      if (own === undefined || (topicId !== undefined && originOf(image, topicId, placement) === undefined)) continue;
       const group = this.#driver.get(groupId);
       if (group?.replicaId === own.replicaId && !waiting.has(groupId)) {
-        if (!(group.stateMachine instanceof PartitionStateMachine) || group.stateMachine.hasAllRecords) continue;
-        copying++;
+        const machine = group.stateMachine;
+        // A leader that is still copying fills a replica without the restored records.
+        if (!(machine instanceof PartitionStateMachine) || (machine.isFilled && machine.hasAllRecords)) continue;
+        if (machine.isFilled) copying++;
       }
       replicas++;
       problem ??= waiting.get(groupId) ?? this.#copies.problemOf(groupId);

@@ -25,6 +25,7 @@ import {
 
 /** What the files of a checkpoint have. */
 interface CheckpointedLog {
+  readonly index: number;
   readonly localStartOffset: number;
   readonly compacted: CompactedLog;
 }
@@ -36,8 +37,8 @@ export class PartitionCheckpoints {
   /** Outlasts checkpoints whose state fits into their frame. */
   #lastFileName: string | undefined;
   /** Checkpoints of the newest index that are not durable yet, oldest first. Compaction makes several of one index. */
-  #pending: ({ readonly index: LogIndex; readonly number: number } & CheckpointedLog)[] = [];
-  #durable: CheckpointedLog = { localStartOffset: 0, compacted: NOTHING_COMPACTED };
+  #pending: ({ readonly number: number } & CheckpointedLog)[] = [];
+  #durable: CheckpointedLog = { index: 0, localStartOffset: 0, compacted: NOTHING_COMPACTED };
 
   constructor(log: SegmentedLog, replicaId: number) {
     this.#log = log;

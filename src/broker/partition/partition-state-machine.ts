@@ -128,6 +128,8 @@ export class PartitionStateMachine implements StateMachine {
   #bytesSinceCheckpoint = 0;
   /** A checkpoint was to be restored: who restores nothing after that does so because it failed. */
   #hadCheckpoint = false;
+  #isCatchingUp = false;
+  #caughtUpIndex = 0;
   /** After the log end, the log start or the extension's state changed. */
   onApplied: () => void = () => undefined;
   onLeadershipChanged: () => void = () => undefined;
@@ -305,12 +307,21 @@ export class PartitionStateMachine implements StateMachine {
     for (const segment of segments.slice(0, -1)) segment.isSealed = true;
     await this.log.files.restore(segments, this.#checkpoints.stateFileName);
     this.#adopt(state, segments, checkpoint.index, checkpoint.term);
-    this.#checkpoints.didRestore({ localStartOffset: this.log.localStartOffset, compacted: this.#compacted });
+    this.#checkpoints.didRestore({
+      index: checkpoint.index,
+      localStartOffset: this.log.localStartOffset,
+      compacted: this.#compacted,
+    });
   }
 
   /** Every record that replicas must have is on this broker's disk for good. A restored partition begins without. */
   get hasAllRecords(): boolean {
     return this.#checkpoints.durable.localStartOffset <= this.log.commonStartOffset;
+  }
+
+  /** False while it waits for its first state or receives a newer one: {@link hasAllRecords} says nothing about that. */
+  get isFilled(): boolean {
+    return !this.#isCatchingUp && this.#checkpoints.durable.index >= Math.max(1, this.#caughtUpIndex);
   }
 
   /** See {@link prependRecords}. */
@@ -383,7 +394,11 @@ export class PartitionStateMachine implements StateMachine {
   installCatchUp(stream: CatchUpStream): Promise<StateCheckpoint> {
     return this.log.withCut(async (cut) => {
       await this.log.writeOut(cut);
-      const { state, segments } = await receiveCatchUp(this.#resources, this.log, stream);
+      this.#isCatchingUp = true;
+      const { state, segments } = await receiveCatchUp(this.#resources, this.log, stream).finally(() => {
+        this.#isCatchingUp = false;
+      });
+      this.#caughtUpIndex = stream.index;
       this.#adopt({ ...state, segments: [] }, segments, stream.index, stream.term);
       this.onApplied();
       return this.#checkpoint(this.log.cutNow());
