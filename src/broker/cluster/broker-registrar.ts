@@ -8,6 +8,7 @@ import { claimProblem, StoreRefusedError } from '../../raft/identity/store-claim
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
+import { eraOf } from '../../std/term-era.ts';
 import { BackgroundTask } from './background-task.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import { type ChangeClient, SERVICE } from './change-client.ts';
@@ -22,6 +23,12 @@ const INTERVAL_MS = 250;
 /** Another store took this broker's place: this one never counts again. */
 export class StoreReplacedError extends Error {
   override name = 'StoreReplacedError';
+}
+
+interface LeaderView {
+  readonly membership: Membership | null;
+  /** The registered ones. A leader that is not ready, or runs an older version, does not say. */
+  readonly brokers?: readonly number[];
 }
 
 export interface BrokerRegistrarOptions {
@@ -52,7 +59,8 @@ export class BrokerRegistrar {
     groups.serve(SERVICE.membership, () => {
       const group = groups.get(METADATA_GROUP_ID);
       const membership = group?.role === 'leader' ? group.membership : null;
-      return Promise.resolve(encodeMessage({ membership }));
+      const brokers = group?.isReady ? [...options.stateMachine.image.brokers.keys()] : undefined;
+      return Promise.resolve(encodeMessage({ membership, brokers }));
     });
   }
 
@@ -67,7 +75,7 @@ export class BrokerRegistrar {
     const { broker, replaces, groups, stateMachine, changes } = this.#options;
     if (stateMachine.image.retiredStores.has(broker.storeId)) throw this.#replaced();
     const hasReplica = groups.get(METADATA_GROUP_ID) !== undefined;
-    if (hasReplica && this.isRegistered) return;
+    if (hasReplica && this.isRegistered) return this.#checkStillKnown();
     const change = { kind: 'registerBroker', broker, ...(replaces === undefined ? {} : { replaces }) } as const;
     const executed = await changes.execute<'registerBroker'>(change, TIMEOUT_MS);
     if (executed.kind === 'timedOut') return;
@@ -84,19 +92,33 @@ export class BrokerRegistrar {
     );
   }
 
+  /** Metadata that was recovered from an old replica may lack this broker, and then never reaches it. */
+  async #checkStillKnown(): Promise<void> {
+    const { broker, groups } = this.#options;
+    const { term = 0 } = groups.leaderOf(METADATA_GROUP_ID) ?? {};
+    if (eraOf(term) <= eraOf(groups.get(METADATA_GROUP_ID)!.currentTerm)) return;
+    const brokers = (await this.#askLeader())?.brokers;
+    if (brokers === undefined || brokers.includes(broker.brokerId)) return;
+    throw new StoreReplacedError(
+      `The cluster's metadata was recovered from a time before broker ${broker.brokerId} joined. Its data is not part of the cluster any more; start the broker with an empty directory`,
+    );
+  }
+
+  /** Undefined if the leader died or the link broke: the next run asks again. */
+  async #askLeader(): Promise<LeaderView | undefined> {
+    const { groups, changes, broker } = this.#options;
+    const { leader } = changes;
+    if (leader === undefined || leader === broker.brokerId) return undefined;
+    return groups.request(leader, SERVICE.membership, encodeMessage({}), TIMEOUT_MS).then(
+      (payload) => decodeMessage<LeaderView>(payload),
+      () => undefined,
+    );
+  }
+
   /** Creates the local replica once the leader's configuration has it: from then on the log comes by itself. */
   async #join(replicaId: ReplicaId): Promise<void> {
-    const { groups, changes, brokerId } = { ...this.#options, brokerId: this.#options.broker.brokerId };
-    const { leader } = changes;
-    if (leader === undefined || leader === brokerId) return;
-    let membership: Membership | null;
-    try {
-      const payload = await groups.request(leader, SERVICE.membership, encodeMessage({}), TIMEOUT_MS);
-      membership = decodeMessage<{ membership: Membership | null }>(payload).membership;
-    } catch {
-      // The leader died or the link broke: the next run asks whoever leads then.
-      return;
-    }
+    const { groups } = this.#options;
+    const { membership = null } = (await this.#askLeader()) ?? {};
     const isMember = membership?.learners.concat(membership.voters).some((member) => member.replicaId === replicaId);
     if (membership === null || isMember !== true) return;
     groups.create({

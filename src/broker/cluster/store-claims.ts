@@ -59,8 +59,8 @@ export class StoreClaims {
     });
     if (retiredStores.has(storeId)) return claim('retired');
     if (owner?.storeId === storeId) return undefined;
-    // A broker without any metadata learns where the others are only from their introductions.
-    if (cluster !== undefined && brokers.size === 0 && owner === undefined) return undefined;
+    // A broker whose metadata is missing or old learns of the others only from their introductions.
+    if (cluster !== undefined && owner === undefined) return undefined;
     if (!isCurrent()) return claim('examining');
     if (owner === undefined) return undefined;
     const examined = this.#examined.get(storeId);
