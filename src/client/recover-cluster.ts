@@ -2,6 +2,8 @@
  * Carries out a recovery. Partitions that may have lost records get their leaders last, after the consumer groups have
  * been moved back: once such a partition has a leader, a repeated command could not tell that this is still to do.
  */
+
+import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import type {
   EndedTransactions,
   GroupRecovery,
@@ -11,6 +13,7 @@ import type {
 import { askRecovery } from './ask-recovery.ts';
 import { GroupRewind, type RewoundGroup } from './group-rewind.ts';
 import type { KafkaClient } from './kafka-client.ts';
+import { RequestError } from './request-error.ts';
 import { nameOf } from './topic-partition.ts';
 
 export const OFFSETS_TOPIC = '__consumer_offsets';
@@ -64,7 +67,7 @@ export async function recoverCluster(
   }
   const rewind = new GroupRewind(client);
   if (last.partitions.every(({ topic }) => topic !== OFFSETS_TOPIC)) {
-    await rewind.toSurvivors(last.partitions.filter(isLossy));
+    await rewind.toSurvivors(last.partitions.filter(isLossy)).catch(explainDenial);
     await step(false);
   }
   const unfinished = new Set(last.partitions.map(nameOf));
@@ -79,6 +82,13 @@ export async function recoverCluster(
     endedTransactions: ended ?? 0,
     isDone: last.lost.length === 0 && last.metadata === null && unfinished.size === 0 && ended !== null,
   };
+}
+
+function explainDenial(error: unknown): never {
+  const denials: readonly number[] = [ErrorCode.GROUP_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED];
+  if (!(error instanceof RequestError) || !denials.includes(error.code)) throw error;
+  const advice = 'Moving groups back needs READ on all groups and topics: grant it, and run the command again';
+  throw new Error(`${error.message}. ${advice}`, { cause: error });
 }
 
 async function endTransactions(client: KafkaClient): Promise<number | null> {
