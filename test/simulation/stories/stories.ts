@@ -28,10 +28,12 @@ import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
 import { largeRecord } from './large-record.ts';
+import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
 import { lostForGood } from './lost-for-good.ts';
 import { movedOntoAbsent } from './moved-onto-absent.ts';
+import { movedWhileRestored } from './moved-while-restored.ts';
 import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
 import { pendingPositions } from './pending-positions.ts';
@@ -61,6 +63,7 @@ import { swallowedUploads } from './swallowed-uploads.ts';
 import { takenOver } from './taken-over.ts';
 import { transactionSteps } from './transaction-steps.ts';
 import { trimmedBackup } from './trimmed-backup.ts';
+import { trimmedDamage } from './trimmed-damage.ts';
 import { trimmedTieredTopic } from './trimmed-tiered-topic.ts';
 import { uncommittedMove } from './uncommitted-move.ts';
 import { uninformedCoordinator } from './uninformed-coordinator.ts';
@@ -90,9 +93,11 @@ export const STORIES = {
   interruptedRecovery,
   grownAndShrunk,
   largeRecord,
+  lateJoiner,
   lateRequests,
   leaderBeginsAgain,
   movedOntoAbsent,
+  movedWhileRestored,
   officeLost,
   otherClients,
   pendingPositions,
@@ -126,6 +131,7 @@ export const STORIES = {
   takenOver,
   transactionSteps,
   trimmedBackup,
+  trimmedDamage,
   trimmedTieredTopic,
   uninformedCoordinator,
   uncommittedMove,

@@ -59,6 +59,8 @@ export class StoryCluster {
   readonly client: VirtualClient;
   readonly oracle: ClusterOracle;
   readonly backups: SimulatedBucket;
+  /** Brokers whose disks the story has damaged. */
+  readonly damaged = new Set<number>();
   /** A replica came to be, or a broker that starts finds it. */
   onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
   /** A broker stops or refuses to start. True: the story expects it. */
@@ -120,6 +122,7 @@ export class StoryCluster {
         backup: stage?.backup,
         lake: stage?.lake,
         log: (own, _level, message, fields) => {
+          if (this.damaged.has(own)) return;
           if (isDamageLine(fields)) fail(new Violation(`Broker ${own} has damage that nobody did: ${message}`));
         },
         watch: (node, group, machine) => {
