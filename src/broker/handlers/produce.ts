@@ -97,7 +97,11 @@ function produce(
 
   for (const { name, partitionData } of request.topicData) {
     const isAllowed = context.isAllowed(TOPIC.write, name);
-    const topic = isAllowed ? cluster.image.topics.get(name) : undefined;
+    const known = isAllowed ? cluster.image.topics.get(name) : undefined;
+    // kafkajs partitions the records again after this error, so any that were stored now would be stored twice.
+    const isMisrouted =
+      route !== undefined && partitionData.some(({ index }) => known?.partitions[index] === undefined);
+    const topic = isMisrouted ? undefined : known;
     const partitionResponses: PartitionResponse[] = new Array(partitionData.length);
     responses.push({ name, partitionResponses });
     for (let position = 0; position < partitionData.length; position++) {
