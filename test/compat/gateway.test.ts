@@ -212,6 +212,36 @@ describe('a gateway without a replica', () => {
   });
 });
 
+async function recordsOf(topic: string): Promise<number> {
+  const offsets = await (await connected(kafkaOf().admin())).fetchTopicOffsets(topic);
+  return offsets.reduce((sum, { high }) => sum + Number(high), 0);
+}
+
+test('a send is stored once after its topic was created again with fewer partitions', async () => {
+  const topic = await createTopic(6);
+  const [admin, producer] = [await connected(kafkaOf().admin()), await producerOf(true)];
+  await producer.send({ topic, messages: [{ key: 'first', value: 'one' }] });
+  await admin.deleteTopics({ topics: [topic] });
+  await admin.createTopics({ topics: [{ topic, numPartitions: 3 }] });
+  await producer.send({ topic, messages: Array.from({ length: 30 }, (_, key) => ({ key: `${key}`, value: 'one' })) });
+  expect(await recordsOf(topic)).toBe(30);
+});
+
+test('a send is not taken for an earlier one with the same bytes that was rejected and stored', async () => {
+  const [topic, small] = [await createTopic(1), await createTopic(1, { 'max.message.bytes': '1000' })];
+  const producer = await producerOf(true);
+  const send = (value: string, otherBytes: number) =>
+    producer.sendBatch({
+      topicMessages: [
+        { topic, messages: [{ key: 'switch', value }] },
+        { topic: small, messages: [{ key: 'note', value: 'x'.repeat(otherBytes) }] },
+      ],
+    });
+  for (const value of ['ON', 'OFF', 'ON', 'OFF']) await expect(send(value, 2_000)).rejects.toThrow();
+  await send('ON', 10);
+  expect([await recordsOf(topic), await recordsOf(small)]).toEqual([5, 1]);
+});
+
 test('one Fetch waits for all leaders, and a record at any of them ends the wait', async () => {
   const topic = await createTopic();
   const [connection, producer] = [await connectionOf('kafkajs', 1), await producerOf()];

@@ -329,8 +329,12 @@ export class Partition implements PartitionLog {
       return refuse(inspection.errorCode, inspection.message, inspection.badRecords);
     }
     const { batch } = inspection;
-    const sequence = batch.producerId === -1 ? undefined : sequenceOf(batch, options.content);
+    const sent = batch.producerId === -1 ? undefined : sequenceOf(batch, options.content);
+    const sequence = sent && this.#machine.producers.distinguish(sent);
     if (sequence !== undefined) this.#noteArrival(sequence);
+    if (sequence !== sent && sequence?.content?.mayRewind !== true) {
+      return refuse(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'The batch may be a delayed copy of an earlier one');
+    }
     const requiredFlushes = this.#requiredFlushes(options.acks);
     if (requiredFlushes === undefined) {
       const message = `Fewer replicas are in sync than min.insync.replicas (${settings.minInsyncReplicas}) asks for`;

@@ -211,6 +211,20 @@ export class ProducerStates {
     return mayRepeat && isOldDuplicate(state, baseSequence, lastSequence) ? OLD_DUPLICATE : OUT_OF_ORDER;
   }
 
+  /**
+   * Gives a batch with a digest another one if {@link check} would take it for a batch whose sequence has been used again
+   * since. After ON, OFF and ON at one sequence, the last is a new send or a delayed copy, and no retry.
+   */
+  distinguish(batch: SequencedBatch): SequencedBatch {
+    const { content, baseSequence } = batch;
+    const state = content && this.#producers.get(batch.producerId);
+    if (content === undefined || state?.epoch !== batch.producerEpoch) return batch;
+    const at = state.batches.findIndex((each) => isRetryOf(each, batch));
+    const isSuperseded = at !== -1 && state.batches.slice(at + 1).some((later) => later.firstSequence === baseSequence);
+    if (!isSuperseded) return batch;
+    return this.distinguish({ ...batch, content: { ...content, digest: (content.digest + 1) % 2 ** 32 } });
+  }
+
   /** Why something other than a batch can not belong to a transaction; undefined if it can. */
   checkTransaction({ producerId, producerEpoch, number }: TransactionIdentity): ErrorCode | undefined {
     const state = this.#producers.get(producerId);
