@@ -1215,7 +1215,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'Compaction removes a deletion together with the record that it deletes: a reader who has that one already never hears of it',
     harness: 'cluster',
     file: 'src/broker/partition/compaction/clean-log.ts',
-    find: 'isTombstone && offset < removeTo',
+    find: 'isTombstone && offset < Math.min(removeTo, this.#unreadableOffset)',
     replace: 'isTombstone',
   },
   ...COMPACTION_CANARIES,
@@ -1333,7 +1333,7 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'trimmedDamage',
     file: 'src/broker/partition/compaction/rebuild-segment.ts',
-    find: 'Math.max(offset, log.localStartOffset)',
+    find: 'Math.max(offset, localStartOffset)',
     replace: 'offset',
   },
   {

@@ -17,8 +17,12 @@ const READ_BYTES = 256 * 1024;
 
 /** First record, in the order of offsets, with a timestamp ≥ `timestampMs`. */
 export async function findByTimestamp(log: SegmentedLog, timestampMs: number): Promise<TimestampAndOffset | undefined> {
-  for (const segment of [...log.segments]) {
-    if (segment.maxTimestampMs < timestampMs || segment.isDropped) continue;
+  const { endOffset } = log;
+  // By offset, because compaction may replace segments meanwhile.
+  for (let done = -1; done < endOffset; ) {
+    const segment = log.segments.find((each) => each.nextOffset > done && each.maxTimestampMs >= timestampMs);
+    if (segment === undefined) break;
+    done = segment.nextOffset;
     const found = await findInSegment(log, segment, timestampMs);
     if (found !== undefined) return found;
   }

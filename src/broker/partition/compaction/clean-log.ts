@@ -115,6 +115,8 @@ class LogCleaning {
   readonly #task: CleaningTask;
   readonly #tools: CleaningTools;
   #records = 0;
+  /** The first batch that stays whole because it cannot be read here. It may have values that later tombstones delete. */
+  #unreadableOffset = Number.POSITIVE_INFINITY;
 
   constructor(log: SegmentedLog, task: CleaningTask, tools: CleaningTools) {
     this.#log = log;
@@ -243,12 +245,16 @@ class LogCleaning {
     const { removeTo, rules } = this.#task;
     const keeps = (key: Uint8Array, offset: number, isTombstone: boolean): boolean => {
       if (offset >= to) return true;
-      return !(isTombstone && offset < removeTo) && table.lastOffset(key) <= offset;
+      const isSpent = isTombstone && offset < Math.min(removeTo, this.#unreadableOffset);
+      return !isSpent && table.lastOffset(key) <= offset;
+    };
+    const onUnreadable = (): void => {
+      this.#unreadableOffset = Math.min(this.#unreadableOffset, storedBaseOffset(bytes, at));
     };
     const isWithdrawn = storedIsControl(bytes, at) ? !this.#holdsEnd(bytes, at) : aborted.has(bytes, at);
     return isWithdrawn && storedNextOffset(bytes, at) <= to
       ? undefined
-      : filterBatch(bytes, at, keeps, this.#rest, rules);
+      : filterBatch(bytes, at, keeps, this.#rest, rules, onUnreadable);
   }
 
   /** Under the second rules `to` may be the end of the log, and consumers wait until a batch takes them there. */

@@ -34,11 +34,15 @@ export async function filterBatch(
   keeps: KeepsRecord,
   rest: Rest,
   rules: CompactionRules,
+  onUnreadable?: () => void,
 ): Promise<Uint8Array | undefined> {
   const batch = RecordBatch.at(bytes, at);
   assert(batch !== undefined, 'A read of the log gives whole batches');
   const cursor = openRecords(batch);
-  if (cursor === undefined) return batch.bytes;
+  if (cursor === undefined) {
+    if (!batch.isControl) onUnreadable?.();
+    return batch.bytes;
+  }
   const kept: Uint8Array[] = [];
   let lastOffsetDelta = 0;
   let maxTimestampDelta = Number.NEGATIVE_INFINITY;

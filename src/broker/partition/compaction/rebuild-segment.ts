@@ -21,11 +21,12 @@ export async function rebuildSegment(
   log.sealBelow(damaged.nextOffset);
   await log.writeOutNow();
   const { baseOffset, nextOffset } = damaged;
-  const rebuilt = new ReplacementSegments(log, [damaged], log.gapsTo);
+  // Nobody serves what is before the log start, so that becomes a gap.
+  const { localStartOffset } = log;
+  const rebuilt = new ReplacementSegments(log, [damaged], Math.max(log.gapsTo, localStartOffset));
   try {
     for (let offset = baseOffset; offset < nextOffset; ) {
-      // Nobody serves what is before the log start, so that becomes a gap.
-      const bytes = await read(Math.max(offset, log.localStartOffset));
+      const bytes = await read(Math.max(offset, localStartOffset));
       const next = bytes && addIntact(bytes, { offset, nextOffset, log, rebuilt });
       if (next === undefined || !(await rebuilt.write())) return undefined;
       offset = next;
