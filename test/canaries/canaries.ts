@@ -341,7 +341,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'stale-list-offsets',
     bug: 'ListOffsets is answered without a confirmation of leadership (Redpanda 10921)',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'staleLeader',
     file: 'src/broker/handlers/partition-access.ts',
     find: 'return new Promise((resolve) => log.group.readBarrier(resolve));',
     replace: 'return Promise.resolve(log.isLeader);',
@@ -716,7 +717,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'commit-on-stale-base',
     bug: 'A commit that comes too late is written as a later version of the old state, and drops what was committed between',
-    harness: 'lake',
+    harness: 'story',
+    story: 'lateCommits',
     file: 'src/iceberg/folder-catalog.ts',
     find: "if (outcome === 'exists') return 'conflict';",
     replace: `if (outcome === 'exists') {
@@ -829,7 +831,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'rejects-of-others-again',
     bug: 'An exporter does not look at what the one before it rejected and did not pass: those records are there twice',
-    harness: 'lake',
+    harness: 'story',
+    story: 'earlierRejects',
     file: 'src/lake/rejects-table.ts',
     find: 'if (ahead.length > 0) await',
     replace: 'if (!files) await',

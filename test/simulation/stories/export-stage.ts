@@ -12,9 +12,12 @@ interface ExportStageOptions {
   readonly random: SeededRandom;
   readonly mode: TableMode;
   readonly changed: TableChanged;
+  /** Drawn if it is left out. */
+  readonly hasCatalog?: boolean;
 }
 
-export function exportStage(seed: number, { random, mode, changed }: ExportStageOptions): Required<SharedStage> {
+export function exportStage(seed: number, options: ExportStageOptions): Required<SharedStage> {
+  const { random, mode, changed, hasCatalog = random.chance(0.5) } = options;
   const time = new SimulatedTime();
   const backup = new SimulatedBackup(time, {
     seed,
@@ -24,7 +27,6 @@ export function exportStage(seed: number, { random, mode, changed }: ExportStage
     faultEveryMs: undefined,
     excludedTopic: undefined,
   });
-  const hasCatalog = random.chance(0.5);
   const place: Record<string, string> = hasCatalog
     ? { 'iceberg.catalog.uri': 'http://catalog' }
     : { 'iceberg.warehouse': `s3://${WAREHOUSE.bucket}/${WAREHOUSE.folder}` };

@@ -28,6 +28,7 @@ import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
 import { largeRecord } from './large-record.ts';
+import { lateCommits } from './late-commits.ts';
 import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
@@ -55,6 +56,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
+import { staleLeader } from './stale-leader.ts';
 import { stalledAdministration } from './stalled-administration.ts';
 import { explainedStalls } from './stalls/explained-stalls.ts';
 import { startWithoutSpace } from './start-without-space.ts';
@@ -93,6 +95,7 @@ export const STORIES = {
   interruptedRecovery,
   grownAndShrunk,
   largeRecord,
+  lateCommits,
   lateJoiner,
   lateRequests,
   leaderBeginsAgain,
@@ -124,6 +127,7 @@ export const STORIES = {
   rolledBackVolume,
   slowEndings,
   staleCoordinator,
+  staleLeader,
   stalledAdministration,
   startWithoutSpace,
   supersededRows,
