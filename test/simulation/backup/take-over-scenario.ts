@@ -14,6 +14,7 @@ const HEIRS = ['Zmlyc3QgaGVpcg', 'c2Vjb25kIGhlaXI'];
 const BROKERS = [1, 2, 3];
 /** A round that had begun is over. */
 const NOTICED_MS = 5_000;
+const FROZEN_MS_MAX = 10_000;
 const REMOVED_MS = SETTINGS.retention.retentionMs + 20_000;
 
 export interface TakenOver {
@@ -68,11 +69,11 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   let isDue = false;
   const stands = random.chance(0.7);
   bucket.onCall = (operation, key) => {
-    if (!stands || operation !== 'remove' || !key.startsWith(`prod/${CLUSTER_ID}/`) || !random.chance(0.1)) return;
+    if (!stands || operation !== 'remove' || !key.startsWith(`prod/${CLUSTER_ID}/`) || !random.chance(0.5)) return;
     const keeper = heir.keepers[0]!;
     if (isDue || !heir.running.includes(keeper)) return;
     isDue = true;
-    heir.freeze(keeper, random.next() * 10_000);
+    heir.freeze(keeper, random.next() * FROZEN_MS_MAX);
   };
   await write(heir, scenario, (stands ? 2 : random.next() * 1.5) * REMOVED_MS, () => isDue);
   const left = [...snapshot(scenario).keys()].filter((key) => !key.includes('/owners/'));
@@ -80,6 +81,14 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   const [lastKey, last] = [...before].findLast(([key]) => key.includes('/points/'))!;
   if (left.length === 0) bucket.change(lastKey, last);
   await time.settle(reopen(scenario));
+  // The old cluster uploads again what goes missing, so the checks at the end would hardly notice.
+  let hadNewPoint = false;
+  for (let waitedMs = 0; isDue && waitedMs <= FROZEN_MS_MAX; waitedMs += 100) {
+    await write(heir, scenario, 100);
+    const hasNewPoint = [...snapshot(scenario).keys()].some((key) => key.includes('/points/') && !before.has(key));
+    ok(hasNewPoint || !hadNewPoint, 'The recovery points of a cluster that was reopened are removed');
+    hadNewPoint = hasNewPoint;
+  }
   await live(scenario, 200);
   bucket.onCall = () => undefined;
   scenario.heal();
