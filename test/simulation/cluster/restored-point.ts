@@ -1,5 +1,5 @@
 /** Restores the backup of a simulated cluster, as it was at some moment, into another cluster, and compares that record by record. */
-import { HOLDS, type PartitionId } from '../../../src/backup/backup-keys.ts';
+import { HOLDS, type PartitionId, pointKey } from '../../../src/backup/backup-keys.ts';
 import {
   decodePoint,
   firstOffset,
@@ -131,7 +131,8 @@ function rowOfSource(
 ): PointRow | undefined {
   const topic = restoredTopics.get(topicId);
   if (topic?.isComplete !== false) return undefined;
-  const held = decodePoint(objectOf(HOLDS + topicHold(topicId))!);
+  // The hold is released when that restore ends, which may be after the point.
+  const held = decodePoint(objectOf(HOLDS + topicHold(topicId)) ?? objectOf(pointKey(topic.origin.point))!);
   return held.rows.find((row) => row.topicId === topic.topicId && row.partition === partition);
 }
 
