@@ -206,13 +206,8 @@ describe('a gateway without a replica', () => {
     const topic = await createTopic(1, { 'max.message.bytes': `${20 * MIB}` });
     const connection = await connectionOf('kafkajs', (await rolesIn(topic)).stranger);
     const batch = plainBatch('x'.repeat(17 * MIB));
-    // Five brokers share this event loop, so on an overloaded machine the response can be a retriable error.
-    let offset = await produce(connection, topic, batch);
-    for (let retries = 3; retries > 0 && offset === `error ${ErrorCode.NOT_LEADER_OR_FOLLOWER}`; retries--) {
-      offset = await produce(connection, topic, batch);
-    }
-    expect(offset).toBeTypeOf('number');
-    const [{ records }] = (await fetch(connection, topic, [offset as number], 0)) as [never];
+    expect(await produce(connection, topic, batch)).toBe(0);
+    const [{ records }] = (await fetch(connection, topic, [0], 0)) as [never];
     expect(Buffer.compare((records as Uint8Array).subarray(16), batch.subarray(16))).toBe(0);
   });
 });
