@@ -6,6 +6,7 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
+import { readEachOnce } from '../support/read-each-once.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
 import { contentOf } from '../support/write-backup.ts';
 import { TestCluster, until } from './test-cluster.ts';
@@ -42,7 +43,7 @@ async function consume(count: number): Promise<number[]> {
   const values: number[] = [];
   await consumer.connect();
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => void values.push(Number(`${message.value}`)) });
+  await readEachOnce(consumer, ({ message }) => values.push(Number(`${message.value}`)));
   await until(() => values.length >= count);
   await consumer.disconnect();
   return values.sort((a, b) => a - b);

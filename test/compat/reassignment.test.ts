@@ -2,6 +2,7 @@
 
 import kafkajs from 'kafkajs';
 import { expect, test } from 'vitest';
+import { readEachOnce } from '../support/read-each-once.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { truePartitions } from '../support/true-partitions.ts';
 import { TestCluster, until } from './test-cluster.ts';
@@ -86,12 +87,7 @@ test('partitions move to other brokers while clients write, with more replicas a
   await consumer.connect();
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
   const read: string[] = [];
-  await consumer.run({
-    eachMessage: ({ message }) => {
-      read.push(message.value!.toString());
-      return Promise.resolve();
-    },
-  });
+  await readEachOnce(consumer, ({ message }) => read.push(`${message.value}`));
   await until(() => read.length >= acknowledged.length);
   expect(read).toEqual(acknowledged);
   await Promise.all([consumer.disconnect(), producer.disconnect(), admin.disconnect()]);

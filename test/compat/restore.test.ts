@@ -9,6 +9,7 @@ import { encodeMoveLogStart } from '../../src/broker/partition/partition-command
 import { FolderObjectStore } from '../../src/node/folder-object-store.ts';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
+import { readEachOnce } from '../support/read-each-once.ts';
 import { flotillaJson } from '../support/run-flotilla.ts';
 import { contentOf, writeBackup } from '../support/write-backup.ts';
 import { TestCluster, until } from './test-cluster.ts';
@@ -37,7 +38,7 @@ async function consume(groupId: string, count: number): Promise<string[]> {
   const values: string[] = [];
   await consumer.connect();
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => void values.push(`${message.value}`) });
+  await readEachOnce(consumer, ({ message }) => values.push(`${message.value}`));
   await until(() => values.length >= count);
   await consumer.disconnect();
   return values.sort((a, b) => Number(a) - Number(b));

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readEachOnce } from '../support/read-each-once.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
@@ -31,7 +32,7 @@ async function valuesIn(cluster: TestCluster, count: number): Promise<string[]> 
   const values: string[] = [];
   await consumer.connect();
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => void values.push(`${message.value}`) });
+  await readEachOnce(consumer, ({ message }) => values.push(`${message.value}`));
   await until(() => values.length >= count);
   await consumer.disconnect();
   return values;

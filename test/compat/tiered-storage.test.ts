@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
+import { readEachOnce } from '../support/read-each-once.ts';
 import { truePartitions } from '../support/true-partitions.ts';
 import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
 import { until } from './test-cluster.ts';
@@ -101,9 +102,7 @@ async function consume(groupId: string, count: number): Promise<string[]> {
   const found: string[] = [];
   await consumer.connect();
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
-  await consumer.run({
-    eachMessage: async ({ message }) => void found.push(`${message.offset} ${`${message.value}`.split(' ')[0]}`),
-  });
+  await readEachOnce(consumer, ({ message }) => found.push(`${message.offset} ${`${message.value}`.split(' ')[0]}`));
   await until(() => found.length >= count);
   await consumer.disconnect();
   return found;

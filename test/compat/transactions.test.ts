@@ -17,6 +17,7 @@ import { describeTransactionsApi } from '../../src/kafka-protocol/messages/descr
 import { listTransactionsApi } from '../../src/kafka-protocol/messages/list-transactions.ts';
 import { connectSocket } from '../../src/node/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
+import { readEachOnce } from '../support/read-each-once.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
@@ -77,7 +78,7 @@ async function read(topic: string, readUncommitted = false): Promise<string[]> {
   const values: string[] = [];
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => void values.push(`${message.value}`) });
+  await readEachOnce(consumer, ({ message }) => values.push(`${message.value}`));
   return values;
 }
 

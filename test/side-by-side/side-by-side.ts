@@ -14,6 +14,7 @@ import { TestAuthority } from '../../scripts/cluster/test-authority.ts';
 import { withClient } from '../../src/cli/connection-options.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { readEachOnce } from '../support/read-each-once.ts';
 
 const PORT = Number(process.env.FLOTILLA_PORT ?? 9092);
 const BROKERS = [1, 2, 3];
@@ -89,15 +90,12 @@ async function check(kafka: Kafka, counts: readonly number[]): Promise<string | 
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
   const next = counts.map(() => 0);
   const problem = await new Promise<string | undefined>((settle, reject) => {
-    const run = consumer.run({
-      eachMessage: ({ partition, message }) => {
-        const expected = next[partition]!++;
-        if (message.value?.toString() !== `${expected}`) {
-          settle(`Partition ${partition} has ${message.value} at offset ${message.offset} instead of ${expected}`);
-        }
-        if (next.every((count, index) => count === counts[index])) settle(undefined);
-        return Promise.resolve();
-      },
+    const run = readEachOnce(consumer, ({ partition, message }) => {
+      const expected = next[partition]!++;
+      if (message.value?.toString() !== `${expected}`) {
+        settle(`Partition ${partition} has ${message.value} at offset ${message.offset} instead of ${expected}`);
+      }
+      if (next.every((count, index) => count === counts[index])) settle(undefined);
     });
     run.catch(reject);
     setTimeout(() => settle(`Only ${next} of ${counts} records are there`), 60_000).unref();
