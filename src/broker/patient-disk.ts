@@ -44,12 +44,14 @@ export class PatientDisk implements Disk {
 
   async openFile(path: string, options: OpenOptions = {}): Promise<DiskFile> {
     const { failsWithoutSpace = false } = options;
-    const file = await this.#retry(NO_ROOM, () => this.#disk.openFile(path, options));
+    const file = await this.#retry(failsWithoutSpace ? NO_DESCRIPTOR : NO_ROOM, () =>
+      this.#disk.openFile(path, options),
+    );
     return failsWithoutSpace ? file : new PatientFile(file, (write) => this.#retry(NO_SPACE, write));
   }
 
-  makeDirectory(path: string): Promise<void> {
-    return this.#retry(NO_ROOM, () => this.#disk.makeDirectory(path));
+  makeDirectory(path: string, { failsWithoutSpace = false }: OpenOptions = {}): Promise<void> {
+    return this.#retry(failsWithoutSpace ? NO_DESCRIPTOR : NO_ROOM, () => this.#disk.makeDirectory(path));
   }
 
   rename(from: string, to: string): Promise<void> {

@@ -11,7 +11,7 @@ export interface Disk {
   /** Names in a directory, sorted; empty if it does not exist. */
   list(directory: string): Promise<string[]>;
   /** Makes a directory and its parents. */
-  makeDirectory(path: string): Promise<void>;
+  makeDirectory(path: string, options?: Pick<OpenOptions, 'failsWithoutSpace'>): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   /** Removes a file; nothing if absent. */
   removeFile(path: string): Promise<void>;
@@ -31,7 +31,7 @@ export interface OpenOptions {
   readonly create?: boolean;
   readonly exclusive?: boolean;
   readonly direct?: boolean;
-  /** Writing rejects at once where there is no room; otherwise it may wait for some (the broker's PatientDisk does). */
+  /** Creating and writing reject at once where there is no room; otherwise it may wait for some (the broker's PatientDisk does). */
   readonly failsWithoutSpace?: boolean;
   /** `wal` operations go before all others; `bulk` ones leave at least two threads of the pool free. Default `bulk`. */
   readonly priority?: 'wal' | 'bulk';

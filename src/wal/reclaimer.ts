@@ -180,10 +180,7 @@ export class Reclaimer {
       );
       if (run.length > 0) break;
     }
-    for (const dead of run) {
-      this.#forget(dead);
-      chain.remove(dead);
-    }
+    for (const dead of run) chain.remove(dead);
     const last = run[run.length - 1]!;
     flusher.flushEmpty();
     await this.#until(() => flusher.flushedOldestSequence > last.sequence);
@@ -256,19 +253,6 @@ export class Reclaimer {
         return undefined;
       }
     }
-  }
-
-  /** Entries of a segment that goes away can no longer be read. */
-  #forget(segment: Segment): void {
-    for (const [replica, range] of segment.ranges) {
-      const last = Math.min(range.last, replica.lastIndex, replica.liveFrom - 1);
-      for (let index = last; index >= Math.max(range.first, replica.firstIndex); index--) {
-        if (replica.sequenceAt(index) !== segment.sequence) continue;
-        replica.dropBefore(index + 1);
-        break;
-      }
-    }
-    segment.ranges.clear();
   }
 
   #flushed(lsn: number): Promise<void> {

@@ -35,6 +35,12 @@ interface FoundSegment {
   readonly cut: boolean;
 }
 
+interface UnusableFile {
+  readonly file: DiskFile;
+  /** 0 if nothing in it says. */
+  readonly sequence: number;
+}
+
 export interface Recovered {
   readonly logs: Map<number, ReplicaLog>;
   readonly chain: SegmentChain;
@@ -46,6 +52,8 @@ export interface Recovered {
   /** Content of the last segment, stamps replaced. */
   readonly lastBytes: Uint8Array;
   readonly storeDamage: string | undefined;
+  /** Damaged files outside the chain, to be put aside once the next table is durable. */
+  readonly unusable: readonly UnusableFile[];
   /** All that was read of the segments in use. */
   readonly entries: RecoveredEntries;
 }
@@ -63,13 +71,18 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
   const chain = new SegmentChain();
   const entries = new RecoveredEntries();
   const replay = new Replay(chain, stamps);
-  const { found, aside } = await findSegments(options);
+  const { found, headless } = await findSegments(options);
   const nextSequence = (found.at(-1)?.sequence ?? 0) + 1;
 
   const end = await findLast(found, options);
+  const steps = end === undefined ? [] : chainOf(found, end);
+  const inChain = new Set(steps.map((step) => step.found));
+  const others = found.filter((segment) => !inChain.has(segment));
+  for (const { file, sizeBytes, cut } of others) if (!cut) await files.giveBack(file, sizeBytes);
+  const unusable = [...headless, ...others.filter(({ cut }) => cut)];
+  const lostEnd = whyEndIsLost(end?.found, unusable);
   if (end === undefined) {
-    if (aside > 0) replay.lose(`Segment ${aside} has no readable header`);
-    for (const segment of found) await files.giveBack(segment.file, segment.sizeBytes);
+    if (lostEnd !== undefined) replay.lose(lostEnd);
     return {
       logs: replay.logs,
       chain,
@@ -78,13 +91,10 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
       continues: undefined,
       lastBytes: new Uint8Array(0),
       storeDamage: replay.storeDoubt,
+      unusable,
       entries,
     };
   }
-
-  const steps = chainOf(found, end);
-  const inChain = new Set(steps.map((step) => step.found));
-  for (const segment of found) if (!inChain.has(segment)) await files.giveBack(segment.file, segment.sizeBytes);
 
   const lastSegment = new Segment(end.found.sequence, end.found.sizeBytes, end.found.file);
   replay.covered = coveredIndexes(end, lastSegment.originals);
@@ -119,7 +129,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
     }
   }
   // After all else: no table that was replayed knows of what lay behind it.
-  if (aside > end.found.sequence) replay.lose(`Segment ${aside} has no readable header`);
+  if (lostEnd !== undefined) replay.lose(lostEnd);
   replay.finish();
   if (replay.storeDamage !== undefined)
     log.error(
@@ -134,8 +144,18 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
     continues: { sequence: end.found.sequence, position: trustedEnd },
     lastBytes: end.bytes,
     storeDamage: replay.storeDamage,
+    unusable,
     entries,
   };
+}
+
+/** A loss in the middle of the log shows as a gap. Behind its last flush, only the files can tell. */
+function whyEndIsLost(last: FoundSegment | undefined, unusable: readonly UnusableFile[]): string | undefined {
+  if (last?.cut === true) return `Segment ${last.sequence} is shorter than it was made`;
+  const later = unusable.find(({ sequence }) => sequence > (last?.sequence ?? 0));
+  if (later !== undefined) return `Segment ${later.sequence} has no readable header or is shorter than it was made`;
+  const emptied = unusable.find(({ sequence }) => sequence === 0);
+  return emptied && `${emptied.file.path} has lost all of its content`;
 }
 
 /** Replays one segment; returns where its last whole flush begins. */
@@ -187,24 +207,24 @@ async function applyWalk(
 interface FoundFiles {
   /** Segments with a life, ascending. */
   readonly found: FoundSegment[];
-  /** Highest sequence of those put aside: they have content, and nothing that says where it begins. 0 if there is none. */
-  readonly aside: number;
+  /** They have or had content, and nothing that says where it begins. */
+  readonly headless: UnusableFile[];
 }
 
 /** Opens all files and reads their headers. */
 async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
   const { files, storeId, stamps, log, memory } = options;
   const found: FoundSegment[] = [];
-  const headless: { file: DiskFile; sizeBytes: number }[] = [];
+  const unread: { file: DiskFile; sizeBytes: number }[] = [];
   for (const file of await files.openAll()) {
     const sizeBytes = await file.size();
     const header = sizeBytes < BLOCK_BYTES ? 'damaged' : decodeSegmentHeader(await file.read(0, BLOCK_BYTES));
     if (header === 'blank') {
       // Either never used, or its header was damaged into zeros: only content can tell.
-      headless.push({ file, sizeBytes });
+      unread.push({ file, sizeBytes });
     } else if (header === 'damaged') {
       log.error({ event: 'wal-header-damaged', path: file.path }, 'The header of a WAL segment is damaged');
-      headless.push({ file, sizeBytes });
+      unread.push({ file, sizeBytes });
     } else {
       if (Buffer.compare(header.storeId, storeId) !== 0)
         throw new Error(`${file.path} belongs to another store than this data directory`);
@@ -217,21 +237,19 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
       });
     }
   }
-  let aside = 0;
-  for (const { file, sizeBytes } of headless) {
+  const headless: UnusableFile[] = [];
+  for (const { file, sizeBytes } of unread) {
     const usable = sizeBytes - (sizeBytes % BLOCK_BYTES);
     const bytes = usable > BLOCK_BYTES ? await memory.load(file, usable) : new Uint8Array(0);
     const sequence = newestStamp(bytes, stamps);
     const hasFlush = decodeFlushHeader(bytes, SEGMENT_DATA_POSITION, sequence, stamps) !== undefined;
     memory.giveBack(bytes);
-    if (sequence === 0) {
+    if (sequence === 0 && sizeBytes > BLOCK_BYTES) {
       await files.giveBack(file, sizeBytes);
     } else if (hasFlush) {
       found.push({ file, sequence, sizeBytes: usable, continues: undefined, cut: false });
     } else {
-      // Content in the middle is missed as a gap in the sequence. Content behind the end of the log is not, whatever empty segments lie behind that.
-      aside = Math.max(aside, sequence);
-      await files.putAside(file, sequence);
+      headless.push({ file, sequence });
     }
   }
   found.sort((a, b) => a.sequence - b.sequence);
@@ -242,7 +260,7 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
       );
     }
   }
-  return { found, aside };
+  return { found, headless };
 }
 
 /** Highest sequence that any sound stamp names, 0 if there is none. */

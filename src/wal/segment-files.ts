@@ -91,7 +91,10 @@ export class SegmentFiles {
   async putAside(file: DiskFile, sequence: number): Promise<void> {
     await this.#forget(file);
     const directory = `${this.#directory}/damaged`;
-    await this.#disk.makeDirectory(directory);
+    if (!(await ifThereIsSpace(() => this.#disk.makeDirectory(directory, { failsWithoutSpace: true })))) {
+      await this.#disk.removeFile(file.path);
+      return this.#disk.syncDirectory(this.#directory);
+    }
     await this.#disk.rename(file.path, `${directory}/${String(sequence).padStart(10, '0')}${SUFFIX}`);
     await this.#disk.syncDirectory(directory);
     await this.#disk.syncDirectory(this.#directory);
@@ -101,16 +104,12 @@ export class SegmentFiles {
   /** Keeps a copy of a torn extent that recovery cuts. */
   async keepTorn(sequence: number, position: number, bytes: Uint8Array): Promise<void> {
     const directory = `${this.#directory}/torn`;
-    await this.#disk.makeDirectory(directory);
     const name = `${String(sequence).padStart(10, '0')}-${String(position).padStart(10, '0')}`;
-    const file = await this.#disk.openFile(`${directory}/${name}`, { create: true, failsWithoutSpace: true });
-    try {
-      await file.write(0, [bytes]);
-    } catch (error) {
-      // Nothing in it was acknowledged, and a start must not wait for space.
-      if (!isNoSpace(error)) throw error;
-    }
-    await file.close();
+    await ifThereIsSpace(async () => {
+      await this.#disk.makeDirectory(directory, { failsWithoutSpace: true });
+      const file = await this.#disk.openFile(`${directory}/${name}`, { create: true, failsWithoutSpace: true });
+      await file.write(0, [bytes]).finally(() => file.close());
+    });
     await this.#forgetOld(directory);
   }
 
@@ -189,5 +188,16 @@ export class SegmentFiles {
 
   #path(name: string): string {
     return `${this.#directory}/${name}`;
+  }
+}
+
+/** For evidence, which is not worth waiting for. False if the disk is full. */
+async function ifThereIsSpace(write: () => Promise<void>): Promise<boolean> {
+  try {
+    await write();
+    return true;
+  } catch (error) {
+    if (isNoSpace(error)) return false;
+    throw error;
   }
 }

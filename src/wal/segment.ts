@@ -145,7 +145,17 @@ export class SegmentChain implements LiveBytes {
     this.#segments.set(segment.sequence, segment);
   }
 
+  /** Its entries can no longer be read. */
   remove(segment: Segment): void {
+    for (const [replica, range] of segment.ranges) {
+      const last = Math.min(range.last, replica.lastIndex, replica.liveFrom - 1);
+      for (let index = last; index >= Math.max(range.first, replica.firstIndex); index--) {
+        if (replica.sequenceAt(index) !== segment.sequence) continue;
+        replica.dropBefore(index + 1);
+        break;
+      }
+    }
+    segment.ranges.clear();
     this.#segments.delete(segment.sequence);
   }
 

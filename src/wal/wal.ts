@@ -15,6 +15,7 @@ import { CHECKPOINT_FLAG, FRAME_KIND, type FrameKind, HARD_STATE_BYTES, writeHar
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { BLOCK_BYTES, SEGMENT_BYTES_MAX, writeU53 } from './layout.ts';
+import { obtainSegmentFile } from './obtain-segment-file.ts';
 import { Reclaimer } from './reclaimer.ts';
 import type { RecoveredEntries } from './recovered-entries.ts';
 import { type Recovered, recover } from './recovery.ts';
@@ -116,6 +117,7 @@ export class Wal implements ReplicaStorage {
     if (recovery.storeDamage === undefined) options.check?.(recovery.nextLsn - 1);
     const size = new SegmentSize(segmentBytes, Math.min(FLUSH_BYTES_MAX, segmentBytes / 4));
     const unflushed = takeUnflushedEntries(recovery);
+    if (files.free === 0) await obtainSegmentFile(files, recovery);
     const table = encodeTable(recovery.logs.values(), recovery.storeDamage);
     const sizeBytes = size.fitting(table.frames + unflushed.frames, table.sizeBytes + unflushed.sizeBytes, 0);
     const header = { storeId: options.storeId, sequence: recovery.nextSequence, continues: recovery.continues };
@@ -123,7 +125,7 @@ export class Wal implements ReplicaStorage {
     const file = await (sizeBytes === segmentBytes ? files.begin(header) : files.beginOfSize({ ...header, sizeBytes }));
     const first = new Segment(recovery.nextSequence, sizeBytes, file);
     const wal = new Wal(options, { size, log, stamps, files, recovery, table, first });
-    await wal.#remake(unflushed);
+    await wal.#remake(unflushed, recovery.unusable);
     return wal;
   }
 
@@ -300,8 +302,8 @@ export class Wal implements ReplicaStorage {
   noteCommitted(replicaId: ReplicaId, index: LogIndex): Lsn {
     const replica = this.#get(replicaId);
     assert(index <= replica.lastIndex, 'What is committed here is in the log');
-    if (index <= replica.commitHint) return this.appendedLsn;
-    replica.commitHint = index;
+    // Even if entries have said so: their hint is in a body, which damage can take alone.
+    replica.commitHint = Math.max(replica.commitHint, index);
     return this.#append(FRAME_KIND.committed, replicaId, index);
   }
 
@@ -437,7 +439,7 @@ export class Wal implements ReplicaStorage {
   }
 
   /** Writes everything that may be unflushed again, into the new segment, and waits until it is durable. */
-  async #remake(unflushed: UnflushedEntries): Promise<void> {
+  async #remake(unflushed: UnflushedEntries, unusable: Recovered['unusable']): Promise<void> {
     const segment = this.#flusher.segment;
     this.#writer.table(segment, this.#table, () => {
       for (const { replica, run } of unflushed.runs) this.#writer.entries(FRAME_KIND.movedEntries, replica, run, 0);
@@ -454,6 +456,8 @@ export class Wal implements ReplicaStorage {
     this.flush();
     await Promise.race([flushed, failed]);
     this.onFlushed = onFlushed;
+    // Until the new table was durable, these files were the only evidence of the damage.
+    for (const { file, sequence } of unusable) await this.#files.putAside(file, sequence);
     // Each start takes a segment: a broker that is restarted again and again must not run out of them.
     if (this.#files.free === 0) await Promise.race([this.#reclaimer.shrink(), failed]);
     this.onFailure = onFailure;

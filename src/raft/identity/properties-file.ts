@@ -87,12 +87,10 @@ export async function writeProperties(
 
 /** On a full disk it takes the space that the old content just gave back. */
 async function setAside(disk: Disk, path: string, sizeBytes: number): Promise<void> {
-  const file = await disk.openFile(path, { create: true, failsWithoutSpace: true });
   try {
-    await file.write(0, [Buffer.alloc(sizeBytes, '\n')]);
+    const file = await disk.openFile(path, { create: true, failsWithoutSpace: true });
+    await file.write(0, [Buffer.alloc(sizeBytes, '\n')]).finally(() => file.close());
   } catch (error) {
     if (!isNoSpace(error)) throw error;
-  } finally {
-    await file.close();
   }
 }
