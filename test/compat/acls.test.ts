@@ -91,6 +91,11 @@ describe('a user', () => {
     const body = { entries: [{ entity, ops }], validateOnly: false };
     const { entries } = await client.ask({ api: alterClientQuotasApi, body });
     expect(entries).toMatchObject([{ errorCode: 0 }]);
+    const invalid = { ...body, entries: [{ entity, ops: [{ ...ops[0]!, value: Number.NaN }] }] };
+    for (const broker of [1, 2, 3]) {
+      const answer = await client.askBroker(broker, { api: alterClientQuotasApi, body: invalid });
+      expect(answer.entries).toMatchObject([{ errorCode: 42 }]);
+    }
     client.close();
     const producer = alice().producer();
     await producer.connect();

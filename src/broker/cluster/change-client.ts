@@ -1,7 +1,8 @@
 /**
  * Brings metadata changes and reads to the leader of the metadata group, wherever it is: executes here if this broker leads, else asks the leader, and tries again while leadership moves.
  *
- * Promises: an answer `done` means that the change is in effect exactly once; when the time is up the caller learns whether the change may still be on its way.
+ * Promises: an answer `done` means that the change is in effect. After an attempt with an unknown outcome it is planned again,
+ * as after a client's own retry. When the time is up the caller learns whether the change may still be on its way.
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';

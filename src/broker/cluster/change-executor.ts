@@ -111,7 +111,10 @@ export class ChangeExecutor {
     }
     const plan = planChange(context, request.change);
     if (plan.command === undefined) {
-      return { kind: 'done', index: stateMachine.image.appliedIndex, result: plan.finish(undefined) };
+      // Nothing is committed, so nothing else would show that a successor has changed the state since.
+      const isLeader = await new Promise<boolean>((resolve) => group.readBarrier(resolve));
+      if (!isLeader) return { kind: 'refused', reason: 'The leader of the metadata group stepped down' };
+      return { kind: 'done', index: context.state.appliedIndex, result: plan.finish(undefined) };
     }
     const waitMs = this.#charge(request.payer, changedPartitions(context.state, plan.command));
     if (waitMs > 0 && request.payer?.isStrict === true) {

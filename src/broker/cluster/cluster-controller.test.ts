@@ -400,3 +400,31 @@ describe('ClusterController', () => {
     expect(await cluster.time.settle(late.controller.refresh(1000))).toBe(false);
   });
 });
+
+describe('ClusterController.alterConfigs()', () => {
+  const alter = (cluster: FakeMetadataCluster, name: string, operation: 'set' | 'append', value: string) =>
+    cluster
+      .broker(1)
+      .controller.alterConfigs(
+        [{ resource: 'topic', resourceName: 'orders', operations: [{ name, operation, value }] }],
+        OPTIONS,
+      );
+
+  test('refuses to append to a list until it is too long to be stored', async () => {
+    const cluster = await FakeMetadataCluster.start();
+    await create(cluster, [newTopic('orders')]);
+    const append = (broker: number) => {
+      const replicas = Array.from({ length: 3_000 }, (_, partition) => `${partition}:${broker}`).join();
+      return cluster.time.settle(alter(cluster, 'leader.replication.throttled.replicas', 'append', replicas));
+    };
+    expect(await append(1)).toMatchObject([{ errorCode: ErrorCode.NONE }]);
+    expect(await append(2)).toMatchObject([{ errorCode: ErrorCode.INVALID_CONFIG }]);
+  });
+
+  test('does not answer from the state of a leader that no quorum confirms', async () => {
+    const cluster = await FakeMetadataCluster.start();
+    cluster.broker(1).groups.get(METADATA_GROUP_ID)!.readBarrier = (done) => done(false);
+    const outcomes = await cluster.time.settle(alter(cluster, 'retention.ms', 'set', '1'));
+    expect(outcomes).toMatchObject([{ errorCode: ErrorCode.NOT_CONTROLLER }]);
+  });
+});

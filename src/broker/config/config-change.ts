@@ -1,4 +1,5 @@
 /** Validation of configs that clients set: on CreateTopics, AlterConfigs and IncrementalAlterConfigs. Pure; errors are sentences for people. */
+import { STRING_BYTES_MAX } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
 import { closestName } from './closest-name.ts';
@@ -73,6 +74,9 @@ function change(
     try {
       const definition = definitionOf(name);
       const next = operation === 'set' ? value : edited(name, definition, configs.get(name), operation, value);
+      if (Buffer.byteLength(next) > STRING_BYTES_MAX) {
+        throw new RefusedConfigError(`Config ${name} would be longer than ${STRING_BYTES_MAX} bytes`);
+      }
       try {
         definition.parse(next);
       } catch (error) {

@@ -33,7 +33,8 @@ export function alterClientQuotasHandler({ cluster, audit }: HandlerServices): A
       const changes = entries.map(
         ({ entity, ops }): QuotaChange => ({
           entity: entity.map(({ entityType, entityName }) => [entityType, entityName]),
-          limits: ops.map(({ key, value, remove }) => [key, remove ? null : value]),
+          // On the way to the leader, JSON would turn NaN into null. 0 is refused with the same error.
+          limits: ops.map(({ key, value, remove }) => [key, remove ? null : Number.isFinite(value) ? value : 0]),
         }),
       );
       const changed = await cluster.change<'alterClientQuotas'>(
