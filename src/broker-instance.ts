@@ -688,6 +688,7 @@ export class BrokerInstance {
       environment: this.#machine,
       log,
       freeBytesMin: this.#config['disk.free.min.bytes'],
+      config: this.#config,
       ownBackup: this.#config['remote.storage.url'],
       isBackedUp: (partitions) => this.#remote === undefined || this.#remote.backup?.hasWhole(partitions) === true,
       fail: this.#onFailure,

@@ -41,6 +41,8 @@ interface Found {
   readonly mayTearTransactions: boolean;
   readonly incomplete: number;
   readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
+  /** Older brokers do not send it. */
+  readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];
   readonly holes: readonly Hole[];
 }
 
@@ -89,6 +91,9 @@ function say(found: Found, source: string): void {
   }
   printHoles(found.holes);
   for (const { name, reason } of found.configsLeftOut) print(`Config ${name} is not set: ${reason}`);
+  for (const { name, value } of found.configsAdded ?? []) {
+    print(`Config ${name} is set to ${value}: the topic had that by default, and this cluster's default differs`);
+  }
 }
 
 function sayGroups({ copied, running, problems }: CopiedGroups): void {

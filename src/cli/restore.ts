@@ -11,7 +11,7 @@ import { type Hole, printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreTopic } from './restore-topic.ts';
 import { sizeText } from './size-text.ts';
-import { print, progress, seconds, style } from './terminal.ts';
+import { print, printable, progress, seconds, style } from './terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly from?: string;
@@ -41,6 +41,8 @@ interface Found {
   readonly bytes: number;
   readonly incomplete: number;
   readonly holes: readonly Hole[];
+  /** Older brokers do not send it. */
+  readonly ownUsers?: readonly string[];
   readonly passedOver?: {
     readonly point: number;
     readonly startedMs: number;
@@ -150,6 +152,11 @@ function say(found: Found): void {
       ),
     );
   printHoles(found.holes);
+  const { ownUsers = [] } = found;
+  if (ownUsers.length > 0) {
+    const users = `These users keep their passwords in this cluster: ${printable(ownUsers.join(', '))}`;
+    print(style('yellow', `${users}. The backup has other credentials for them or none, so change or delete them`));
+  }
 }
 
 function ask<Answer>(client: KafkaClient, command: string, options: object): Promise<Answer> {

@@ -5,12 +5,14 @@
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../backup/point.ts';
 import { type FoundPoint, findPoint } from '../backup/restorable-point.ts';
 import type { RestoreClusterChange } from '../broker/cluster/changes/restore-cluster.ts';
-import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
+import { decodeMetadataState, encodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
+import { ownUsers } from '../broker/cluster/security-state.ts';
 import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';
 import { describeHoles, lookAtPoint } from './look-at-point.ts';
+import { findLostSources } from './lost-sources.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { TakeOver } from './take-over.ts';
 
@@ -62,10 +64,21 @@ export class ClusterRestore {
     );
     refuseNewerPoint(found.point, controller.image);
     if (wish.takesOver === true) await this.#checkOwner(found, address, isCheck);
+    const { captured, holes: sourceless } = await findLostSources(
+      openStore,
+      found.point,
+      decodeMetadataState(found.point.metadata),
+    );
+    const [lost] = sourceless;
+    if (lost !== undefined && wish.skipDamaged !== true) {
+      throw new Error(
+        `Point ${found.point.number} lacks topic ${captured.topicById(lost.topicId)!.name}. ${lost.problem}. Choose a later point with --point, or restore the rest with --skip-damaged`,
+      );
+    }
     const change: RestoreClusterChange = {
       kind: 'restoreCluster',
       origin: originAt(this.#parts, address, found.point),
-      metadata: Buffer.from(found.point.metadata).toString('base64'),
+      metadata: Buffer.from(encodeMetadataState(captured)).toString('base64'),
       replicationFactor: wish.replicationFactor,
       validateOnly: true,
     };
@@ -81,7 +94,8 @@ export class ClusterRestore {
       isDone: true,
       ...describe(point),
       passedOver: passedOver && describePartial(passedOver),
-      holes: describeHoles(holes, decodeMetadataState(point.metadata)),
+      holes: describeHoles([...holes, ...sourceless], captured),
+      ownUsers: ownUsers(controller.image.security, captured.security),
     };
     if (isCheck) return description;
     const hold = clusterHold(clusterId, change.origin);

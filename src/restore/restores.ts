@@ -16,7 +16,7 @@ import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
 import type { OpenStore, RestoreSource } from './restore-source.ts';
 import { TakeOver } from './take-over.ts';
-import { TopicRestore, type TopicWish } from './topic-restore.ts';
+import { TopicRestore, type TopicRestoreOptions, type TopicWish } from './topic-restore.ts';
 
 export interface RestoresOptions {
   readonly openStore: OpenStore;
@@ -28,6 +28,7 @@ export interface RestoresOptions {
   readonly time: ClusterTime;
   readonly environment: Environment;
   readonly log: Log;
+  readonly config: TopicRestoreOptions['config'];
   /** disk.free.min.bytes */
   readonly freeBytesMin: number;
   /** remote.storage.url */
@@ -79,6 +80,7 @@ export class Restores {
     this.#topics = new TopicRestore({
       ...parts,
       random,
+      config: options.config,
       ownBackup,
       isBackedUp: (partitions) => options.isBackedUp(partitions),
     });

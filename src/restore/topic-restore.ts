@@ -11,6 +11,7 @@ import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
 import type { BackupOrigin } from '../broker/cluster/restored-from.ts';
 import { originOf, type RestoredTopic, TOPIC_RESTORE_FEATURE_LEVEL } from '../broker/cluster/restored-topic.ts';
 import { isInternalTopic, newTopicId } from '../broker/cluster/topic-name.ts';
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { isInBackup } from '../broker/config/topic-config.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../broker/groups/group-coordinator.ts';
 import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
@@ -18,7 +19,9 @@ import type { Random } from '../std/environment.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { topicHold } from './hold-names.ts';
+import { inheritedConfigs } from './inherited-configs.ts';
 import { describeHoles, lookAtPoint } from './look-at-point.ts';
+import { partOfPoint } from './part-of-point.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import { readGroupPositions } from './topic-groups.ts';
 
@@ -37,6 +40,7 @@ export interface TopicWish {
 
 export interface TopicRestoreOptions extends RestoreParts {
   readonly random: Random;
+  readonly config: Pick<BrokerConfig, 'fileValues'>;
   /** remote.storage.url */
   readonly ownBackup: string | undefined;
   /** Whether the backup of this cluster has all of these partitions, or none of them belongs there. */
@@ -77,13 +81,16 @@ export class TopicRestore {
     const { address, found, offsets, decisions, topic } = await this.#find(wish);
     refuseNewerPoint(found.point, image);
     const replicationFactor = wish.replicationFactor ?? topic.partitions[0]!.replicas.length;
-    const change = this.#change({ address, point: found.point, topic, name, replicationFactor });
+    const captured = decodeMetadataState(found.point.metadata);
+    const configsAdded = inheritedConfigs(topic, { captured, own: image }, this.#options.config);
+    const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
+    const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
     await executeRestore(controller.changes, change);
     const { point: needed, holes } = await lookAtPoint(
       { ...found, point: withRowsOf(found.point, decisions) },
       { environment, skipsDamaged: wish.skipDamaged === true, isCheck },
     );
-    const point = partOf(needed, topic.topicId);
+    const point = partOfPoint(needed, topic.topicId);
     const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
     await access.checkBrokers(
       found,
@@ -101,7 +108,8 @@ export class TopicRestore {
       mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
       bytes,
       configsLeftOut,
-      holes: describeHoles(holes, decodeMetadataState(point.metadata)),
+      configsAdded,
+      holes: describeHoles(holes, captured),
     };
     if (isCheck) return description;
     const { topicId } = change.topic;
@@ -162,10 +170,13 @@ export class TopicRestore {
     }
   }
 
-  /** By the cluster whose backup this one was restored from, while it was restoring the topic: perhaps it lives, and is not done. */
+  /** By the cluster whose backup this one was restored from, while it was restoring the topic: unless it was taken over, it may not be done. */
   #isHeldByOthers({ timeMs }: BackupOrigin): boolean {
-    const { restored } = this.#options.controller.image;
-    return restored !== undefined && timeMs < restored.timeMs;
+    const { restored, ownership, clusterId } = this.#options.controller.image;
+    if (restored === undefined || timeMs >= restored.timeMs) return false;
+    return !ownership.takenOver.some(
+      (old) => old.clusterId === restored.clusterId && old.owner.clusterId === clusterId,
+    );
   }
 
   /** An earlier command may have done it, or be at it. */
@@ -215,9 +226,9 @@ export class TopicRestore {
     const topic = topics.get(name)!;
     return {
       address: trimmedAddress(address),
-      found: { folder, point: partOf(point, topic.topicId) },
-      offsets: partOf(point, topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId),
-      decisions: partOf(point, topics.get(TRANSACTION_STATE_TOPIC)?.topicId),
+      found: { folder, point: partOfPoint(point, topic.topicId) },
+      offsets: partOfPoint(point, topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId),
+      decisions: partOfPoint(point, topics.get(TRANSACTION_STATE_TOPIC)?.topicId),
       topic,
     };
   }
@@ -263,17 +274,6 @@ export class TopicRestore {
 
 function withRowsOf(point: Point, { rows, objects }: Point): Point {
   return { ...point, rows: [...point.rows, ...rows], objects: new Map([...point.objects, ...objects]) };
-}
-
-function partOf(point: Point, topicId: string | undefined): Point {
-  const rows = point.rows.filter((row) => row.topicId === topicId);
-  const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map(({ key }) => key)]));
-  return {
-    ...point,
-    rows,
-    gaps: point.gaps.filter((gap) => gap.topicId === topicId),
-    objects: new Map([...point.objects].filter(([key]) => named.has(key))),
-  };
 }
 
 function describeTopic(name: string, point: Point, topic: TopicImage): object {

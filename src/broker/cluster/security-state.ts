@@ -55,6 +55,14 @@ export function restoredSecurity(own: SecurityState, captured: SecurityState): S
   };
 }
 
+/** Users whose credentials in {@link restoredSecurity} are not those of the backup. */
+export function ownUsers(own: SecurityState, captured: SecurityState): string[] {
+  const differing = [...own.credentials].filter(
+    ([key, { storedKey }]) => captured.credentials.get(key)?.storedKey !== storedKey,
+  );
+  return [...new Set(differing.map(([, { user }]) => user))].sort();
+}
+
 /** Equal on all brokers. */
 function sorted<Value>(map: PersistentMap<string, Value>): Value[] {
   return [...map].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, value]) => value);

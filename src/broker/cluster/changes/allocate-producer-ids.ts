@@ -1,6 +1,12 @@
 import { assert } from '../../../std/assert.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
+/**
+ * A cluster's ids start at a random place above this. A producer can get its id before a backup is restored into the
+ * cluster, and its batches would be taken for retries if the backup knew that id.
+ */
+const FIRST_ID_MIN = 2 ** 30;
+
 export interface AllocateProducerIds {
   readonly kind: 'allocateProducerIds';
   readonly count: number;
@@ -18,13 +24,16 @@ export const allocateProducerIds: CommandDefinition<AllocateProducerIds> &
   code: 6,
   write: (writer, { count }) => writer.uvarint(count),
   read: (reader) => ({ count: reader.uvarint() }),
-  plan: (_, change) => ({
-    command: change,
-    finish(applied) {
-      assert(applied?.kind === 'producerIds', 'Producer ids were allocated');
-      return { first: applied.first, count: applied.count };
-    },
-  }),
+  plan({ state, random }, { kind, count }) {
+    const skipped = state.nextProducerId === 0 ? Math.floor((1 + 2 * random.next()) * FIRST_ID_MIN) : 0;
+    return {
+      command: { kind, count: skipped + count },
+      finish(applied) {
+        assert(applied?.kind === 'producerIds', 'Producer ids were allocated');
+        return { first: applied.first + skipped, count };
+      },
+    };
+  },
   apply(state, { count }) {
     const first = state.nextProducerId;
     return { state: state.with({ nextProducerId: first + count }), result: { kind: 'producerIds', first, count } };

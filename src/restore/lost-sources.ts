@@ -1,0 +1,48 @@
+/** A point can lack partitions that its cluster was still restoring. They come from their own source, which may have expired. */
+import { BackupDamageError } from '../backup/backup-folder.ts';
+import { nameOf } from '../backup/backup-keys.ts';
+import type { Point } from '../backup/point.ts';
+import { checkPoint } from '../backup/restorable-point.ts';
+import type { MetadataState } from '../broker/cluster/metadata-state.ts';
+import type { RestoredTopic } from '../broker/cluster/restored-topic.ts';
+import { topicHold } from './hold-names.ts';
+import { openPoint } from './open-point.ts';
+import { partOfPoint } from './part-of-point.ts';
+import type { Hole } from './repair-point.ts';
+import type { OpenStore } from './restore-source.ts';
+
+export interface LostSources {
+  /** The point's metadata, in which these topics wait for nothing any more. */
+  readonly captured: MetadataState;
+  readonly holes: readonly Hole[];
+}
+
+export async function findLostSources(
+  openStore: OpenStore,
+  point: Point,
+  captured: MetadataState,
+): Promise<LostSources> {
+  const rows = new Set(point.rows.map(nameOf));
+  const holes: Hole[] = [];
+  let { restoredTopics } = captured;
+  for (const [topicId, restored] of captured.restoredTopics) {
+    const partitions = restored.isComplete ? [] : (captured.topicById(topicId)?.partitions ?? []);
+    const lacking = partitions.filter(({ partition }) => !rows.has(nameOf({ topicId, partition })));
+    if (lacking.length === 0 || (await isWhole(openStore, topicId, restored))) continue;
+    const problem = `It has no records: it was still being restored from point ${restored.origin.point} at ${restored.origin.address}, which is gone or damaged`;
+    holes.push(...lacking.map(({ partition }) => ({ topicId, partition, from: 0, to: 0, isStateLost: true, problem })));
+    restoredTopics = restoredTopics.withChanges([[topicId, { ...restored, isComplete: true }]]);
+  }
+  return { captured: captured.with({ restoredTopics }), holes };
+}
+
+async function isWhole(openStore: OpenStore, topicId: string, restored: RestoredTopic): Promise<boolean> {
+  try {
+    const { folder, point } = await openPoint(openStore, restored.origin, topicHold(topicId));
+    await checkPoint({ folder, point: partOfPoint(point, restored.topicId) }, () => undefined);
+    return true;
+  } catch (error) {
+    if (error instanceof BackupDamageError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,101 @@
+/** What the new cluster has done or was given before a restore must not cost records. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Producer, stringSerializers } from '@platformatic/kafka';
+import { expect, onTestFinished, test } from 'vitest';
+import { BackupFolder } from '../../src/backup/backup-folder.ts';
+import { pointKey } from '../../src/backup/backup-keys.ts';
+import { encodePoint } from '../../src/backup/point.ts';
+import { decodeMetadataState, encodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
+import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
+import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
+import { incrementalAlterConfigsApi } from '../../src/kafka-protocol/messages/incremental-alter-configs.ts';
+import { FolderObjectStore } from '../../src/node/folder-object-store.ts';
+import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
+import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
+import { writeBackup } from '../support/write-backup.ts';
+import { TestCluster } from './test-cluster.ts';
+
+async function start(): Promise<TestCluster> {
+  const cluster = await TestCluster.start(1);
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+const imageOf = (cluster: TestCluster) =>
+  (cluster.driver(1).get(METADATA_GROUP_ID)!.stateMachine as MetadataStateMachine).image;
+
+async function backUp(cluster: TestCluster) {
+  const path = mkdtempSync(join(tmpdir(), 'flotilla-backup-'));
+  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
+  const store = await FolderObjectStore.open(path);
+  await writeBackup(cluster.driver(1), { store, startedMs: Date.now() });
+  return { path, from: `file://${path}`, folder: new BackupFolder(store, '', imageOf(cluster).clusterId) };
+}
+
+async function producerOf({ bootstrap }: TestCluster): Promise<(value: string) => Promise<number>> {
+  const producer = new Producer({
+    clientId: 'shop',
+    bootstrapBrokers: bootstrap,
+    idempotent: true,
+    serializers: stringSerializers,
+  });
+  onTestFinished(() => producer.close());
+  await producer.initIdempotentProducer({});
+  return async (value) => {
+    const { offsets } = await producer.send({ messages: [{ topic: 'orders', partition: 0, value }] });
+    return Number(offsets![0]!.offset);
+  };
+}
+
+test('a producer that got its id before the restore is not taken for one of the backup', async () => {
+  const [old, cluster] = await Promise.all([start(), start()]);
+  await runFlotilla(old, 'topics', 'create', 'orders');
+  const sendOld = await producerOf(old);
+  for (const value of ['a', 'b']) await sendOld(value);
+  const send = await producerOf(cluster);
+  await flotillaJson(cluster, 'restore', '--from', (await backUp(old)).from);
+  expect([await send('c'), await send('d')]).toEqual([2, 3]);
+});
+
+test("a topic keeps the retention that it had from its cluster's defaults", async () => {
+  const [old, cluster] = await Promise.all([start(), start()]);
+  const configs = [{ name: 'log.retention.ms', configOperation: 0, value: '-1' }];
+  const body = { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false };
+  await withClient({ bootstrapServer: parseEndpoints(old.bootstrap.join()), timeout: 30, isQuiet: true }, (client) =>
+    client.ask({ api: incrementalAlterConfigsApi, body }),
+  );
+  await runFlotilla(old, 'topics', 'create', 'orders');
+  const result = await flotillaJson(cluster, 'restore', '--from', (await backUp(old)).from, '--topic', 'orders');
+  expect(result.configsAdded).toEqual([{ name: 'retention.ms', value: '-1' }]);
+  expect([...imageOf(cluster).topics.get('orders')!.configs]).toEqual([['retention.ms', '-1']]);
+});
+
+test('a point whose topic was being restored from an expired point is refused, or restored without its records', async () => {
+  const [first, second, third] = await Promise.all([start(), start(), start()]);
+  await runFlotilla(first, 'topics', 'create', 'orders');
+  const source = await backUp(first);
+  await flotillaJson(second, 'restore', '--from', source.from, '--topic', 'orders');
+  const { from, folder } = await backUp(second);
+  // As the point would be just after the restore began.
+  const point = (await folder.readPoint(1))!;
+  const state = decodeMetadataState(point.metadata);
+  const restoredTopics = state.restoredTopics.withChanges(
+    [...state.restoredTopics].map(([topicId, topic]) => [topicId, { ...topic, isComplete: false }]),
+  );
+  const early = {
+    ...point,
+    rows: [],
+    objects: new Map(),
+    metadata: encodeMetadataState(state.with({ restoredTopics })),
+  };
+  await folder.store.put(folder.keyOf(pointKey(1)), [encodePoint(early)]);
+  expect((await flotillaJson(third, 'restore', '--from', from, '--dry-run')).holes).toEqual([]);
+
+  rmSync(join(source.path, source.folder.keyOf('')), { recursive: true });
+  await expect(flotillaJson(third, 'restore', '--from', from)).rejects.toThrow(/lacks topic orders.*--skip-damaged/);
+  const result = await flotillaJson(third, 'restore', '--from', from, '--skip-damaged');
+  expect(result).toMatchObject({ isRestored: true, holes: [{ topic: 'orders', partition: 0 }] });
+  expect(await (await producerOf(third))('a')).toBe(0);
+});
