@@ -76,7 +76,7 @@ export async function recoverCluster(
   const ended = await endTransactions(client);
   return {
     ...plan,
-    metadata,
+    metadata: last.metadata ?? metadata,
     partitions: [...done, ...last.partitions],
     groups: await rewind.toFirstNewRecords(done.filter(({ isComplete }) => !isComplete)),
     endedTransactions: ended ?? 0,
