@@ -408,6 +408,7 @@ export class BrokerInstance {
       config,
       hold: this.#createHold(),
       cold: this.#remote?.tier.cold,
+      confirmTiered: this.#remote?.tier.confirm,
       backups: source,
       isSpaceShort: () => this.#space.refusesProduce,
       filesMax: this.#machine.descriptors?.partitionFiles,

@@ -28,7 +28,7 @@ import type { ScrubTarget } from './broker/partition/scrub/partition-repair.ts';
 import { Scrubber } from './broker/partition/scrub/scrubber.ts';
 import type { BackupRecords } from './broker/partition/tier/backup-records.ts';
 import type { ColdReader } from './broker/partition/tier/cold-reader.ts';
-import type { TierablePartition } from './broker/partition/tier/tierable-partition.ts';
+import type { ConfirmExtents, TierablePartition } from './broker/partition/tier/tierable-partition.ts';
 import { TieredLog } from './broker/partition/tier/tiered-log.ts';
 import type { AskTransaction } from './broker/partition/transaction.ts';
 import type { RaftDriver } from './raft/driver/raft-driver.ts';
@@ -48,6 +48,7 @@ export interface PartitionsOptions {
   readonly hold: RetentionHold | undefined;
   /** Undefined: topics can not be tiered. */
   readonly cold: ColdReader | undefined;
+  readonly confirmTiered: ConfirmExtents | undefined;
   /** Undefined: this broker reads no backups. */
   readonly backups: BackupRecords | undefined;
   /** The disk is full. */
@@ -290,6 +291,7 @@ export class Partitions {
       featureLevel: () => this.#options.image().featureLevel,
       ...(this.#options.hold === undefined ? {} : { hold: this.#options.hold }),
       records: local.records,
+      confirmTiered: this.#options.confirmTiered,
       isSpaceShort: this.#options.isSpaceShort,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#askTransaction,

@@ -8,6 +8,7 @@ import type { Backup } from './backup/backup.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
 import { OwnedStore } from './backup/owned-store.ts';
 import { OwnerWatch } from './backup/owner-watch.ts';
+import { readOwner } from './backup/ownership.ts';
 import { TierNeeds } from './backup/tier-needs.ts';
 import type { BackupOwner } from './broker/cluster/ownership-state.ts';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
@@ -57,8 +58,9 @@ export class RemoteStorage {
     this.#options = options;
     this.#place = place;
     this.#copyPace = new Pace(environment, config['remote.log.manager.copy.max.bytes.per.second']);
+    const folder = new BackupFolder(place.store, place.prefix, clusterId);
     this.ownership = new OwnerWatch({
-      folder: new BackupFolder(place.store, place.prefix, clusterId),
+      folder,
       clusterId,
       environment,
       log,
@@ -73,7 +75,8 @@ export class RemoteStorage {
       fetchBytesPerSecond: config['remote.log.manager.fetch.max.bytes.per.second'],
       cacheBytes: config['remote.fetch.cache.bytes'],
       intervalMs: config['remote.log.manager.task.interval.ms'],
-      needs: new TierNeeds(new BackupFolder(place.store, place.prefix, clusterId)),
+      needs: new TierNeeds(folder),
+      wasTakenOver: async () => (await readOwner(folder)) !== undefined,
     });
   }
 

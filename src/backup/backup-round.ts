@@ -280,7 +280,7 @@ export class BackupRound {
   }
 
   #continues(row: PointRow, log: CapturedLog): boolean {
-    if (isRecoveredSince(row, log)) return false;
+    if (isRecoveredSince(row, log) || isRolledBackSince(row, log)) return false;
     const end = row.extents.at(-1)?.next;
     if (end === undefined) return true;
     // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
@@ -304,8 +304,7 @@ export class BackupRound {
     }
     const { state, extents, tiered } = answer;
     if (state === undefined) return this.#rowWithMore(partition, previous, extents);
-    const wentBack = previous !== undefined && (log.term < previous.term || log.index < previous.index);
-    if (wentBack && !isRecoveredSince(previous, log)) {
+    if (previous !== undefined && isBehind(previous, log) && !isRecoveredSince(previous, log)) {
       this.#leaveGap(
         partition,
         `It went back from index ${previous.index} to ${log.index}, so the older state is kept`,
@@ -390,6 +389,15 @@ function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [value]);
   else list.push(value);
+}
+
+/** All disks were put back to snapshots, and later terms have written other records at offsets that the row has. */
+function isRolledBackSince(row: PointRow, log: CapturedLog): boolean {
+  return (log.knownTermEnd ?? row.logEndOffset) < row.logEndOffset && !isBehind(row, log);
+}
+
+function isBehind(row: PointRow, log: CapturedLog): boolean {
+  return log.term < row.term || log.index < row.index;
 }
 
 /** The partition may have other records than the backup at the same offsets, so nothing of the row can be continued. */

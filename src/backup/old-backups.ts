@@ -73,7 +73,7 @@ export class OldBackups {
     let found = 0;
     let keys: string[] = [];
     const flush = async (): Promise<void> => {
-      // Whoever takes it back names nothing that was there before: what was listed may go.
+      // Whoever takes it back uploads everything again, or, of tiered topics, what is missing.
       if (keys.length === 0) return;
       if (!(await this.#isOwn(folder, backup))) throw new Error('Another cluster has it now');
       await folder.store.remove(keys.map((key) => folder.keyOf(key)));

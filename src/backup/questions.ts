@@ -14,7 +14,7 @@ export interface CaptureQuestion {
   readonly partitions: readonly (PartitionId & {
     /** Nothing is taken of a partition that is still there; -1: in any case. */
     readonly knownIndex: number;
-    /** After a recovery an index can be reached a second time, in another term. Older brokers do not send it. */
+    /** After a recovery or a rollback an index can be reached a second time, in another term. Older brokers do not send it. */
     readonly knownTerm?: number | undefined;
   })[];
 }
@@ -24,6 +24,8 @@ export interface CapturedLog {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
+  /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
+  readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
 }
 

@@ -12,7 +12,7 @@ const PARTITION = { topicId: TOPIC, partition: 0, term: 1 };
 const STATE = 'data/000000000001/pack-1-00';
 
 /** The object of an extent that was dropped by the entry of this index. */
-const dropped = (index: number) => ({ key: `tier/${TOPIC}/0/${index}`, index });
+const dropped = (index: number) => ({ key: `tier/${TOPIC}/0/${index}`, index, term: 1 });
 
 /** In which the partition is as it was at `index`. */
 function pointAt(number: number, index: number, named: readonly number[], term = 1): Uint8Array {
@@ -77,4 +77,21 @@ it('does not compare indexes from before a recovery with those after it', async 
   expect(await unneeded()).toEqual([]);
   await folder.store.remove([folder.keyOf(pointKey(1))]);
   expect(await unneeded()).toEqual([dropped(0)]);
+});
+
+it('keeps an object that its partition does not know until the oldest point is of a later term', async () => {
+  const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
+  await folder.store.put(folder.keyOf(pointKey(1)), [pointAt(1, 5_000, [])]);
+  await folder.store.put(folder.keyOf(pointKey(2)), [pointAt(2, 6_000, [], 2)]);
+  const unneeded = async () => (await new TierNeeds(folder).look()).unneeded({ ...PARTITION, term: 2 }, [dropped(0)]);
+  expect(await unneeded()).toEqual([]);
+  await folder.store.remove([folder.keyOf(pointKey(1))]);
+  expect(await unneeded()).toEqual([dropped(0)]);
+});
+
+it('decides nothing if the oldest point expires while it looks, since a restore may hold it by then', async () => {
+  const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
+  await folder.store.put(folder.keyOf(pointKey(2)), [pointAt(2, 30, [])]);
+  folder.pointNumbers = async () => [1, 2];
+  await expect(new TierNeeds(folder).look()).rejects.toThrow('Point 1 is gone');
 });

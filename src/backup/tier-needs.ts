@@ -12,8 +12,12 @@
  * A recovery starts a new era of terms, and may take a partition back to a lower index. So a row of another era says
  * nothing about what was dropped, and everything stays until the oldest point has one of the current era.
  *
+ * An object that the partition does not know may come from a history that was rolled back. Only rows of its own term can
+ * be the first to name it, so it stays until the oldest point has a row of a later one.
+ *
  * Points are listed before the holds are read, for the reason that `holds.ts` gives.
  */
+import { ObjectStoreError } from '../std/object-store.ts';
 import { eraOf } from '../std/term-era.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { nameOf, type PartitionId, tieredTopicOf } from './backup-keys.ts';
@@ -26,8 +30,10 @@ type LedPartition = PartitionId & { readonly term: number };
 interface DroppedObject {
   /** Below the folder of the cluster. */
   readonly key: string;
-  /** Of the entry that dropped it. */
+  /** Of the entry that dropped it; 0 if the partition knows nothing of it. */
   readonly index: number;
+  /** Of the leader that uploaded it. */
+  readonly term: number;
 }
 
 /** When something was first seen to be dropped. */
@@ -77,13 +83,11 @@ export class TierNeeds {
     for (const number of holds.points) {
       for (const key of (await folder.readPoint(number))?.objects.keys() ?? []) held.add(key);
     }
-    let oldest: Point | undefined;
-    for (const number of numbers) {
-      if (holds.points.has(number) && number !== numbers.at(-1)) continue;
-      oldest = await folder.readPoint(number);
-      // Removed meanwhile: the next one says less.
-      if (oldest !== undefined) break;
-    }
+    const first = numbers.find((number) => !holds.points.has(number)) ?? numbers.at(-1);
+    const oldest = first === undefined ? undefined : await folder.readPoint(first);
+    // It was removed meanwhile, and a restore may hold what it named.
+    if (first !== undefined && oldest === undefined)
+      throw new ObjectStoreError('unavailable', `Point ${first} is gone`);
     const rows = new Map(oldest?.rows.map((row) => [nameOf(row), row]));
     return { numbers, oldest, rows, held };
   }
@@ -97,9 +101,9 @@ export class TierNeeds {
     const row = rows.get(nameOf(partition));
     if (row !== undefined && eraOf(row.term) !== eraOf(partition.term)) return [];
     const throughIndex = row?.index ?? (await this.#unnamedThrough(look, partition, dropped.at(-1)?.index ?? -1));
-    return dropped.filter(
-      ({ key, index }) => index <= throughIndex && !held.has(key) && oldest?.objects.has(key) !== true,
-    );
+    const isPassed = ({ index, term }: T): boolean =>
+      index === 0 && row !== undefined ? term < row.term : index <= throughIndex;
+    return dropped.filter((each) => isPassed(each) && !held.has(each.key) && oldest?.objects.has(each.key) !== true);
   }
 
   /** Nothing that was dropped up to this index is named by a point, now or later; -1 if that is not certain. */
@@ -131,7 +135,9 @@ export class TierNeeds {
     for (const number of [...numbers.slice(-1), ...numbers]) {
       let topics = this.#topics.get(number);
       if (topics === undefined) {
-        const keys = (await this.#folder.readPoint(number))?.objects.keys() ?? [];
+        const keys = (await this.#folder.readPoint(number))?.objects.keys();
+        // A restore may have begun to hold it since the holds were read.
+        if (keys === undefined) return true;
         topics = new Set([...keys].flatMap((key) => tieredTopicOf(key) ?? []));
         this.#topics.set(number, topics);
       }

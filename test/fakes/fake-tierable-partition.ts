@@ -19,6 +19,7 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
   readonly partition = 3;
   ledTerm: number | undefined = 1;
   logStart = 0;
+  localStartOffset = 0;
   extents: TieredExtent[] = [];
   dropped: DroppedExtent[] = [];
   readonly epochs = new EpochTable();

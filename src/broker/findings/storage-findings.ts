@@ -43,6 +43,18 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
         : 'Look at remote.storage.url, the credentials (s3.*) and the store itself',
     };
   }
+  const missing = tier?.missingObjects() ?? [];
+  if (missing.length > 0) {
+    const { topic, partition, address, next } = missing[0]!;
+    yield {
+      code: 'tiered-objects-missing',
+      severity: 'critical',
+      problem: `${broker} misses objects of tiered topics in the bucket: ${named(missing.map((each) => `${each.topic}-${each.partition}`))}`,
+      cause: `${address} was deleted, or this broker has another remote.storage.url than the one that uploaded it`,
+      consequence: 'Consumers and restores fail at their records, unless brokers still have them. Disks may fill up',
+      remedy: `Correct the property, or put the objects back from a copy of the bucket. To give them up, delete the records of ${topic}-${partition} below offset ${next} (DeleteRecords)`,
+    };
+  }
   const exports = [...(lake?.exports() ?? [])];
   const failing = exports.filter(({ status }) => status.problem !== undefined);
   if (failing.length > 0) {

@@ -12,6 +12,7 @@ import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ProducerBudget } from '../partition/producer-budget.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
+import type { MissingObject } from '../partition/tier/tier-repairs.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
@@ -156,6 +157,7 @@ export interface TierSources {
   readonly isBucketFull: boolean;
   /** Reads of consumers that failed because an object is missing or damaged. */
   readonly damagedReads: number;
+  missingObjects(): readonly MissingObject[];
   /** Led by this broker. */
   partitions(): Iterable<TierablePartition>;
 }

@@ -1,6 +1,5 @@
 /** One replica for the backup of the cluster: its state as a leader gives it to a follower, and its records. */
 import { assert } from '../../std/assert.ts';
-import { eraOf } from '../../std/term-era.ts';
 import { type BatchRun, readBatchRun } from './batch-run.ts';
 import type { CompactionState } from './compaction/compaction-state.ts';
 import type { PartitionLog } from './partition-log.ts';
@@ -8,6 +7,7 @@ import { type CompactionHold, PartitionStateMachine, type StateCapture } from '.
 import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture {
+  readonly knownTermEnd: number | undefined;
   readonly compacted: CompactionState | undefined;
   readonly tiered: TieredRecords | undefined;
   readonly hold: CompactionHold;
@@ -52,11 +52,12 @@ export class BackupReplica {
   async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
-    const isRecovered = knownTerm !== undefined && eraOf(this.#log.group.currentTerm) > eraOf(knownTerm);
-    if (this.index === knownIndex && !isRecovered) return 'same';
+    const { appliedTerm, log } = this.#machine;
+    if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
     const tiered = tieredRecords(this, this.#machine.tier.extents);
     return {
       ...this.#machine.capture(),
+      knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
       tiered,
       hold: this.#machine.holdCompaction(HOLD_MS),

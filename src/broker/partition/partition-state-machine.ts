@@ -160,6 +160,10 @@ export class PartitionStateMachine implements StateMachine {
     return Math.max(this.log.startOffset, Math.min(this.#transactions.firstOpenOffset, this.log.endOffset));
   }
 
+  get appliedTerm(): Term {
+    return this.#term;
+  }
+
   get appliedIndex(): LogIndex {
     return this.#index;
   }

@@ -36,6 +36,7 @@ import type { RestoredRecords } from './restored-records.ts';
 import type { RetentionHold } from './retention-hold.ts';
 import { PartitionTier } from './tier/partition-tier.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
+import type { ConfirmExtents } from './tier/tierable-partition.ts';
 import { TieredLog } from './tier/tiered-log.ts';
 import type { AskTransaction, TransactionEnd, TransactionIdentity } from './transaction.ts';
 import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
@@ -72,6 +73,8 @@ export interface PartitionOptions {
   readonly hold?: RetentionHold;
   /** All of the log, wherever it is; undefined: it is here. */
   readonly records?: TieredLog;
+  /** Without it, no record leaves the disk for the bucket. */
+  readonly confirmTiered?: ConfirmExtents | undefined;
   /** The disk of this broker is full. */
   readonly isSpaceShort?: () => boolean;
   /** Set if the partition was restored from a backup. */
@@ -167,6 +170,7 @@ export class Partition implements PartitionLog {
       timers,
       settings: options.settings,
       featureLevel: this.#featureLevel,
+      confirm: options.confirmTiered,
       isSpaceShort: options.isSpaceShort ?? (() => false),
       nextTimeMs: () => this.#nextTimeMs() ?? -1,
     });

@@ -120,6 +120,7 @@ export class ModelTier {
       mayHaveObjects: true,
       untiered: () => undefined,
       heldBytes: 0,
+      localStartOffset: 0,
       get extents() {
         return seen().extents;
       },

@@ -21,6 +21,7 @@ const TIER_RULES = {
   indexIntervalBytes: 2 * KIB,
   chunkBytes: 6 * KIB,
   deletedTopicsMs: 1_500,
+  auditMs: 10_000,
   droppedMs: 1_500,
   // Clocks differ, and the way there comes on top.
   failedUploadsMs: 1.2 * LATE_MS,

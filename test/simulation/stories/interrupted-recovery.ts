@@ -21,9 +21,8 @@ const LOST_BROKERS = [4, 5];
 export async function interruptedRecovery(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const { time, random, nodes } = cluster;
-  const step = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, STEP_MS, 'A step does not end');
   const commit = (offset: number): Promise<void> =>
-    step(commitOffsets(clientOf(cluster), GROUP, [{ topic: TOPIC, partition: 0, offset }]));
+    cluster.step(commitOffsets(clientOf(cluster), GROUP, [{ topic: TOPIC, partition: 0, offset }]));
   const write = async (): Promise<void> => {
     for (let left = KEPT; left > 0; left--)
       await cluster.append(TOPIC, random.bytes(50), STEP_MS, 'A record is not taken');
@@ -31,13 +30,13 @@ export async function interruptedRecovery(seed: number): Promise<void> {
   await cluster.form();
   const [survivor, , slow] = nodes;
   await cluster.createTopic('other');
-  await step(commitOffsets(clientOf(cluster), GROUP, [{ topic: 'other', partition: 0, offset: 0 }]));
+  await cluster.step(commitOffsets(clientOf(cluster), GROUP, [{ topic: 'other', partition: 0, offset: 0 }]));
   const lost = [await cluster.join(), await cluster.join()];
   await cluster.createTopic(TOPIC, [], [...LOST_BROKERS, 1]);
   const isBlocked = seed % 2 === 0;
   if (isBlocked) {
     const topics = [{ name: OFFSETS_TOPIC, partitions: [{ partitionIndex: 0, replicas: [2, 3, 4] }] }];
-    await step(
+    await cluster.step(
       clientOf(cluster).askController({ api: alterPartitionReassignmentsApi, body: { timeoutMs: 5_000, topics } }),
     );
     await time.runFor(10_000);
@@ -45,7 +44,7 @@ export async function interruptedRecovery(seed: number): Promise<void> {
 
   await write();
   await time.runFor(1_000);
-  await step(survivor!.stop());
+  await cluster.step(survivor!.stop());
   await time.runFor(3_000);
   await write();
   for (const node of lost) node.crash(random, true);
@@ -56,9 +55,9 @@ export async function interruptedRecovery(seed: number): Promise<void> {
   cluster.oracle.rewound(groupId, lastIndex, KEPT);
 
   if (isBlocked) {
-    await step(slow!.stop());
+    await cluster.step(slow!.stop());
     await time.runFor(5_000);
-    if ((await step(recover(clientOf(cluster)))).isDone) throw new Violation('The recovery does not wait');
+    if ((await cluster.step(recover(clientOf(cluster)))).isDone) throw new Violation('The recovery does not wait');
     slow!.start();
   } else {
     const killed = clientOf(cluster);
@@ -66,11 +65,13 @@ export async function interruptedRecovery(seed: number): Promise<void> {
       await cluster.client.sleep(1_000);
       if (cluster.leaderOf(TOPIC) !== undefined) throw new Error('Killed');
     };
-    await step(recover(killed).catch(() => undefined));
+    await cluster.step(recover(killed).catch(() => undefined));
   }
   await time.runFor(8_000);
-  if (!(await step(recover(clientOf(cluster)))).isDone) throw new Violation('The recovery does not end');
-  const { offset } = (await step(committedOffsets(clientOf(cluster), GROUP))).find(({ topic }) => topic === TOPIC)!;
+  if (!(await cluster.step(recover(clientOf(cluster)))).isDone) throw new Violation('The recovery does not end');
+  const { offset } = (await cluster.step(committedOffsets(clientOf(cluster), GROUP))).find(
+    ({ topic }) => topic === TOPIC,
+  )!;
   if (offset !== KEPT) throw new Violation(`The group is at offset ${offset}, and new records begin at ${KEPT}`);
 }
 

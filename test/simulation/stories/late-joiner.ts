@@ -14,22 +14,21 @@ const STEP_MS = 60_000;
 export async function lateJoiner(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const { time, random, oracle } = cluster;
-  const step = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, STEP_MS, 'A step does not end');
   await cluster.form();
   const [survivor, ...lost] = cluster.nodes;
   await time.runFor(1_000);
-  await step(survivor!.stop());
+  await cluster.step(survivor!.stop());
   const joiner = await cluster.join();
   await cluster.createTopic(TOPIC, [], [joiner.brokerId]);
   await cluster.append(TOPIC, Buffer.from('kept'), STEP_MS, 'A record is not taken');
   await time.runFor(3_000);
   const isRunning = seed % 2 === 1;
-  if (!isRunning) await step(joiner.stop());
+  if (!isRunning) await cluster.step(joiner.stop());
   for (const node of lost) node.crash(random, true);
   survivor!.start();
   await time.runFor(10_000);
   if (!isRunning) oracle.rewound(METADATA_GROUP_ID, survivor!.driver!.get(METADATA_GROUP_ID)!.lastIndex, 0);
-  await step(recover(cluster.client, [2, 3]));
+  await cluster.step(recover(cluster.client, [2, 3]));
   await time.runFor(3_000);
 
   if (isRunning) {

@@ -19,7 +19,6 @@ const THROTTLE = { name: 'leader.replication.throttled.rate', configOperation: 0
 export async function movedWhileRestored(seed: number): Promise<void> {
   const { cluster } = await formBackedUpCluster(seed, { 'remote.log.manager.fetch.max.bytes.per.second': '20000' });
   const { random, time, nodes, client } = cluster;
-  const step = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, STEP_MS, 'A step does not end');
   const write = async (count: number, sizeBytes: number): Promise<void> => {
     for (let left = count; left > 0; left--)
       await cluster.append(TOPIC, random.bytes(sizeBytes), STEP_MS, 'A record is not taken');
@@ -32,7 +31,7 @@ export async function movedWhileRestored(seed: number): Promise<void> {
   await time.runFor(1_000);
   for (const { brokerId } of nodes) {
     const resources = [{ resourceType: BROKER, resourceName: `${brokerId}`, configs: [THROTTLE] }];
-    await step(client.ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false }));
+    await cluster.step(client.ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false }));
   }
   await restoreTopic(cluster, { topic: TOPIC });
   await cluster.until(() => cluster.leaderOf(TOPIC) !== undefined, STEP_MS, 'The topic gets no leader');
@@ -45,7 +44,7 @@ export async function movedWhileRestored(seed: number): Promise<void> {
   const topics = [
     { name: TOPIC, partitions: [{ partitionIndex: 0, replicas: isSingle ? [brokerId] : [1, 2, brokerId] }] },
   ];
-  await step(client.ask(alterPartitionReassignmentsApi, 0, { timeoutMs: 1_500, topics }));
+  await cluster.step(client.ask(alterPartitionReassignmentsApi, 0, { timeoutMs: 1_500, topics }));
   const isOver = (): boolean => {
     const { topics, restoredTopics } = newestImage(nodes)!;
     const { topicId, partitions } = topics.get(TOPIC)!;

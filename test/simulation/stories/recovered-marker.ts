@@ -7,27 +7,26 @@ import { endOrphanedTransactions, recoverGroups } from '../cluster/recovery-oper
 import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
 import { StoryCluster } from './story-cluster.ts';
 import { TransactionScene } from './transaction-scene.ts';
-import { STEP_MS, TRANSACTION_PROPERTIES } from './transaction-stage.ts';
+import { TRANSACTION_PROPERTIES } from './transaction-stage.ts';
 
 const TOPIC = 'orders';
 
 export async function recoveredMarker(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, TRANSACTION_PROPERTIES);
   const { time, random, oracle, client } = cluster;
-  const step = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, STEP_MS, 'A step does not end');
   await cluster.form();
   const scene = new TransactionScene(cluster, TOPIC, false);
-  const producer = await step(scene.producer());
+  const producer = await cluster.step(scene.producer());
   const survivor = cluster.nodes[0]!;
   const lost = [await cluster.join(), await cluster.join()];
   const lostIds = lost.map(({ brokerId }) => brokerId);
   await cluster.createTopic(TOPIC, [], [...lostIds, survivor.brokerId]);
 
-  await step(scene.write(producer, 1));
+  await cluster.step(scene.write(producer, 1));
   await time.runFor(1_000);
-  await step(survivor.stop());
+  await cluster.step(survivor.stop());
   await time.runFor(3_000);
-  await step(scene.commit(producer));
+  await cluster.step(scene.commit(producer));
   await time.runFor(1_000);
   for (const node of lost) node.crash(random, true);
   survivor.start();
@@ -36,12 +35,12 @@ export async function recoveredMarker(seed: number): Promise<void> {
   oracle.rewound(groupId, lastIndex, 1);
   oracle.transactions.losesMarkers(groupId);
 
-  await step(recoverGroups(client, lostIds));
-  const isTaken = (await step(producer.write(0, [ledgerRecord(2)]))).errorCode === ErrorCode.NONE;
-  await step(endOrphanedTransactions(client));
-  await step(isTaken ? scene.commit(producer) : scene.abort(producer));
-  await step(scene.expect('A new epoch', producer.init()));
-  await step(scene.write(producer, 3));
-  await step(scene.commit(producer));
-  await step(scene.expectValues(isTaken ? [2, 3] : [3]));
+  await cluster.step(recoverGroups(client, lostIds));
+  const isTaken = (await cluster.step(producer.write(0, [ledgerRecord(2)]))).errorCode === ErrorCode.NONE;
+  await cluster.step(endOrphanedTransactions(client));
+  await cluster.step(isTaken ? scene.commit(producer) : scene.abort(producer));
+  await cluster.step(scene.expect('A new epoch', producer.init()));
+  await cluster.step(scene.write(producer, 3));
+  await cluster.step(scene.commit(producer));
+  await cluster.step(scene.expectValues(isTaken ? [2, 3] : [3]));
 }

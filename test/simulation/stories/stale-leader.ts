@@ -17,25 +17,26 @@ const LATEST = -1;
 export async function staleLeader(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, [0.3, 1, 1]);
   const { client, nodes } = cluster;
-  const step = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, STEP_MS, 'A step does not end');
   await cluster.form();
   await cluster.createTopic(TOPIC);
   const [old, ...others] = nodes;
   await cluster.moveLeader(TOPIC, old!);
   await cluster.append(TOPIC, Buffer.from('first'), STEP_MS, 'A record is not taken');
-  const consumer = (await step(client.connect(old!.port)))!;
+  const consumer = (await cluster.step(client.connect(old!.port)))!;
   cluster.isolate(old!);
   await cluster.until(() => cluster.leaderOf(TOPIC, others) !== undefined, STEP_MS, 'No other leader is elected');
 
-  const producer = (await step(client.connect(cluster.leaderOf(TOPIC, others)!.port)))!;
+  const producer = (await cluster.step(client.connect(cluster.leaderOf(TOPIC, others)!.port)))!;
   const records = encodeRecordBatch([{ timestamp: cluster.time.wallMs(), value: Buffer.from('second') }]);
   const topicData = [{ name: TOPIC, partitionData: [{ index: 0, records }] }];
-  const written = await step(producer.request(produceApi, 9, { acks: 1, timeoutMs: ANSWER_MS, topicData }, STEP_MS));
+  const written = await cluster.step(
+    producer.request(produceApi, 9, { acks: 1, timeoutMs: ANSWER_MS, topicData }, STEP_MS),
+  );
   const isStaged = written.responses[0]!.partitionResponses[0]!.baseOffset === 1;
   if (!isStaged || cluster.replicaOf(old!, TOPIC)?.role !== 'leader') throw new Error('There are not two leaders');
 
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: LATEST }] }];
-  const answer = await step(
+  const answer = await cluster.step(
     consumer.request(listOffsetsApi, 5, { replicaId: -1, topics }, ANSWER_MS).catch(() => undefined),
   );
   const { errorCode, offset } = answer?.topics[0]?.partitions[0] ?? {};

@@ -33,6 +33,7 @@ import { lateJoiner } from './late-joiner.ts';
 import { lateRequests } from './late-requests.ts';
 import { leaderBeginsAgain } from './leader-begins-again.ts';
 import { lostForGood } from './lost-for-good.ts';
+import { deletedObject, emptiedFolder, expiredObjects } from './missing-objects.ts';
 import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
 import { officeLost } from './office-lost.ts';
@@ -53,6 +54,7 @@ import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
 import { restoredTwice } from './restored-twice.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
+import { rolledBackCluster } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
@@ -78,6 +80,7 @@ export const STORIES = {
   changedPolicies,
   crowdedCompaction,
   crowdedFetch,
+  deletedObject,
   deletedUser,
   diskStaysFull,
   earlierRejects,
@@ -85,7 +88,9 @@ export const STORIES = {
   explainedStalls,
   expiredNeighbour,
   firstPointOfTopic,
+  emptiedFolder,
   evictedProducers,
+  expiredObjects,
   followerAhead,
   frozenLeader,
   gatewayFaults,
@@ -124,6 +129,7 @@ export const STORIES = {
   restoredTwice,
   returningGateway,
   revokedMeanwhile,
+  rolledBackCluster,
   rolledBackVolume,
   slowEndings,
   staleCoordinator,

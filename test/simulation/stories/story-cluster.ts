@@ -28,6 +28,7 @@ import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.
 import { SimulatedBucket } from '../simulated-object-store.ts';
 
 const IDS = [1, 2, 3];
+const STEP_MS = 120_000;
 const FORM_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 1_500;
 const RETRY_MS = 50;
@@ -186,6 +187,16 @@ export class StoryCluster {
     promise.then(settled, settled);
     await this.until(() => ended, limitMs, otherwise);
     return promise;
+  }
+
+  /** As {@link settle}, for something that has no reason to hang. */
+  step<T>(promise: Promise<T>): Promise<T> {
+    return this.settle(promise, STEP_MS, 'A step does not end');
+  }
+
+  /** For stories in which committed entries are given up on purpose, which the oracle would report. */
+  ignoreHistory(): void {
+    Object.assign(this.oracle, { watch: () => undefined, sent: () => undefined });
   }
 
   /** Asks again until `attempt` gives something. */

@@ -1,6 +1,11 @@
 /** The stage of stories about a topic whose older records are only in the bucket. */
+import { POINTS } from '../../../src/backup/backup-keys.ts';
+import { decodePoint } from '../../../src/backup/point.ts';
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { splitBatches } from '../../support/partition-fixture.ts';
+import { imageOf } from '../cluster/node-image.ts';
 import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
@@ -36,9 +41,9 @@ export async function fillTieredTopic(cluster: StoryCluster): Promise<void> {
 }
 
 /** Asks until it has all of them. */
-export async function readAll(cluster: StoryCluster, from = 0): Promise<Buffer> {
+export async function readAll(cluster: StoryCluster, from = 0, to = RECORDS): Promise<Buffer> {
   const found: Uint8Array[] = [];
-  for (let next = from; next < RECORDS; ) {
+  for (let next = from; next < to; ) {
     const leader = cluster.leaderOf(TOPIC);
     const connection = leader && (await cluster.client.connect(leader.port));
     const partitions = [{ partition: 0, fetchOffset: next, partitionMaxBytes: 20_000 }];
@@ -55,4 +60,20 @@ export async function readAll(cluster: StoryCluster, from = 0): Promise<Buffer> 
     await cluster.client.sleep(10);
   }
   return Buffer.concat(found);
+}
+
+export async function deleteRecords(cluster: StoryCluster, offset: number): Promise<true | undefined> {
+  const leader = cluster.leaderOf(TOPIC);
+  const connection = leader && (await cluster.client.connect(leader.port));
+  const body = { topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset }] }], timeoutMs: ANSWER_MS };
+  const answer = await connection?.request(deleteRecordsApi, 1, body, ANSWER_MS).finally(() => connection.close());
+  return answer?.topics[0]?.partitions[0]?.errorCode === ErrorCode.NONE || undefined;
+}
+
+export function checkNewestPoint(cluster: StoryCluster, { bucket }: SimulatedBackup): void {
+  const folder = `prod/${imageOf(cluster.leaderOf(TOPIC)!)!.clusterId}/`;
+  const newest = bucket.keys().findLast((key) => key.startsWith(folder + POINTS));
+  const { number, objects } = decodePoint(bucket.contentOf(newest!)!);
+  const missing = [...objects.keys()].find((key) => bucket.contentOf(folder + key) === undefined);
+  if (missing !== undefined) throw new Violation(`Point ${number} names ${missing}, which is not in the bucket`);
 }

@@ -18,7 +18,6 @@ const CONFIGS = {
 export async function trimmedDamage(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'log.cleaner.backoff.ms': '500' });
   const { time, client } = cluster;
-  const step = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, STEP_MS, 'A step does not end');
   await cluster.form();
   await cluster.createTopic(TOPIC);
   await cluster.configure(TOPIC, CONFIGS);
@@ -33,9 +32,9 @@ export async function trimmedDamage(seed: number): Promise<void> {
   );
   await time.runFor(4_000);
   const leader = cluster.leaderOf(TOPIC)!;
-  const connection = (await step(client.connect(leader.port)))!;
+  const connection = (await cluster.step(client.connect(leader.port)))!;
   const trimmed = [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: 3 }] }];
-  await step(connection.request(deleteRecordsApi, 1, { timeoutMs: 1_000, topics: trimmed }, STEP_MS));
+  await cluster.step(connection.request(deleteRecordsApi, 1, { timeoutMs: 1_000, topics: trimmed }, STEP_MS));
   await time.runFor(1_000);
 
   const { log } = cluster.replicaOf(leader, TOPIC)!.stateMachine as PartitionStateMachine;

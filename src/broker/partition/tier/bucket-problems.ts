@@ -5,7 +5,7 @@ import type { ObjectStoreError, ObjectStoreErrorKind } from '../../../std/object
 import { storeAdvice } from '../../../std/store-advice.ts';
 import type { PartitionDamageError } from '../log/partition-damage-error.ts';
 
-export type BucketTask = 'copy' | 'fetch' | 'delete';
+export type BucketTask = 'copy' | 'check' | 'fetch' | 'delete';
 
 interface Problem {
   readonly kind: ObjectStoreErrorKind | 'full';
@@ -18,11 +18,13 @@ const REMINDER_MS = 600_000;
 const DAMAGED_MAX = 1_000;
 const TROUBLE: Readonly<Record<BucketTask, string>> = {
   copy: 'Records of tiered topics can not be copied to the bucket. They stay on the disks of the brokers',
+  check: 'Objects of tiered topics cannot be checked in the bucket. Their records stay on the disks of the brokers',
   fetch: 'Records of tiered topics can not be read from the bucket. Their consumers wait',
   delete: 'Objects that no tiered topic needs any more can not be removed from the bucket. They only cost space',
 };
 const END: Readonly<Record<BucketTask, string>> = {
   copy: 'Records of tiered topics are copied to the bucket again',
+  check: 'Objects of tiered topics are checked in the bucket again',
   fetch: 'Records of tiered topics are read from the bucket again',
   delete: 'Objects that no tiered topic needs any more are removed from the bucket again',
 };
@@ -55,7 +57,7 @@ export class BucketProblems {
   failed(task: BucketTask, error: ObjectStoreError): void {
     const kind = error.isFull ? 'full' : error.kind;
     // Nobody has to do anything about it, and it is repeated.
-    if (task === 'delete' && kind === 'unavailable') return;
+    if ((task === 'delete' || task === 'check') && kind === 'unavailable') return;
     const nowMs = this.#clock.monotonicMs();
     const known = this.#problems.get(task);
     if (known?.kind === kind && nowMs < known.saidAtMs + REMINDER_MS) return;

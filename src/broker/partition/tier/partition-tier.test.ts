@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeBucket, ORDERS } from '../../../../test/support/fake-bucket.ts';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
@@ -31,6 +32,7 @@ let partition: Partition;
 let featureLevel: number;
 let configs: Record<string, string>;
 let isSpaceShort: boolean;
+let confirmedTo: number;
 
 /** Ten segments of four records each, one a second; the last one is open. */
 beforeEach(async () => {
@@ -39,6 +41,7 @@ beforeEach(async () => {
   bucket = new FakeBucket();
   featureLevel = 5;
   isSpaceShort = false;
+  confirmedTo = Number.POSITIVE_INFINITY;
   configs = { 'remote.storage.enable': 'true', 'retention.ms': '-1' };
   open();
   for (let i = 0; i < BATCHES; i++) {
@@ -61,6 +64,7 @@ function open(backups?: BackupRecords): void {
     settings: () => resolveTopicSettings(new Map(Object.entries(configs)), new Map(), config),
     featureLevel: () => featureLevel,
     records: new TieredLog(fixture.machine, { ...ORDERS, cold: bucket, backups }),
+    confirmTiered: async (_, extents) => Math.min(confirmedTo, extents.at(-1)!.next),
     isSpaceShort: () => isSpaceShort,
     hold: new RetentionHold({ clock, log: SILENT_LOG, bytesMax: 10_000, isSpaceShort: () => false }),
   });
@@ -100,9 +104,16 @@ async function upload(to = Number.POSITIVE_INFINITY): Promise<void> {
   }
 }
 
-function maintain(nowMs?: number): void {
+async function maintain(nowMs?: number): Promise<void> {
   partition.maintain(nowMs);
+  await commit();
+}
+
+/** A release is proposed only after the bucket has confirmed its objects. */
+async function commit(): Promise<void> {
+  await setImmediate();
   group.commit();
+  await setImmediate();
 }
 
 async function offsets(): Promise<number[]> {
@@ -161,66 +172,74 @@ describe('PartitionTier', () => {
 
   it('lets local retention take from the disks what is in the bucket, and nothing else', async () => {
     configs['local.retention.ms'] = '10000';
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.localStartOffset).toBe(0);
     const waiting = partition.tier.heldBytes;
     expect(waiting).toBeGreaterThan(0);
     await upload(16);
-    maintain(undefined);
+    await maintain(undefined);
     expect(partition.localStartOffset).toBe(0);
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.localStartOffset).toBe(16);
     expect(partition.tier.heldBytes).toBe((waiting * 12) / 28);
     await upload();
-    maintain(40_000);
+    await maintain(40_000);
     expect([partition.localStartOffset, partition.tier.heldBytes, partition.logStartOffset]).toEqual([28, 0, 0]);
     expect(await offsets()).toEqual(from(0));
     expect(partition.tier.untiered()).toBeUndefined();
   });
 
+  it('keeps on the disks what the bucket does not confirm', async () => {
+    configs['local.retention.ms'] = '10000';
+    await upload();
+    confirmedTo = 8;
+    await maintain(40_000);
+    expect(partition.localStartOffset).toBe(8);
+  });
+
   it('needs no agreed time to close the last segment for local.retention.bytes', async () => {
     configs['local.retention.bytes'] = '0';
     await upload();
-    maintain(undefined);
-    maintain(undefined);
+    await maintain(undefined);
+    await maintain(undefined);
     expect(partition.tier.untiered()).toMatchObject({ from: 36, to: 40 });
   });
 
   it('takes the last segment for closed when nobody writes and local retention wants it gone', async () => {
     configs['local.retention.ms'] = '10000';
     await upload();
-    maintain(1e9);
+    await maintain(1e9);
     // Written to since the last look, perhaps.
     expect([partition.localStartOffset, partition.tier.untiered()]).toEqual([36, undefined]);
-    maintain(1e9);
+    await maintain(1e9);
     expect(partition.tier.untiered()).toMatchObject({ from: 36, to: 40, segments: 1 });
     const write = (): void => group.propose([batchesCommand([testBatch({ timestampMs: 1e9 })], 1e9)], () => undefined);
     write();
     await upload();
     expect(partition.tieredEndOffset).toBe(40);
-    maintain(1e9);
+    await maintain(1e9);
     // The new record is in the next one.
     expect([partition.localStartOffset, partition.tier.untiered()]).toEqual([40, undefined]);
-    maintain(2e9);
+    await maintain(2e9);
     await upload();
-    maintain(2e9);
+    await maintain(2e9);
     expect([partition.localStartOffset, partition.sizeBytes, partition.tieredEndOffset]).toEqual([41, 0, 41]);
     write();
     group.commit();
     expect(await offsets()).toEqual([...from(0), 40, 41]);
   });
 
-  it('copies what is still written to once it fills an object, or is older than a segment may be', () => {
+  it('copies what is still written to once it fills an object, or is older than a segment may be', async () => {
     const { tier } = partition;
     const closed = tier.untiered()!;
     expect(tier.untiered(closed.sizeBytes * 2)).toEqual(closed);
     expect(tier.untiered(closed.sizeBytes + 1)).toMatchObject({ from: 0, to: 40, segments: 10 });
     const { segmentMs } = fixture.machine.log.settings;
-    maintain(36_000 + segmentMs);
+    await maintain(36_000 + segmentMs);
     expect(tier.untiered()).toEqual(closed);
-    maintain(undefined);
+    await maintain(undefined);
     expect(tier.untiered()).toEqual(closed);
-    maintain(38_000 + segmentMs);
+    await maintain(38_000 + segmentMs);
     expect(tier.untiered()).toMatchObject({ from: 0, to: 40 });
   });
 
@@ -230,17 +249,17 @@ describe('PartitionTier', () => {
     expect(group.proposals).toEqual([]);
     isSpaceShort = true;
     partition.tier.makeRoom();
-    group.commit();
+    await commit();
     expect(partition.localStartOffset).toBe(16);
     await upload(24);
-    group.commit();
+    await commit();
     expect(partition.localStartOffset).toBe(24);
     // A leader that comes while the disks are full knows it, too.
     isSpaceShort = false;
     await upload();
     isSpaceShort = true;
     group.become('leader', true);
-    group.commit();
+    await commit();
     expect([partition.localStartOffset, partition.logStartOffset]).toEqual([36, 0]);
     expect(await offsets()).toEqual(from(0));
   });
@@ -253,21 +272,21 @@ describe('PartitionTier', () => {
     expect([partition.localStartOffset, fixture.machine.hasAllRecords]).toEqual([BATCHES, false]);
     expect(tier.untiered()).toEqual({ from: 0, to: BATCHES, sizeBytes, segments: 2 });
     await upload(16);
-    maintain(40_000);
+    await maintain(40_000);
     expect(fixture.machine.tier.releasedOffset).toBe(0);
     configs['local.retention.ms'] = '1000000';
     await upload(24);
-    group.commit();
+    await commit();
     expect([fixture.machine.tier.releasedOffset, fixture.machine.hasAllRecords]).toEqual([24, false]);
     await upload();
-    group.commit();
+    await commit();
     expect(fixture.machine.hasAllRecords).toBe(true);
     backup = undefined;
     // What comes now stays as long as in any other partition.
     for (let i = 0; i < 8; i++) group.propose([batchesCommand([testBatch()], 40_000)], () => undefined);
     group.commit();
     await upload();
-    maintain(40_000);
+    await maintain(40_000);
     expect([partition.localStartOffset, partition.tieredEndOffset]).toEqual([BATCHES, BATCHES + 4]);
     expect(await offsets()).toEqual([...from(0), ...Array.from({ length: 8 }, (_, i) => BATCHES + i)]);
   });
@@ -296,13 +315,13 @@ describe('PartitionTier', () => {
     const total = partition.sizeBytes;
     await upload();
     configs['local.retention.bytes'] = String(total / 2);
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.localStartOffset).toBe(20);
     configs['retention.bytes'] = String(total);
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.logStartOffset).toBe(0);
     configs['retention.bytes'] = String(total * 0.75);
-    maintain(40_000);
+    await maintain(40_000);
     // Whole extents of eight records.
     expect([partition.logStartOffset, partition.tier.dropped.length]).toEqual([8, 1]);
     expect(await offsets()).toEqual(from(8));
@@ -332,17 +351,17 @@ describe('PartitionTier', () => {
   it('deletes by age in both places, and keeps for the lake what takes no room on the disks', async () => {
     await upload(24);
     configs['local.retention.ms'] = '1000';
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.localStartOffset).toBe(24);
     configs = { ...configs, 'retention.ms': '10000', 'iceberg.enable': 'true' };
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.logStartOffset).toBe(0);
     partition.noteExported(16);
     group.commit();
-    maintain(40_000);
+    await maintain(40_000);
     expect(partition.logStartOffset).toBe(16);
     configs['iceberg.enable'] = 'false';
-    maintain(40_000);
+    await maintain(40_000);
     expect([partition.logStartOffset, partition.tier.extents]).toEqual([28, []]);
     expect(await offsets()).toEqual(from(28));
   });
@@ -350,12 +369,12 @@ describe('PartitionTier', () => {
   it('gives up the bucket where that was asked for, and not because settings are not known yet', async () => {
     await upload();
     configs['local.retention.ms'] = '10000';
-    maintain(40_000);
+    await maintain(40_000);
     configs = {};
-    maintain();
+    await maintain();
     expect([partition.logStartOffset, partition.tier.extents.length]).toEqual([0, 5]);
     configs = { 'remote.log.delete.on.disable': 'true', 'retention.ms': '-1' };
-    maintain();
+    await maintain();
     expect([partition.logStartOffset, partition.tier.extents, partition.tier.dropped.length]).toEqual([28, [], 5]);
     expect(await offsets()).toEqual(from(28));
     configs = { 'remote.storage.enable': 'true', 'retention.ms': '-1' };
@@ -368,7 +387,7 @@ describe('PartitionTier', () => {
   it('tells consumers to come again while the bucket is away, and about objects that somebody deleted', async () => {
     await upload();
     configs['local.retention.ms'] = '10000';
-    maintain(40_000);
+    await maintain(40_000);
     expect([partition.prepareRead(3), partition.prepareRead(30), bucket.prepared]).toEqual([true, false, [3]]);
     expect(partition.bytesAvailable(3, 100)).toBe(100);
     bucket.isAway = true;

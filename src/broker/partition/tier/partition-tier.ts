@@ -12,7 +12,7 @@ import type { PartitionLog } from '../partition-log.ts';
 import { retentionLogStart } from '../retention.ts';
 import { bytesFrom } from './stored-parts.ts';
 import type { HeldExtent } from './tier-state.ts';
-import type { TierablePartition, UntieredRecords } from './tierable-partition.ts';
+import type { ConfirmExtents, TierablePartition, UntieredRecords } from './tierable-partition.ts';
 import type { DroppedExtent, TieredExtent } from './tiered-extent.ts';
 import type { TieredLog, TieredReplica } from './tiered-log.ts';
 
@@ -31,6 +31,8 @@ export interface PartitionTierOptions {
   readonly timers: Timers;
   readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
   readonly featureLevel: () => number;
+  /** Undefined: this broker has no bucket. */
+  readonly confirm: ConfirmExtents | undefined;
   /** The disk of this broker is full. One that leads all the same does so because no majority has more space. */
   readonly isSpaceShort: () => boolean;
   /** Of the next command; -1 if that is in doubt. */
@@ -67,6 +69,11 @@ export class PartitionTier implements TierablePartition {
 
   get mayHaveObjects(): boolean {
     return this.isTiered || this.#options.settings().remoteStorage.isDeletedOnDisable;
+  }
+
+  get localStartOffset(): number {
+    const { localStartOffset, startOffset } = this.#options.replica.log;
+    return Math.max(localStartOffset, startOffset);
   }
 
   get extents(): readonly HeldExtent[] {
@@ -192,7 +199,7 @@ export class PartitionTier implements TierablePartition {
 
   /** Local retention: as that of the log, but only what is in the bucket goes. */
   #release(nowMs: number | undefined): void {
-    const { replica, nextTimeMs } = this.#options;
+    const { replica } = this.#options;
     const wanted = this.#wantedStart(nowMs);
     if (wanted === undefined) return;
     const tieredTo = this.#untieredOffset;
@@ -204,7 +211,22 @@ export class PartitionTier implements TierablePartition {
     const { endOffset, releasedOffset } = replica.tier;
     const to = this.#keepsNothing ? endOffset : closed.findLast(({ nextOffset }) => nextOffset <= tieredTo)?.nextOffset;
     if (to === undefined || to <= releasedOffset || this.#isProposing) return;
-    this.#proposeOnce({ kind: 'released', timeMs: nextTimeMs(), to });
+    this.#isProposing = true;
+    void this.#releaseConfirmed(to).then((isReleased) => {
+      this.#isProposing = false;
+      if (isReleased) this.makeRoom();
+    });
+  }
+
+  /** The upload may be days old, and the local copy is about to be the last one that could replace it. */
+  async #releaseConfirmed(wanted: number): Promise<boolean> {
+    const { replica, confirm, nextTimeMs } = this.#options;
+    const { ledTerm } = this;
+    const { extents, releasedOffset } = replica.tier;
+    const covered = extents.filter(({ base, next }) => next > releasedOffset && base < wanted);
+    const to = Math.min(wanted, (await confirm?.(this, covered)) ?? 0);
+    if (to <= releasedOffset || this.ledTerm !== ledTerm) return false;
+    return (await this.#propose({ kind: 'released', timeMs: nextTimeMs(), to })).kind === 'applied';
   }
 
   /** The log begins where every replica has all of it, and the bucket is not needed. */

@@ -2,13 +2,12 @@
  * Removes the objects that nobody needs any more of partitions led by this broker: what their state dropped, once the backup lets it go; what failed uploads left; and, once a term, what earlier leaders
  * uploaded and the state does not name.
  *
- * The last is safe because an extent is only taken from the leader of its own term, and a leader knows everything of earlier ones. It waits until nothing of theirs is under way any more.
- * A recovery is the exception: it can lose extents that were committed and that the backup names. So unnamed objects of
- * an earlier era count as dropped before the first entry, and wait for the backup like the others.
+ * An extent is only taken from the leader of its own term, and a leader knows everything of earlier ones. It waits until nothing of theirs is under way any more.
+ * But a recovery or a rollback of all disks can lose extents that the backup names. So unnamed objects count as dropped
+ * at index 0, and wait for the backup like the others.
  */
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
-import { eraOf } from '../../../std/term-era.ts';
 import type { BackupNeeds, DroppedObject } from './backup-needs.ts';
 import type { BucketProblems } from './bucket-problems.ts';
 import type { TierRules } from './tier-rules.ts';
@@ -35,7 +34,7 @@ interface Sweep {
   readonly term: number;
   readonly atMs: number;
   isDone: boolean;
-  /** What it found of earlier eras, and is not deleted yet. */
+  /** What it found, and is not deleted yet. */
   lost: readonly DroppedExtent[];
 }
 
@@ -149,14 +148,11 @@ export class TierRemovals {
       // As the state is now: an extent that came in since is named.
       if (partition.ledTerm !== ledTerm) return;
       const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
-      const unused: string[] = [];
       for (const { key } of page.objects) {
         const extent = parseTieredKey(key);
-        if (extent === undefined || extent.term >= ledTerm || needed.has(extent.nonce)) continue;
-        if (eraOf(extent.term) === eraOf(ledTerm)) unused.push(key);
-        else lost.push({ ...extent, index: 0 });
+        if (extent !== undefined && extent.term < ledTerm && !needed.has(extent.nonce))
+          lost.push({ ...extent, index: 0 });
       }
-      await this.#remove(unused);
       if (page.isLast) break;
       after = page.objects.at(-1)!.key;
     }

@@ -8,6 +8,8 @@ export interface TierRules {
   readonly chunkBytes: number;
   /** Between the two looks that a topic has to be missing in before its objects go. */
   readonly deletedTopicsMs: number;
+  /** Between two checks that the bucket has all objects of a partition. */
+  readonly auditMs: number;
   /** Between two looks at what the backup still needs of what partitions dropped. */
   readonly droppedMs: number;
   /** After so long nothing of a failed upload is under way any more, and what it left can be removed. */
@@ -22,6 +24,7 @@ export const TIER_RULES: TierRules = {
   indexIntervalBytes: 128 * 1024,
   chunkBytes: 4 * MIB,
   deletedTopicsMs: 3_600_000,
+  auditMs: 3_600_000,
   droppedMs: 3_600_000,
   failedUploadsMs: 600_000,
 };

@@ -19,6 +19,7 @@ const RULES = {
   indexIntervalBytes: 500,
   chunkBytes: 1_000,
   deletedTopicsMs: HOUR_MS,
+  auditMs: HOUR_MS,
   droppedMs: 60_000,
   failedUploadsMs: 600_000,
 };
@@ -31,6 +32,7 @@ class Fixture {
   readonly partitions: FakeTierablePartition[];
   readonly tier: Tier;
   topicIds: ReadonlySet<string> | undefined;
+  wasTakenOver = false;
   /** By the backup: keys, and ids of topics. */
   readonly needed = new Set<string>();
 
@@ -51,6 +53,7 @@ class Fixture {
       fetchBytesPerSecond: Number.MAX_SAFE_INTEGER,
       cacheBytes: 10_000,
       intervalMs: 30_000,
+      wasTakenOver: async () => this.wasTakenOver,
       needs: {
         look: async () => ({
           unneeded: async (_, dropped) => dropped.filter(({ key }) => !this.needed.has(key)),
@@ -257,11 +260,51 @@ describe('Tier', () => {
     fixture.fill(log);
     await time.runFor(300_000);
     expect(bucket.keys()).toEqual([]);
-    expect(lines).toEqual([expect.stringContaining('All brokers need the same remote.storage.url')]);
+    expect(lines.toSorted()).toEqual([
+      expect.stringContaining('is missing and cannot be uploaded again'),
+      expect.stringContaining('All brokers need the same remote.storage.url'),
+    ]);
 
     for (const [key, content] of objects) bucket.change(key, content);
     await time.runFor(60_000);
     expect(log.untiered()).toBeUndefined();
+    await fixture.expectWhole(log);
+  });
+
+  it('uploads a missing object again within an hour, and names one whose records have left the disk', async () => {
+    const fixture = new Fixture();
+    const { time, bucket, tier } = fixture;
+    const log = fixture.partitions[0]!;
+    fixture.fill(log);
+    fixture.start();
+    await time.runFor(120_000);
+    const [released, local] = log.extents.map((extent) => PREFIX + tieredKey(log, extent));
+    const contents = [released, local].map((key) => bucket.contentOf(key!));
+    log.localStartOffset = log.extents[0]!.next;
+    for (const key of [released, local]) bucket.change(key!, undefined);
+    await time.runFor(HOUR_MS);
+    expect([bucket.contentOf(released!), bucket.contentOf(local!)]).toEqual([undefined, contents[1]]);
+    expect(tier.missingObjects()).toMatchObject([{ topic: 'orders', partition: 3, next: log.extents[0]!.next }]);
+    bucket.change(released!, contents[0]);
+    await time.runFor(60_000);
+    expect(tier.missingObjects()).toEqual([]);
+  });
+
+  it('confirms extents only up to the first that is missing, and fills an emptied folder only after a take-over', async () => {
+    const fixture = new Fixture();
+    const { time, bucket, tier } = fixture;
+    const log = fixture.partitions[0]!;
+    fixture.fill(log);
+    fixture.start();
+    await time.runFor(120_000);
+    const confirm = () => time.settle(tier.confirm(log, log.extents));
+    bucket.change(PREFIX + tieredKey(log, log.extents[1]!), undefined);
+    expect(await confirm()).toBe(log.extents[0]!.next);
+    expect(await confirm()).toBe(log.end);
+    for (const key of bucket.keys()) bucket.change(key, undefined);
+    expect([await confirm(), await confirm(), bucket.keys()]).toEqual([0, 0, []]);
+    fixture.wasTakenOver = true;
+    expect([await confirm(), await confirm()]).toEqual([0, log.end]);
     await fixture.expectWhole(log);
   });
 

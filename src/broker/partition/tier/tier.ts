@@ -12,9 +12,10 @@ import { BucketReader } from './bucket-reader.ts';
 import { ChunkCache } from './chunk-cache.ts';
 import { DeletedTopics, type DeletedTopicsOptions } from './deleted-topics.ts';
 import { TierRemovals } from './tier-removals.ts';
+import { type MissingObject, TierRepairs } from './tier-repairs.ts';
 import type { TierRules } from './tier-rules.ts';
 import { TierUploads } from './tier-uploads.ts';
-import type { TierablePartition } from './tierable-partition.ts';
+import type { ConfirmExtents, TierablePartition } from './tierable-partition.ts';
 import { tieredKey } from './tiered-extent.ts';
 
 export interface TierOptions {
@@ -33,6 +34,8 @@ export interface TierOptions {
   /** remote.log.manager.task.interval.ms */
   readonly intervalMs: number;
   readonly needs: BackupNeeds;
+  /** See {@link TierRepairs}. */
+  wasTakenOver(): Promise<boolean>;
 }
 
 /** What there is to know once the broker takes part in its cluster. */
@@ -43,10 +46,12 @@ export interface TieredCluster extends Pick<DeletedTopicsOptions, 'topicIds'> {
 export class Tier {
   readonly cold: BucketReader;
   readonly store: CountedStore;
+  readonly confirm: ConfirmExtents = async (partition, extents) => this.#repairs?.confirm(partition, extents) ?? 0;
   readonly #options: TierOptions;
   readonly #problems: BucketProblems;
   readonly #chunks: ChunkCache;
   #uploads: TierUploads | undefined;
+  #repairs: TierRepairs | undefined;
   #removals: TierRemovals | undefined;
   #deletedTopics: DeletedTopics | undefined;
   #partitions: TieredCluster['partitions'] = () => [];
@@ -95,6 +100,10 @@ export class Tier {
     this.#problems.foundDamage(partition, damage);
   }
 
+  missingObjects(): readonly MissingObject[] {
+    return this.#repairs?.missingObjects() ?? [];
+  }
+
   /** That this broker leads now. */
   *partitions(): Generator<TierablePartition> {
     for (const partition of this.#partitions()) if (partition.ledTerm !== undefined) yield partition;
@@ -112,17 +121,18 @@ export class Tier {
   }
 
   start({ partitions, topicIds }: TieredCluster): void {
-    const { environment, rules, copyPace, log, prefix, intervalMs, needs } = this.#options;
+    const { environment, rules, copyPace, log, prefix, intervalMs, needs, wasTakenOver } = this.#options;
     this.#partitions = partitions;
     const shared = { store: this.store, prefix, environment, rules, problems: this.#problems, intervalMs, partitions };
     const uploads = new TierUploads({ ...shared, pace: copyPace, log });
     this.#uploads = uploads;
+    this.#repairs = new TierRepairs({ ...shared, pace: copyPace, log, wasTakenOver });
     this.#removals = new TierRemovals({ ...shared, needs, takeRemains: () => uploads.takeRemains() });
     this.#deletedTopics = new DeletedTopics({ ...shared, needs, intervalMs: rules.deletedTopicsMs, topicIds });
-    for (const part of [uploads, this.#removals, this.#deletedTopics]) part.start();
+    for (const part of [uploads, this.#repairs, this.#removals, this.#deletedTopics]) part.start();
   }
 
   stop(): void {
-    for (const part of [this.#uploads, this.#removals, this.#deletedTopics]) part?.stop();
+    for (const part of [this.#uploads, this.#repairs, this.#removals, this.#deletedTopics]) part?.stop();
   }
 }

@@ -9,6 +9,9 @@ export interface UntieredRecords {
   readonly segments: number;
 }
 
+/** Resolves with the offset up to which the bucket has these consecutive extents now. */
+export type ConfirmExtents = (partition: TierablePartition, extents: readonly TieredExtent[]) => Promise<number>;
+
 export interface TierablePartition extends TieredPartition {
   readonly topic: string;
   /** In which this broker leads the partition and knows everything that was committed before; undefined elsewhere. */
@@ -24,6 +27,8 @@ export interface TierablePartition extends TieredPartition {
   untiered(objectBytes?: number): UntieredRecords | undefined;
   /** Bytes on this broker that local retention would let go if they were in the bucket. */
   readonly heldBytes: number;
+  /** From here on this broker has the records on its disk. */
+  readonly localStartOffset: number;
   readonly extents: readonly TieredExtent[];
   readonly dropped: readonly DroppedExtent[];
   /** A part of the batches from the one that holds `from` up to `to`, where one ends. Undefined: they were deleted. */

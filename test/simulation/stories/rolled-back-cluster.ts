@@ -1,0 +1,44 @@
+/**
+ * All brokers start from snapshots of their volumes, so the backup is ahead of them. It must keep its newer records, and
+ * must not join them with the different ones that the cluster then writes at the same offsets.
+ */
+import { Violation } from '../raft-oracle.ts';
+import { restoreTopic } from './backed-up-stage.ts';
+import {
+  checkNewestPoint,
+  fillTieredTopic,
+  RECORDS,
+  readAll,
+  STEP_MS,
+  TOPIC,
+  writeTieredTopic,
+} from './tiered-topic.ts';
+
+/** Longer than a new leader waits before it looks for objects that it does not know. */
+const SWEPT_MS = 100_000;
+
+export async function rolledBackCluster(seed: number): Promise<void> {
+  const { cluster, backup } = await writeTieredTopic(seed);
+  const { nodes, random, time } = cluster;
+  const snapshots = nodes.map(({ disk }) => disk.clone());
+  await fillTieredTopic(cluster);
+  cluster.ignoreHistory();
+  for (const [at, node] of nodes.entries()) {
+    node.crash(random, true);
+    node.disk = snapshots[at]!;
+    node.disk.crash(random);
+  }
+  for (const node of nodes) node.start();
+  await time.runFor(SWEPT_MS);
+  checkNewestPoint(cluster, backup);
+
+  await cluster.configure(TOPIC, { 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' });
+  for (let i = 0; i < 2; i++) await fillTieredTopic(cluster);
+  const read = (): Promise<Buffer> =>
+    cluster.settle(readAll(cluster, 0, 3 * RECORDS), STEP_MS, 'The topic cannot be read');
+  const live = await read();
+  await cluster.deleteTopic(TOPIC);
+  await time.runFor(2_000);
+  await restoreTopic(cluster, { topic: TOPIC });
+  if (!live.equals(await read())) throw new Violation('The backup has other records than the topic had');
+}
