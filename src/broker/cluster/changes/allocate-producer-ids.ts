@@ -5,7 +5,9 @@ import type { ChangeDefinition, CommandDefinition } from './change-definition.ts
  * A cluster's ids start at a random place above this. A producer can get its id before a backup is restored into the
  * cluster, and its batches would be taken for retries if the backup knew that id.
  */
-const FIRST_ID_MIN = 2 ** 30;
+const FIRST_ID_MIN = 2 ** 28;
+/** Below 2^31, V8 keeps a number without allocating. */
+const FIRST_ID_SPREAD = 6 * FIRST_ID_MIN;
 
 export interface AllocateProducerIds {
   readonly kind: 'allocateProducerIds';
@@ -25,7 +27,7 @@ export const allocateProducerIds: CommandDefinition<AllocateProducerIds> &
   write: (writer, { count }) => writer.uvarint(count),
   read: (reader) => ({ count: reader.uvarint() }),
   plan({ state, random }, { kind, count }) {
-    const skipped = state.nextProducerId === 0 ? Math.floor((1 + 2 * random.next()) * FIRST_ID_MIN) : 0;
+    const skipped = state.nextProducerId === 0 ? FIRST_ID_MIN + Math.floor(random.next() * FIRST_ID_SPREAD) : 0;
     return {
       command: { kind, count: skipped + count },
       finish(applied) {
