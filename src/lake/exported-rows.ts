@@ -9,6 +9,11 @@ export function exportedRows(watermark: Exported & Pick<ExportWatermark, 'earlie
   return [...watermark.earlier, ...ownRows(watermark)];
 }
 
+/** Rows of earlier topics of the same name, in the table or among its rejects. */
+export function earlierIn({ earlier, earlierRejects }: ExportWatermark): readonly PartitionRange[] {
+  return [...earlier, ...earlierRejects];
+}
+
 export function ownRows({ first, next, lost }: Exported): PartitionRange[] {
   return [...next].flatMap(([partition, { offset }]) => {
     const holes = lost.filter((range) => range.partition === partition);

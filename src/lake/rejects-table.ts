@@ -8,6 +8,7 @@ import type { AppendOutcome, AppendRequest, ExportTable } from '../iceberg/expor
 import type { OffsetRange, RecordSlice } from './encoder.ts';
 import type { ExportCounters } from './export-status.ts';
 import { decodeWatermark, type ExportWatermark, encodeWatermark, type NextOffset } from './export-watermark.ts';
+import { earlierIn } from './exported-rows.ts';
 import { type FoundOffsets, findOffsets, mayHaveOffsets } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
 import { readRejects } from './read-rejects.ts';
@@ -133,7 +134,7 @@ async function findPending(
     const found = inFiles.get(partition)?.all;
     const range = { from: offsetIn(current, partition), to: end.offset };
     if (found === undefined || found.surplusIn(range, []).length === 0) continue;
-    const earlier = [...current.earlier, ...current.earlierRejects].filter((each) => each.partition === partition);
+    const earlier = earlierIn(current).filter((each) => each.partition === partition);
     ends.set(partition, end);
     certain.set(partition, found.surplusIn(range, earlier));
   }

@@ -15,7 +15,8 @@ export interface Heir {
   readonly earlier: readonly PartitionRange[];
 }
 
-interface Succession {
+export interface Succession {
+  readonly before: ExportWatermark;
   readonly after: ExportWatermark;
   /** By partition, the offsets whose rows must leave the table. */
   readonly superseded: ReadonlyMap<number, OffsetRange>;
@@ -57,5 +58,5 @@ export function succeed(before: ExportWatermark, heir: Heir): Succession {
     return range.from < end ? [{ ...range, to: end }] : [];
   });
   const changed = { clusterId, exporterId, completeUntilMs, first, next, lost, earlier, replayed: undefined };
-  return { after: { ...before, ...changed }, superseded };
+  return { before, after: { ...before, ...changed }, superseded };
 }

@@ -11,10 +11,11 @@ import type { Random } from '../std/environment.ts';
 import type { EncodedFile, Encoder, OffsetRange } from './encoder.ts';
 import { columnOf } from './encoding/table-columns.ts';
 import { ExportError } from './export-error.ts';
-import { decodeWatermark, type ExportWatermark, encodeWatermark } from './export-watermark.ts';
+import { decodeWatermark, encodeWatermark } from './export-watermark.ts';
 import { mayHaveOffsets, OFFSET, PARTITION } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
 import { isOwnFile, newFilePath } from './own-file.ts';
+import type { Succession } from './succeed.ts';
 import { TableAppender } from './table-appender.ts';
 
 export interface SupersededRowsOptions {
@@ -25,14 +26,6 @@ export interface SupersededRowsOptions {
   readonly openAside: (columns: readonly Field[]) => Promise<ExportTable>;
   readonly encoder: Encoder;
   readonly random: Random;
-}
-
-export interface Succession {
-  /** What the lost cluster wrote. */
-  readonly before: ExportWatermark;
-  readonly after: ExportWatermark;
-  /** By partition. */
-  readonly superseded: ReadonlyMap<number, OffsetRange>;
 }
 
 /** Numbers of rows that are left out and taken, in turn. */

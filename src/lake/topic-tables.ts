@@ -21,7 +21,7 @@ import {
   type PartitionRange,
   type ReplayedFile,
 } from './export-watermark.ts';
-import { exportedRows } from './exported-rows.ts';
+import { earlierIn, exportedRows } from './exported-rows.ts';
 import type { LiveFile } from './live-files.ts';
 import { lostByRecovery } from './lost-by-recovery.ts';
 import { RejectsTable } from './rejects-table.ts';
@@ -281,7 +281,7 @@ export class TopicTables {
       encoder,
       random,
     });
-    const outcome = await rows.setAside({ before, ...succession });
+    const outcome = await rows.setAside(succession);
     if (outcome === 'overtaken') return outcome;
     const superseded = Object.fromEntries(succession.superseded);
     log.info(
@@ -359,10 +359,6 @@ export class TopicTables {
     }
     return watermark;
   }
-}
-
-function earlierIn({ earlier, earlierRejects }: ExportWatermark): readonly PartitionRange[] {
-  return [...earlier, ...earlierRejects];
 }
 
 function leaderless(): ExportError {
