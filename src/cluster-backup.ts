@@ -15,8 +15,8 @@ import { decodeMetadataState, encodeMetadataState } from './broker/cluster/metad
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { isInBackup } from './broker/config/topic-config.ts';
 import { BackupReplica } from './broker/partition/backup-replica.ts';
-import { TRANSACTION_STATE_TOPIC } from './broker/transactions/transaction-coordinator.ts';
 import { withoutCommits } from './broker/transactions/without-commits.ts';
+import { TRANSACTION_STATE_TOPIC } from './kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from './raft/raft-group.ts';
 import type { OpenStore } from './restore/restore-source.ts';
 import { brokerId, METADATA_GROUP_ID } from './std/brands.ts';

@@ -3,10 +3,11 @@ import type { ClusterTime } from './broker/cluster/cluster-time.ts';
 import { DeletionTime } from './broker/cluster/deletion-time.ts';
 import type { MetadataImage } from './broker/cluster/metadata-image.ts';
 import { ConsumerOffsetsExtension } from './broker/groups/consumer-offsets-extension.ts';
-import { CONSUMER_OFFSETS_TOPIC, type GroupCoordinator } from './broker/groups/group-coordinator.ts';
+import type { GroupCoordinator } from './broker/groups/group-coordinator.ts';
 import { GroupShard } from './broker/groups/group-shard.ts';
 import { GroupTransactions } from './broker/groups/group-transactions.ts';
 import type { Partition } from './broker/partition/partition.ts';
+import { CONSUMER_OFFSETS_TOPIC } from './kafka-protocol/internal-topics.ts';
 import type { CoordinatedTopic } from './partitions.ts';
 import type { Environment } from './std/environment.ts';
 

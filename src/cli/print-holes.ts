@@ -1,3 +1,4 @@
+import { CONSUMER_OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import { print, style } from './terminal.ts';
 
 /** What a restore leaves out because the backup does not have it as it was. */
@@ -12,8 +13,8 @@ export interface Hole {
 
 const LINES_MAX = 20;
 const LOST_WITH_STATE = new Map([
-  ['__consumer_offsets', 'lacks the offsets of its groups'],
-  ['__transaction_state', 'does not know how its last transactions ended, which may be there in part'],
+  [CONSUMER_OFFSETS_TOPIC, 'lacks the offsets of its groups'],
+  [TRANSACTION_STATE_TOPIC, 'does not know how its last transactions ended, which may be there in part'],
 ]);
 
 export function printHoles(holes: readonly Hole[]): void {

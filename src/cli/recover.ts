@@ -3,8 +3,9 @@ import type { Command } from 'commander';
 import { askRecovery } from '../client/ask-recovery.ts';
 import type { RewoundGroup } from '../client/group-rewind.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { isLossy, isRecovery, OFFSETS_TOPIC, type RecoveryOutcome, recoverCluster } from '../client/recover-cluster.ts';
+import { isLossy, isRecovery, type RecoveryOutcome, recoverCluster } from '../client/recover-cluster.ts';
 import { byName, nameOf } from '../client/topic-partition.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../kafka-protocol/messages/recovery.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList } from './option-values.ts';
@@ -68,9 +69,9 @@ function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
     metadata?.action === 'empty' && 'No replica of the metadata is left. Only a backup helps: flotilla restore',
     waitsFor.length > 0 &&
       `${capital(brokers(waitsFor))} may have more. Start ${waitsFor.length === 1 ? 'it' : 'them'} or, if the data is gone for good: flotilla recover --lost ${allLost.join(',')}`,
-    partitions.some(({ topic, action }) => topic === OFFSETS_TOPIC && action === 'blocked') &&
+    partitions.some(({ topic, action }) => topic === CONSUMER_OFFSETS_TOPIC && action === 'blocked') &&
       partitions.some(isLossy) &&
-      `Partitions that may have lost records wait for ${OFFSETS_TOPIC}, so that no group skips their new records.`,
+      `Partitions that may have lost records wait for ${CONSUMER_OFFSETS_TOPIC}, so that no group skips their new records.`,
     outcome.endedTransactions > 0 &&
       `Ended ${counted(outcome.endedTransactions, 'open transaction')} that no coordinator knew any more.`,
     ...outcome.groups.map(groupNote),

@@ -4,6 +4,7 @@
  */
 
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../kafka-protocol/internal-topics.ts';
 import type {
   EndedTransactions,
   GroupRecovery,
@@ -15,9 +16,6 @@ import { GroupRewind, type RewoundGroup } from './group-rewind.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
 import { nameOf } from './topic-partition.ts';
-
-export const OFFSETS_TOPIC = '__consumer_offsets';
-const INTERNAL_TOPICS: readonly string[] = [OFFSETS_TOPIC, '__transaction_state'];
 
 export interface RecoveryOutcome extends RecoveryPlan {
   readonly isDone: boolean;
@@ -66,7 +64,7 @@ export async function recoverCluster(
     };
   }
   const rewind = new GroupRewind(client);
-  if (last.partitions.every(({ topic }) => topic !== OFFSETS_TOPIC)) {
+  if (last.partitions.every(({ topic }) => topic !== CONSUMER_OFFSETS_TOPIC)) {
     await rewind.toSurvivors(last.partitions.filter(isLossy)).catch(explainDenial);
     await step(false);
   }
@@ -106,7 +104,7 @@ export function isRecovery({ action }: GroupRecovery): boolean {
 
 /** A partition of users that gives the offsets of lost records to new ones. */
 export function isLossy(partition: PartitionRecovery): boolean {
-  return isRecovery(partition) && !partition.isComplete && !INTERNAL_TOPICS.includes(partition.topic);
+  return isRecovery(partition) && !partition.isComplete && !isInternalTopic(partition.topic);
 }
 
 function isPending(group: GroupRecovery | null): boolean {

@@ -1,4 +1,5 @@
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import { describeProducersApi } from '../kafka-protocol/messages/describe-producers.ts';
 import { describeTransactionsApi } from '../kafka-protocol/messages/describe-transactions.ts';
 import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
@@ -52,7 +53,7 @@ export async function listTransactions(client: KafkaClient, all: boolean): Promi
 export async function describeTransaction(client: KafkaClient, transactionalId: string): Promise<Transaction> {
   const [found] = await askCoordinators(client, () => Promise.resolve([transactionalId]));
   if (found !== undefined) return found;
-  const { topics } = await client.metadata(['__transaction_state']);
+  const { topics } = await client.metadata([TRANSACTION_STATE_TOPIC]);
   if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
     throw new Error(
       `The coordinator of ${transactionalId} may be offline: a partition of __transaction_state has no leader, and flotilla doctor says why`,

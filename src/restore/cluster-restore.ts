@@ -7,7 +7,7 @@ import { type FoundPoint, findPoint } from '../backup/restorable-point.ts';
 import type { RestoreClusterChange } from '../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState, encodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
 import { ownUsers } from '../broker/cluster/security-state.ts';
-import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
+import { TRANSACTION_STATE_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import { diskBytes } from './disk-bytes.ts';
 import { executeRestore, RefusedError } from './execute-restore.ts';
 import { clusterHold } from './hold-names.ts';

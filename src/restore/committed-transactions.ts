@@ -3,8 +3,8 @@ import type { FoundPoint } from '../backup/restorable-point.ts';
 import { decodeMetadataState } from '../broker/cluster/metadata-state-codec.ts';
 import { decodePartitionState } from '../broker/partition/partition-checkpoint.ts';
 import type { CommittedTransactions } from '../broker/partition/transaction.ts';
-import { TRANSACTION_STATE_TOPIC } from '../broker/transactions/transaction-coordinator.ts';
 import { decodeTransactionalIds } from '../broker/transactions/transactional-id.ts';
+import { TRANSACTION_STATE_TOPIC } from '../kafka-protocol/internal-topics.ts';
 
 const READS_AT_ONCE = 16;
 

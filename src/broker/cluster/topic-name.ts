@@ -2,12 +2,6 @@
 import type { Random } from '../../std/environment.ts';
 
 export const NAME_LENGTH_MAX = 249;
-/** Topics that the brokers write themselves. */
-const INTERNAL_TOPICS: ReadonlySet<string> = new Set(['__consumer_offsets', '__transaction_state']);
-
-export function isInternalTopic(name: string): boolean {
-  return INTERNAL_TOPICS.has(name);
-}
 
 /** What is wrong with a topic name; undefined if nothing. */
 export function topicNameProblem(name: string): string | undefined {

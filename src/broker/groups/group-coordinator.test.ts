@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { CONSUMER_OFFSETS_TOPIC, GroupCoordinator } from './group-coordinator.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { GroupCoordinator } from './group-coordinator.ts';
 import type { GroupShard } from './group-shard.ts';
 
 let broker: FakeBroker;

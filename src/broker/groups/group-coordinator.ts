@@ -1,13 +1,12 @@
 /** The group coordinator of one broker: the shard of each group that it coordinates, by partition of `__consumer_offsets`. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { CoordinatorLocator, type LocatedCoordinator } from '../coordinator/coordinator-locator.ts';
 import type { GroupConfig } from './group-config.ts';
 import type { GroupShard } from './group-shard.ts';
-
-export const CONSUMER_OFFSETS_TOPIC = '__consumer_offsets';
 
 const REFRESH_TIMEOUT_MS = 2000;
 

@@ -6,10 +6,10 @@ import { type RequestVocabulary, randomRequest } from '../../../test/fakes/rando
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../groups/group-coordinator.ts';
 import type { HandlerTable } from '../network/dispatch.ts';
 import { type Acl, aclKey } from '../security/acl.ts';
 import { AclAuthorizer, type ClientRights } from '../security/authorizer.ts';

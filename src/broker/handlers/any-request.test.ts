@@ -8,10 +8,10 @@ import { ALL_APIS } from '../../kafka-protocol/api-keys.ts';
 
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, decodeResponse, encodeResponse } from '../../kafka-protocol/headers.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../groups/group-coordinator.ts';
 import { groupHandlers } from './group-handlers.ts';
 import { createHandlers } from './handlers.ts';
 import { transactionHandlers } from './transaction-handlers.ts';

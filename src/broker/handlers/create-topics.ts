@@ -8,13 +8,14 @@
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { isInternalTopic } from '../../kafka-protocol/internal-topics.ts';
 import {
   type CreateTopicsRequest,
   type CreateTopicsResponse,
   createTopicsApi,
 } from '../../kafka-protocol/messages/create-topics.ts';
 import type { NewTopic, NewTopicOutcome } from '../cluster/cluster.ts';
-import { isInternalTopic, topicNameProblem } from '../cluster/topic-name.ts';
+import { topicNameProblem } from '../cluster/topic-name.ts';
 import { changeTopicConfigs } from '../config/config-change.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { CLUSTER, TOPIC } from '../security/rights.ts';

@@ -3,7 +3,7 @@ import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { fakeCoordinator } from '../../../test/fakes/fake-coordinator.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../groups/group-coordinator.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { HandlerTable } from '../network/dispatch.ts';
 import { groupHandlers } from './group-handlers.ts';
 

@@ -6,13 +6,14 @@
  * ending it again changes nothing, so this is safe beside running producers.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { decodeMessage, encodeMessage } from '../cluster/metadata-change.ts';
 import { Partition } from '../partition/partition.ts';
 import type { TransactionEnd, TransactionIdentity } from '../partition/transaction.ts';
-import { TRANSACTION_STATE_TOPIC, type TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
+import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 import { isUnfinished, type TransactionalId } from '../transactions/transactional-id.ts';
 
 const OPEN = 'recovery.openTransactions';

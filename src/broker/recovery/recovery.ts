@@ -6,6 +6,8 @@
  * The lost data directories are retired before a partition gets a leader, and by the first entry of a recovered
  * metadata group: a lost replica never meets the new history.
  */
+
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../../kafka-protocol/messages/recovery.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
@@ -23,7 +25,6 @@ import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts'
 import { originOf } from '../cluster/restored-topic.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
 import { encodeTransactionCommand } from '../transactions/transaction-command.ts';
-import { TRANSACTION_STATE_TOPIC } from '../transactions/transaction-coordinator.ts';
 import type { OrphanedTransactions } from './orphaned-transactions.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
 import { ReplicaSurvey, type Survey } from './replica-survey.ts';

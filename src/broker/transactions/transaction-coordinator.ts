@@ -1,5 +1,6 @@
 /** The transaction coordinator of one broker: the shard of each transactional id that it coordinates, by partition of `__transaction_state`, and its word with the partitions of all brokers. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { groupBy } from '../../std/group-by.ts';
@@ -20,8 +21,6 @@ import { decodeQuestions, encodeAnswers, JOIN_SERVICE } from './transaction-mess
 import type { TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
 import { serveCommitHolds } from './without-commits.ts';
-
-export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 
 export interface TransactionCoordinatorOptions {
   readonly cluster: Cluster;

@@ -17,8 +17,8 @@ import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-
 import type { RestoredTopic } from '../../../src/broker/cluster/restored-topic.ts';
 import { isInBackup } from '../../../src/broker/config/topic-config.ts';
 import { ConsumerOffsetsExtension } from '../../../src/broker/groups/consumer-offsets-extension.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../../../src/broker/groups/group-coordinator.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { AppliedBatches } from './applied-batches.ts';

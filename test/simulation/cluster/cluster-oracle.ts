@@ -4,7 +4,6 @@
  */
 
 import { decodeGroupCommand, type GroupCommand } from '../../../src/broker/groups/group-command.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../../../src/broker/groups/group-coordinator.ts';
 import {
   readInt32,
   storedHasLogAppendTime,
@@ -15,6 +14,7 @@ import {
 import { decodePartitionCommand } from '../../../src/broker/partition/partition-command.ts';
 import { type BatchResult, PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { AppliedEntry, StateMachine } from '../../../src/raft/state-machine.ts';
 import type { Channel } from '../../../src/raft/transport.ts';

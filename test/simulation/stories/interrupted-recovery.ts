@@ -6,7 +6,7 @@
 import { askRecovery } from '../../../src/client/ask-recovery.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
 import { KafkaClient } from '../../../src/client/kafka-client.ts';
-import { OFFSETS_TOPIC, type RecoveryOutcome, recoverCluster } from '../../../src/client/recover-cluster.ts';
+import { CONSUMER_OFFSETS_TOPIC, type RecoveryOutcome, recoverCluster } from '../../../src/client/recover-cluster.ts';
 import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import type { RecoveryPlan } from '../../../src/kafka-protocol/messages/recovery.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -35,7 +35,7 @@ export async function interruptedRecovery(seed: number): Promise<void> {
   await cluster.createTopic(TOPIC, [], [...LOST_BROKERS, 1]);
   const isBlocked = seed % 2 === 0;
   if (isBlocked) {
-    const topics = [{ name: OFFSETS_TOPIC, partitions: [{ partitionIndex: 0, replicas: [2, 3, 4] }] }];
+    const topics = [{ name: CONSUMER_OFFSETS_TOPIC, partitions: [{ partitionIndex: 0, replicas: [2, 3, 4] }] }];
     await cluster.step(
       clientOf(cluster).askController({ api: alterPartitionReassignmentsApi, body: { timeoutMs: 5_000, topics } }),
     );

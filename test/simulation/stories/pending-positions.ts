@@ -1,7 +1,8 @@
 /** Offsets that a group commits in transactions, and what may come between them and their end. */
-import { CONSUMER_OFFSETS_TOPIC } from '../../../src/broker/groups/group-coordinator.ts';
+
 import { JOIN_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { joinGroupApi } from '../../../src/kafka-protocol/messages/join-group.ts';
 import { leaveGroupApi } from '../../../src/kafka-protocol/messages/leave-group.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';

@@ -6,9 +6,9 @@
 
 import { decodePoint, encodePoint } from '../../../src/backup/point.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../../src/broker/transactions/transaction-coordinator.ts';
 import { END_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { OFTEN_COMPACTED, TRANSACTIONAL } from '../cluster/transactions/transactional-topic.ts';

@@ -1,7 +1,8 @@
 /** Three whole brokers with a client on the wire and the oracle of the random clusters beside them: the stage of stories about what clients are told. Nothing happens by itself. */
-import { CONSUMER_OFFSETS_TOPIC } from '../../../src/broker/groups/group-coordinator.ts';
+
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { deleteTopicsApi } from '../../../src/kafka-protocol/messages/delete-topics.ts';
 import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';

@@ -1,6 +1,7 @@
 /** A coordinator of transactions that knows less than the cluster does must not act on what it lacks. */
-import { TRANSACTION_STATE_TOPIC } from '../../../src/broker/transactions/transaction-coordinator.ts';
+
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { imageOf } from '../cluster/node-image.ts';

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { changeTopicConfigs } from '../../config/config-change.ts';
 import { refuse } from '../change-outcomes.ts';
@@ -6,7 +7,6 @@ import type { NewTopic, Outcome } from '../cluster.ts';
 import type { ConfigEntries } from '../config-entries.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import { type PlacementLoad, placePartitions } from '../placement.ts';
-import { isInternalTopic } from '../topic-name.ts';
 import { brokersForNew } from './brokers-for-new.ts';
 import type { PartitionBrokers } from './partition-brokers.ts';
 import { brokersRefusal, tooManyPartitions } from './placement-refusals.ts';

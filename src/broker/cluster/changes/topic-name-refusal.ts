@@ -1,9 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
 import { TOPIC } from '../../security/rights.ts';
 import { refuse } from '../change-outcomes.ts';
 import type { Outcome } from '../cluster.ts';
 import type { MetadataState } from '../metadata-state.ts';
-import { collisionForm, isInternalTopic, topicNameProblem } from '../topic-name.ts';
+import { collisionForm, topicNameProblem } from '../topic-name.ts';
 import type { PlanContext } from './plan.ts';
 
 /** Finds a topic whose name differs only by '.' and '_'; looks at all names once, and only if it has to. */

@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
 import { remoteStorageFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings, TOPIC_CONFIGS } from '../../config/topic-config.ts';
 import { refuse } from '../change-outcomes.ts';
 import type { Outcome } from '../cluster.ts';
-import { isInternalTopic } from '../topic-name.ts';
 import type { PlanContext } from './plan.ts';
 
 /** From this one on, see `partition/compaction`. */
