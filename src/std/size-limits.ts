@@ -9,6 +9,9 @@ const MIB = 2 ** 20;
 /** Largest record batch as it came, and what the records of one may be when they are decompressed to look at them. */
 export const BATCH_BYTES_MAX = 64 * MIB;
 
+/** A batch in a log file that claims more is damaged. */
+export const STORED_BATCH_BYTES_MAX = 256 * MIB;
+
 /** Most bytes that a command has beside the batch or the change of a group that it carries. */
 export const COMMAND_OVERHEAD_BYTES_MAX = 64;
 

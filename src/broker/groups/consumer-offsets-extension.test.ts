@@ -15,7 +15,7 @@ import { ConsumerOffsetsExtension } from './consumer-offsets-extension.ts';
 import { encodeGroupCommand, type GroupCommand } from './group-command.ts';
 
 const CONTEXT = { index: logIndex(1), term: term(1), nextOffset: 0, logStartOffset: 0, timeMs: 1_700_000_000_000 };
-const COMMIT: GroupCommand = {
+const COMMIT: Extract<GroupCommand, { kind: 'commitOffsets' }> = {
   kind: 'commitOffsets',
   groupId: 'g',
   generation: -1,
@@ -38,6 +38,13 @@ describe('ConsumerOffsetsExtension', () => {
     expect(versionOf(record!.key!)).toBe(1);
     expect(decodeVersioned(offsetCommitKey, record!.key!)).toEqual({ group: 'g', topic: 't', partition: 3 });
     expect(decodeVersioned(offsetCommitValue, record!.value!)).toMatchObject({ offset: 42, metadata: 'here' });
+  });
+
+  it('logs only the newest changes where no replica could store a batch of them all', () => {
+    const offsets = Array.from({ length: 9_000 }, (_, partition) => ({ ...COMMIT.offsets[0]!, partition }));
+    const records = recordsOf(new ConsumerOffsetsExtension(), { ...COMMIT, groupId: 'g'.repeat(32_000), offsets });
+    expect(records.length).toBeLessThan(600);
+    expect(decodeVersioned(offsetCommitKey, records.at(-1)!.key!).partition).toBe(8_999);
   });
 
   it('logs a generation, and a deleted group as tombstones', () => {

@@ -7,7 +7,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from '../partition/partition-extension.ts';
 import type { RestoredLogs } from '../partition/restored-partition.ts';
 import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot, groupSnapshotPieces } from './group-command.ts';
-import { encodeGroupRecords } from './group-records.ts';
+import { encodeGroupRecords, storableRecords } from './group-records.ts';
 import { type GroupApplyResult, GroupState } from './group-state.ts';
 import { restoredGroups } from './restored-groups.ts';
 
@@ -55,9 +55,10 @@ export class ConsumerOffsetsExtension implements PartitionExtension {
 }
 
 function effectsOf(
-  { errorCode, records }: GroupApplyResult,
+  { errorCode, records: changes }: GroupApplyResult,
   { nextOffset, logStartOffset, timeMs }: ExtensionContext,
 ): ExtensionEffects {
+  const records = storableRecords(changes);
   if (records.length === 0) return { result: errorCode };
   const batches = [encodeGroupRecords(records, Math.max(0, timeMs))];
   const endOffset = nextOffset + records.length;

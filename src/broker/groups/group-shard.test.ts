@@ -533,6 +533,15 @@ describe('offsets', () => {
     expect(await h.committed()).toBe(5);
   });
 
+  it('refuses a small commit whose records would be huge, because each repeats the id of the group', () => {
+    const offset = { topic: 't', topicId: TOPIC_ID, partition: 0, offset: 1, leaderEpoch: 3, metadata: '' };
+    const member = { generation: -1, memberId: '', groupInstanceId: null, retentionMs: undefined };
+    const request = { ...member, groupId: 'g'.repeat(32_000), unknownGroupError: ErrorCode.ILLEGAL_GENERATION };
+    const codes: ErrorCode[] = [];
+    h.shard.commit({ ...request, offsets: new Array(600).fill(offset) }, (code) => codes.push(code));
+    expect(codes).toEqual([ErrorCode.INVALID_COMMIT_OFFSET_SIZE]);
+  });
+
   it('lets nobody commit between a join and its assignment', async () => {
     const joined = h.join();
     await h.time.runFor(200);

@@ -13,6 +13,7 @@ import { CONSUMER_PROTOCOL_TYPE, subscribedTopics } from './consumer-subscriptio
 import { joinError, syncError } from './group-answers.ts';
 import { COMMITTED_ANY_TIME, type CommittedOffset, encodeGroupCommand, type GroupCommand } from './group-command.ts';
 import type { GroupConfig } from './group-config.ts';
+import { COMMIT_BYTES_MAX, offsetRecordBytes } from './group-records.ts';
 import type {
   CommitRequest,
   GroupDescription,
@@ -159,6 +160,7 @@ export class GroupShard {
   commit(request: CommitRequest, done: (errorCode: ErrorCode) => void): void {
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(unavailable);
+    if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
     const group = this.#find(request.groupId);
     if (group === undefined) {
       if (request.generation >= 0) return done(request.unknownGroupError);
@@ -178,6 +180,7 @@ export class GroupShard {
   commitInTransaction(request: TransactionalCommitRequest, done: (errorCode: ErrorCode) => void): void {
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(unavailable);
+    if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
     const { groupId, generation, memberId, groupInstanceId, offsets } = request;
     // Without them nobody asks which member it is: the epoch of the producer is enough.
     const isMember = generation >= 0 || memberId !== '' || groupInstanceId !== null;
@@ -372,6 +375,13 @@ export class GroupShard {
   ): void {
     this.#log.propose(encodeGroupCommand(command), tooLarge, done);
   }
+}
+
+function isTooLarge({ groupId, offsets }: Pick<CommitRequest, 'groupId' | 'offsets'>): boolean {
+  return (
+    offsets.reduce((sum, { topic, metadata }) => sum + offsetRecordBytes(groupId, topic, metadata), 0) >
+    COMMIT_BYTES_MAX
+  );
 }
 
 function prefixOf(name: string): string {

@@ -5,6 +5,7 @@
  * what becomes of it, and can go on at the same place after a repair.
  */
 import { type Disk, DiskError, type DiskFile } from '../../../std/disk.ts';
+import { STORED_BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import { type BatchStart, batchFlaw } from '../log/segment-reader.ts';
@@ -14,8 +15,6 @@ import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/st
 const WINDOW_BYTES = 256 * 1024;
 /** Direct reads are aligned to this. */
 const BLOCK_BYTES = 4096;
-/** No batch is larger; a length above it is damage, not something to make room for. */
-const BATCH_BYTES_MAX = 256 * 1024 * 1024;
 const FILE_MISSING = 'the file is missing';
 
 /** The first batch that is not what it should be, where it begins. */
@@ -107,7 +106,7 @@ export class SegmentScan {
     while (nextOffset < this.#toOffset && end < left) {
       const isWhole = end + BATCH_HEADER_BYTES <= bytes.length;
       const sizeBytes = isWhole ? storedSizeBytes(bytes, end) : BATCH_HEADER_BYTES;
-      if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > BATCH_BYTES_MAX || end + sizeBytes > left) {
+      if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > STORED_BATCH_BYTES_MAX || end + sizeBytes > left) {
         return { end, nextOffset, flaw: `batch length ${sizeBytes} does not fit`, wanted: 0 };
       }
       if (!isWhole || end + sizeBytes > bytes.length) {
