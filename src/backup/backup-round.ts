@@ -15,7 +15,7 @@ import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent
 import type { ClusterSource, KeptPartition, MetadataCapture } from './cluster-source.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import type { Extent, Gap, Place, Point, PointRow } from './point.ts';
-import type { CapturedLog, UploadedPartition } from './questions.ts';
+import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './questions.ts';
 import { extentsOf, newestTiered } from './tiered-extents.ts';
 
 /** How long a partition is looked for that was there in the last round. */
@@ -30,6 +30,7 @@ const UPLOAD_TIMEOUT_MS = 300_000;
 const RENEWED_MAX = 100;
 /** Brokers below would remove objects of tiered topics that a point names. */
 const TIERED_FEATURE_LEVEL = 6;
+const WENT_BACK = 'It went back';
 
 export interface RoundOptions {
   readonly cluster: ClusterSource;
@@ -241,7 +242,7 @@ export class BackupRound {
       const { topicId, partition } = captured.partition;
       const name = nameOf({ topicId, partition });
       const extents = this.#extentsBefore(captured);
-      const known = namesTiered ? { newestTiered: newestTiered(extents) } : {};
+      const known = { last: extents.at(-1), ...(namesTiered ? { newestTiered: newestTiered(extents) } : {}) };
       // One that is behind has enough to upload.
       if (this.#options.gaps.has(name)) {
         return { topicId, partition, from: extents.at(-1)?.next, level: 0, ...known };
@@ -280,13 +281,18 @@ export class BackupRound {
   }
 
   #continues(row: PointRow, log: CapturedLog): boolean {
-    if (isRecoveredSince(row, log) || isRolledBackSince(row, log)) return false;
+    if (isRecoveredSince(row, log) || (!isBehind(row, log) && this.#isRolledBack(row, log))) return false;
     const end = row.extents.at(-1)?.next;
     if (end === undefined) return true;
     // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
     if (end < log.logStartOffset && this.#options.gaps.has(nameOf(row))) return false;
     // Deletions that it does not have yet are gone: their keys would come back. And what only it had is lost with it.
     return log.compacted === undefined || (end >= log.compacted.removeTo && !this.#isDamaged(row.extents));
+  }
+
+  /** All disks were put back to snapshots, so the log has other records at offsets that the row has. */
+  #isRolledBack(row: PointRow, log: CapturedLog): boolean {
+    return log.logEndOffset < row.logEndOffset || saysRolledBack(this.#options.gaps.get(nameOf(row)));
   }
 
   #learnTiered(answer: UploadedPartition | string): void {
@@ -307,7 +313,7 @@ export class BackupRound {
     if (previous !== undefined && isBehind(previous, log) && !isRecoveredSince(previous, log)) {
       this.#leaveGap(
         partition,
-        `It went back from index ${previous.index} to ${log.index}, so the older state is kept`,
+        `${WENT_BACK} from index ${previous.index} to ${log.index}, so the older state is kept`,
       );
       return undefined;
     }
@@ -356,7 +362,12 @@ export class BackupRound {
     const name = nameOf({ topicId, partition });
     const previous = gaps.get(name);
     const untilMs = previous?.completeUntilMs ?? completeUntilMs;
-    this.#gaps.set(name, { topicId, partition, completeUntilMs: untilMs, reason });
+    this.#gaps.set(name, {
+      topicId,
+      partition,
+      completeUntilMs: untilMs,
+      reason: saysRolledBack(previous) ? previous!.reason : reason,
+    });
   }
 
   #named(rows: readonly PointRow[]): Map<string, number> {
@@ -391,9 +402,9 @@ function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   else list.push(value);
 }
 
-/** All disks were put back to snapshots, and later terms have written other records at offsets that the row has. */
-function isRolledBackSince(row: PointRow, log: CapturedLog): boolean {
-  return (log.knownTermEnd ?? row.logEndOffset) < row.logEndOffset && !isBehind(row, log);
+/** Gaps are in the point, so the next keeper knows it too. */
+function saysRolledBack(gap: Gap | undefined): boolean {
+  return gap !== undefined && (gap.reason === ROLLED_BACK || gap.reason.startsWith(WENT_BACK));
 }
 
 function isBehind(row: PointRow, log: CapturedLog): boolean {

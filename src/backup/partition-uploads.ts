@@ -1,6 +1,7 @@
 /** The part of a backup that every broker has: takes the states of the partitions that it leads, and uploads what the keeper wants of them. */
 import type { Environment } from '../std/environment.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
+import { continuesExtent } from './continues-extent.ts';
 import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
 import { withKept } from './kept-records.ts';
 import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
@@ -16,9 +17,11 @@ import type {
   UploadedPartition,
   UploadQuestion,
 } from './questions.ts';
+import { ROLLED_BACK } from './questions.ts';
 
 /** Captured at a time; their states are in memory until they are in a pack. */
 const CAPTURED_AT_ONCE = 200;
+const COMPARED_AT_ONCE = 16;
 /** After so long the point is made with what is there, and the rest follows with the next ones. */
 const UPLOAD_MS = 45_000;
 /** A new log of up to so many objects is uploaded whole. A larger one would delay the point of all others. */
@@ -82,6 +85,8 @@ class UnreadableError extends Error {
 export class PartitionUploads {
   readonly #options: PartitionUploadsOptions;
   #round: Round | undefined;
+  /** Names of partitions that were found to continue their backup. A rollback would end this process. */
+  readonly #continuing = new Set<string>();
 
   constructor(options: PartitionUploadsOptions) {
     this.#options = options;
@@ -116,8 +121,11 @@ export class PartitionUploads {
       .map((partition, position) => ({ partition, position, sizeBytes: this.#sizeOf(round, partition) }))
       .sort((some, other) => some.sizeBytes - other.sizeBytes);
     try {
+      const rolledBack = await this.#findRolledBack(round, partitions);
       for (const { partition, position } of bySize) {
-        answers[position] = await this.#uploadPartition(round, partition, untilMs);
+        answers[position] = rolledBack.has(partition)
+          ? ROLLED_BACK
+          : await this.#uploadPartition(round, partition, untilMs);
         round.captured.get(nameOf(partition))?.hold?.release();
       }
     } finally {
@@ -156,6 +164,28 @@ export class PartitionUploads {
     const place = typeof state === 'function' ? state : await uploads.addSmall([state]);
     captured.set(nameOf({ topicId, partition }), { log, state: place, tiered, hold });
     return log;
+  }
+
+  async #findRolledBack(
+    { captured }: Round,
+    partitions: UploadQuestion['partitions'],
+  ): Promise<ReadonlySet<PartitionId>> {
+    const { find, folder } = this.#options;
+    const rolledBack = new Set<PartitionId>();
+    const grown = partitions.filter((each) => {
+      const end = captured.get(nameOf(each))?.log.logEndOffset ?? 0;
+      return each.last !== undefined && each.last.next < end && !this.#continuing.has(nameOf(each));
+    });
+    const work = async (): Promise<void> => {
+      for (let next = grown.pop(); next !== undefined; next = grown.pop()) {
+        const source = find(next);
+        if (source === undefined) continue;
+        if (await continuesExtent(source, folder, next.last!)) this.#continuing.add(nameOf(next));
+        else rolledBack.add(next);
+      }
+    };
+    await Promise.all(Array.from({ length: COMPARED_AT_ONCE }, work));
+    return rolledBack;
   }
 
   #sizeOf({ captured }: Round, partition: UploadQuestion['partitions'][number]): number {

@@ -24,8 +24,6 @@ export interface CapturedLog {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
-  readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
 }
 
@@ -38,7 +36,12 @@ export interface UploadQuestion {
   readonly partitions: readonly (PartitionId & NextExtent & KnownObjects)[];
 }
 
+/** In the place of an upload: the log does not continue {@link KnownObjects.last}. */
+export const ROLLED_BACK = 'It has other records than the backup, and is uploaded again';
+
 export interface KnownObjects {
+  /** The extent that the upload is to continue. Older brokers do not send it. */
+  readonly last?: Extent | undefined;
   /** What the backup has from there on, if the log may lack some of it. */
   readonly kept?: readonly Extent[] | undefined;
   /** Key of the newest object of the partition's own that the backup names, empty if it names none; undefined: it must not name any. */

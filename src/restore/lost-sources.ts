@@ -1,5 +1,4 @@
 /** A point can lack partitions that its cluster was still restoring. They come from their own source, which may have expired. */
-import { BackupDamageError } from '../backup/backup-folder.ts';
 import { nameOf } from '../backup/backup-keys.ts';
 import type { Point } from '../backup/point.ts';
 import { checkPoint } from '../backup/restorable-point.ts';
@@ -28,21 +27,25 @@ export async function findLostSources(
   for (const [topicId, restored] of captured.restoredTopics) {
     const partitions = restored.isComplete ? [] : (captured.topicById(topicId)?.partitions ?? []);
     const lacking = partitions.filter(({ partition }) => !rows.has(nameOf({ topicId, partition })));
-    if (lacking.length === 0 || (await isWhole(openStore, topicId, restored))) continue;
-    const problem = `It has no records: it was still being restored from point ${restored.origin.point} at ${restored.origin.address}, which is gone or damaged`;
+    const flaw = lacking.length === 0 ? undefined : await flawOfSource(openStore, topicId, restored);
+    if (flaw === undefined) continue;
+    const problem = `It has no records: it was still being restored from point ${restored.origin.point} at ${restored.origin.address}, which cannot be read (${flaw})`;
     holes.push(...lacking.map(({ partition }) => ({ topicId, partition, from: 0, to: 0, isStateLost: true, problem })));
     restoredTopics = restoredTopics.withChanges([[topicId, { ...restored, isComplete: true }]]);
   }
   return { captured: captured.with({ restoredTopics }), holes };
 }
 
-async function isWhole(openStore: OpenStore, topicId: string, restored: RestoredTopic): Promise<boolean> {
+async function flawOfSource(
+  openStore: OpenStore,
+  topicId: string,
+  restored: RestoredTopic,
+): Promise<string | undefined> {
   try {
     const { folder, point } = await openPoint(openStore, restored.origin, topicHold(topicId));
     await checkPoint({ folder, point: partOfPoint(point, restored.topicId) }, () => undefined);
-    return true;
+    return undefined;
   } catch (error) {
-    if (error instanceof BackupDamageError) return false;
-    throw error;
+    return (error as Error).message;
   }
 }

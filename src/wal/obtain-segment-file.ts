@@ -11,7 +11,8 @@ export async function obtainSegmentFile(files: SegmentFiles, { chain }: Recovere
     await files.create();
   } catch (error) {
     const [oldest, ...later] = chain.all;
-    const isSpare = oldest?.liveBytes === 0 && later.length > 0 && !chain.all.some(({ damaged }) => damaged);
+    // Only the last segment's table can be unfinished.
+    const isSpare = oldest?.liveBytes === 0 && later.length > 1 && !chain.all.some(({ damaged }) => damaged);
     if (!isNoSpace(error) || !isSpare) throw error;
     // The checkpoint that made its entries dead may have reached only the cache.
     await (await later.at(-1)!.ready).sync();

@@ -52,7 +52,7 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
       problem: `${broker} misses objects of tiered topics in the bucket: ${named(missing.map((each) => `${each.topic}-${each.partition}`))}`,
       cause: `${address} was deleted, or this broker has another remote.storage.url than the one that uploaded it`,
       consequence: 'Consumers and restores fail at their records, unless brokers still have them. Disks may fill up',
-      remedy: `Correct the property, or put the objects back from a copy of the bucket. To give them up, delete the records of ${topic}-${partition} below offset ${next} (DeleteRecords)`,
+      remedy: `Correct the property, or put the objects back from a copy of the bucket. As a last resort, copy what can still be read of ${topic}-${partition} below offset ${next}, and delete all of that with DeleteRecords`,
     };
   }
   const exports = [...(lake?.exports() ?? [])];

@@ -7,7 +7,6 @@ import { type CompactionHold, PartitionStateMachine, type StateCapture } from '.
 import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture {
-  readonly knownTermEnd: number | undefined;
   readonly compacted: CompactionState | undefined;
   readonly tiered: TieredRecords | undefined;
   readonly hold: CompactionHold;
@@ -52,12 +51,11 @@ export class BackupReplica {
   async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
-    const { appliedTerm, log } = this.#machine;
+    const { appliedTerm } = this.#machine;
     if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
     const tiered = tieredRecords(this, this.#machine.tier.extents);
     return {
       ...this.#machine.capture(),
-      knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
       tiered,
       hold: this.#machine.holdCompaction(HOLD_MS),

@@ -31,6 +31,14 @@ describe('RetentionHold', () => {
     expect(made.heldBytes).toBe(200);
   });
 
+  it('keeps records in the bucket for the lake, whatever other partitions hold on a full disk', () => {
+    const { made, state } = hold(1_000);
+    made.limit({ topic: 'a' }, SEGMENTS, 30, 0);
+    state.isSpaceShort = true;
+    const tiered = SEGMENTS.map((segment) => ({ ...segment, sizeBytes: 0 }));
+    expect(made.limit({ topic: 'b' }, tiered, 30, 10)).toBe(10);
+  });
+
   it('holds nothing on a full disk', () => {
     const { made, state } = hold(1_000);
     const partition = { topic: 'a' };

@@ -66,7 +66,8 @@ export class RetentionHold {
     let to: number | undefined;
     for (const { nextOffset, sizeBytes } of going) {
       if (nextOffset > exported) {
-        if (excessBytes <= 0) break;
+        // What is left is in the bucket, so to give it up would free nothing.
+        if (excessBytes <= 0 || heldBytes === 0) break;
         excessBytes -= sizeBytes;
         heldBytes -= sizeBytes;
       }

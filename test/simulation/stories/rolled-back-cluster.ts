@@ -3,7 +3,8 @@
  * must not join them with the different ones that the cluster then writes at the same offsets.
  */
 import { Violation } from '../raft-oracle.ts';
-import { restoreTopic } from './backed-up-stage.ts';
+import { formBackedUpCluster, restoreTopic } from './backed-up-stage.ts';
+import type { StoryCluster } from './story-cluster.ts';
 import {
   checkNewestPoint,
   fillTieredTopic,
@@ -17,28 +18,50 @@ import {
 /** Longer than a new leader waits before it looks for objects that it does not know. */
 const SWEPT_MS = 100_000;
 
+/** The backup sees that the log of a tiered topic is behind. */
 export async function rolledBackCluster(seed: number): Promise<void> {
   const { cluster, backup } = await writeTieredTopic(seed);
-  const { nodes, random, time } = cluster;
+  await writeAndRollBack(cluster);
+  await cluster.time.runFor(SWEPT_MS);
+  checkNewestPoint(cluster, backup);
+  await cluster.configure(TOPIC, { 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' });
+  for (let i = 0; i < 2; i++) await fillTieredTopic(cluster);
+  await compareWithBackup(cluster);
+}
+
+/** The log overtakes the backup while the bucket is away, in the same term as before. */
+export async function rolledBackUnseen(seed: number): Promise<void> {
+  const { cluster, backup } = await formBackedUpCluster(seed);
+  await cluster.createTopic(TOPIC);
+  await fillTieredTopic(cluster);
+  await writeAndRollBack(cluster);
+  backup.bucket.faults.unavailable = true;
+  for (let i = 0; i < 2; i++) await fillTieredTopic(cluster);
+  backup.bucket.faults.unavailable = false;
+  await cluster.time.runFor(30_000);
+  await compareWithBackup(cluster);
+}
+
+async function writeAndRollBack(cluster: StoryCluster): Promise<void> {
+  const { nodes, random } = cluster;
+  for (const node of nodes) node.crash(random, true);
   const snapshots = nodes.map(({ disk }) => disk.clone());
+  for (const node of nodes) node.start();
   await fillTieredTopic(cluster);
   cluster.ignoreHistory();
   for (const [at, node] of nodes.entries()) {
     node.crash(random, true);
     node.disk = snapshots[at]!;
-    node.disk.crash(random);
   }
   for (const node of nodes) node.start();
-  await time.runFor(SWEPT_MS);
-  checkNewestPoint(cluster, backup);
+}
 
-  await cluster.configure(TOPIC, { 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' });
-  for (let i = 0; i < 2; i++) await fillTieredTopic(cluster);
+async function compareWithBackup(cluster: StoryCluster): Promise<void> {
   const read = (): Promise<Buffer> =>
     cluster.settle(readAll(cluster, 0, 3 * RECORDS), STEP_MS, 'The topic cannot be read');
   const live = await read();
   await cluster.deleteTopic(TOPIC);
-  await time.runFor(2_000);
+  await cluster.time.runFor(2_000);
   await restoreTopic(cluster, { topic: TOPIC });
   if (!live.equals(await read())) throw new Violation('The backup has other records than the topic had');
 }

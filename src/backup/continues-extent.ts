@@ -1,0 +1,21 @@
+import type { BackupFolder } from './backup-folder.ts';
+import type { PartitionSource } from './partition-source.ts';
+import type { Extent } from './point.ts';
+
+/** A batch's header, with its offset, length, epoch and checksum. */
+const COMPARED_BYTES = 61;
+
+/**
+ * Whether a log has the batch with which an extent of its backup ends; true if that cannot be told. After a rollback of
+ * all disks it can have other records at the same offsets, even in the same term.
+ */
+export async function continuesExtent(source: PartitionSource, folder: BackupFolder, extent: Extent): Promise<boolean> {
+  const { key, position, sizeBytes, next } = extent;
+  const run = await source.read(next - 1, next).catch(() => undefined);
+  if (run === undefined || (source.compacted?.to ?? 0) > run.base) return true;
+  if (run.next !== next || run.bytes.length > sizeBytes) return false;
+  const own = run.bytes.subarray(0, COMPARED_BYTES);
+  const from = position + sizeBytes - run.bytes.length;
+  const stored = await folder.store.read(folder.keyOf(key), { from, to: from + own.length });
+  return stored?.length !== own.length || Buffer.compare(stored, own) === 0;
+}
