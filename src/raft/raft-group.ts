@@ -65,7 +65,8 @@ export interface RaftGroup {
   /**
    * Leader only: moves the group to `target` voters: learners, catch-up, joint configuration, final. `learners` are who stays a learner in the final configuration (brokers that only
    * follow the metadata group); default none. With `target` equal to the voters in force only the learners change, in one simple step that does not wait for their catch-up. Resolves true once the
-   * final configuration is committed (at once if it is in force already), false when leadership was lost, a later call took its place or it made no progress: the caller tries again.
+   * final configuration is committed, false when leadership was lost, a later call took its place or it made no progress: the caller tries again.
+   * A configuration that is in force is written again, for a first replica that was created late and had to guess it.
    */
   changeVoters(target: Membership['voters'], learners?: Membership['learners']): Promise<boolean>;
 }

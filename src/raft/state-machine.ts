@@ -41,6 +41,8 @@ export interface StateMachine {
   bytesSinceCheckpoint(): number;
   /** Bytes that the state takes on the disk, if they grow with what clients write. */
   storedBytes?(): number;
+  /** True once an empty follower must get a catch-up, although the log still begins with its first entry. */
+  readonly forbidsReplay?: boolean;
   /** Called on every change of role, leader, term or readiness, after the change is visible in {@link RaftGroup}. */
   leadershipChanged?(): void;
 

@@ -346,6 +346,11 @@ export class PartitionStateMachine implements StateMachine {
     return this.log.files.wantsCheckpoint ? Number.MAX_SAFE_INTEGER : this.#bytesSinceCheckpoint;
   }
 
+  /** A new replica would get values whose tombstones may be gone before it has them. */
+  get forbidsReplay(): boolean {
+    return this.#compaction.to > 0;
+  }
+
   storedBytes(): number {
     return this.log.sizeBytes;
   }

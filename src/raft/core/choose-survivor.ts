@@ -50,11 +50,16 @@ export function chooseSurvivor(survivors: readonly Survivor[]): ChosenSurvivor {
     replicaId === survivor.replicaId || (intact.has(replicaId) && isVoter(survivor.memberships.at(-1)!, replicaId));
   // A leader leaves a joint configuration by itself, so the survivors may never have heard of the final one.
   const possible = survivor.memberships.flatMap((membership) => [membership, leaveJoint(membership)]);
+  // A replica that joins guesses the voters until its log tells them, and may take another joining one for a voter.
+  const hasVoted = (id: ReplicaId): boolean =>
+    survivors.some(
+      (each) => each.replicaId === id && each.isIntact && each.memberships.some((one) => isVoter(one, id)),
+    );
   return {
     survivor,
     voters: survivors.filter(votes).map(({ replicaId, brokerId, storeId }) => ({ replicaId, brokerId, storeId })),
     // An empty log knows only the configuration that its replica was created with, which may be a guess.
-    isComplete: survivor.lastIndex > 0 && possible.every((each) => !isQuorum(each, (id) => !intact.has(id))),
+    isComplete: survivor.lastIndex > 0 && possible.every((each) => !isQuorum(each, (id) => !hasVoted(id))),
   };
 }
 

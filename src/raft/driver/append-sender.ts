@@ -123,7 +123,8 @@ export class AppendSender {
       stream.peer.appendWaiting.add(stream);
       return writer;
     }
-    const firstIndex = storage.firstIndex(replica.replicaId);
+    const firstAllowed = replica.stateMachine.forbidsReplay === true ? 2 : 1;
+    const firstIndex = logIndex(Math.max(storage.firstIndex(replica.replicaId), firstAllowed));
     if (range.prevIndex + 1 < firstIndex) {
       this.#compacted(stream, firstIndex);
       return writer;

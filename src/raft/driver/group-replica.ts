@@ -314,7 +314,9 @@ export class GroupReplica implements RaftGroup, Deadline {
   get members(): Map<BrokerId, ReplicaId> {
     const members = new Map<BrokerId, ReplicaId>();
     for (const member of allMembers(this.membership)) {
-      if (member.replicaId !== this.replicaId) members.set(member.brokerId, member.replicaId);
+      // A joint configuration can have a lost replica and its successor on one broker.
+      const isNewest = member.replicaId > (members.get(member.brokerId) ?? 0);
+      if (member.replicaId !== this.replicaId && isNewest) members.set(member.brokerId, member.replicaId);
     }
     return members;
   }

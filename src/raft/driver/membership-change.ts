@@ -2,7 +2,6 @@
  * One change of a group's members, driven by its leader: new voters join as learners, catch up, then a joint configuration makes the change and the core
  * leaves it (thesis, section 4.3). One at a time; if leadership is lost the change ends and whoever asked asks the new leader, which continues from where it was.
  */
-import type { LogIndex } from '../../std/brands.ts';
 import { majority } from '../core/quorum.ts';
 import type { Member, Membership } from '../core/types.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
@@ -21,6 +20,8 @@ export class MembershipChange {
   readonly #done: (changed: boolean) => void;
   readonly #timer: DeadlineTimer;
   readonly #term: number;
+  /** A change to the configuration in force ends only with an entry behind this one. */
+  readonly #restatesAfter: number;
   /** Sum of the new members' match indexes, and when it last grew. */
   #progress = -1;
   #progressMs: number;
@@ -39,6 +40,7 @@ export class MembershipChange {
     this.#done = done;
     this.#timer = new DeadlineTimer(() => this.advance());
     this.#term = replica.currentTerm;
+    this.#restatesAfter = this.#isFinal(replica.membership) ? replica.lastIndex : -1;
     this.#progressMs = context.nowMs;
   }
 
@@ -61,7 +63,9 @@ export class MembershipChange {
     const replica = this.#replica;
     if (replica.change !== this) return;
     // What is applied is committed: the final configuration may be the one that ended our leadership.
-    if (this.#isFinal(replica.membershipHistory.latest) && this.#isFinal(replica.membership)) return this.end(true);
+    const isApplied = this.#isFinal(replica.membershipHistory.latest) && this.#isFinal(replica.membership);
+    if (isApplied && this.#isWritten && replica.commitIndex >= (replica.core?.configuration.index ?? 0))
+      return this.end(true);
     if (replica.role !== 'leader' || replica.currentTerm !== this.#term) return this.#endUnlessFinal();
     if (this.#context.nowMs - this.#progressMs > this.#context.config.membershipStallMs) return this.end(false);
     this.#context.deadlines.schedule(this.#timer, this.#context.nowMs + RETRY_MS);
@@ -81,9 +85,12 @@ export class MembershipChange {
   /** Leadership ended; if because the final configuration leaves this replica out, it is committed and about to be applied. */
   #endUnlessFinal(): void {
     const { core } = this.#replica;
-    if (core !== undefined && this.#isFinal(core.membership) && this.#replica.commitIndex >= core.configuration.index)
-      this.end(true);
-    else this.end(false);
+    const isCommitted = core !== undefined && this.#replica.commitIndex >= core.configuration.index;
+    this.end(isCommitted && this.#isWritten && this.#isFinal(core.membership));
+  }
+
+  get #isWritten(): boolean {
+    return (this.#replica.core?.configuration.index ?? 0) > this.#restatesAfter;
   }
 
   /** The membership to propose now; undefined: wait. */
@@ -92,7 +99,7 @@ export class MembershipChange {
     if (membership.votersOutgoing.length > 0) return undefined;
     const { voters } = membership;
     if (sameMembers(voters, this.#target)) {
-      return sameMembers(membership.learners, this.#learners)
+      return sameMembers(membership.learners, this.#learners) && this.#isWritten
         ? undefined
         : { voters, votersOutgoing: [], learners: this.#learners };
     }
@@ -108,25 +115,29 @@ export class MembershipChange {
   /** A joint configuration acts at once: without a majority of its new half, the group could not even take it back. */
   #hasTargetQuorum(): boolean {
     const active = activeReplicas(this.#context, this.#replica);
-    return this.#target.filter(({ replicaId }) => active.has(replicaId)).length >= majority(this.#target.length);
+    const ready = this.#target.filter((member) => active.has(member.replicaId) && this.#isCaughtUp(member));
+    return ready.length >= majority(this.#target.length);
   }
 
   /** All new voters have what the leader had a moment ago, so that the joint configuration commits at once. */
   #areCaughtUp(joining: readonly Member[]): boolean {
-    let progress = 0;
-    let caughtUp = true;
-    for (const member of joining) {
-      const known = this.#replica.progressOf(member.replicaId);
-      progress += known?.matchIndex ?? 0;
-      const behind = (this.#replica.lastIndex - (known?.matchIndex ?? 0)) as LogIndex;
-      const recentMs = this.#context.nowMs - this.#context.config.electionTimeoutMs;
-      if (known === undefined || (behind > 0 && known.caughtUpMs < recentMs)) caughtUp = false;
-    }
+    const progress = joining.reduce(
+      (sum, { replicaId }) => sum + (this.#replica.progressOf(replicaId)?.matchIndex ?? 0),
+      0,
+    );
     if (progress > this.#progress) {
       this.#progress = progress;
       this.#progressMs = this.#context.nowMs;
     }
-    return caughtUp;
+    return joining.every((member) => this.#isCaughtUp(member));
+  }
+
+  #isCaughtUp({ replicaId }: Member): boolean {
+    const replica = this.#replica;
+    if (replicaId === replica.replicaId) return true;
+    const known = replica.progressOf(replicaId);
+    const recentMs = this.#context.nowMs - this.#context.config.electionTimeoutMs;
+    return known !== undefined && (known.matchIndex >= replica.lastIndex || known.caughtUpMs >= recentMs);
   }
 
   #isFinal(membership: Membership): boolean {

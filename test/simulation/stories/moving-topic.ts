@@ -33,6 +33,11 @@ export class MovingTopic {
     this.#acknowledged = new Array<number>(partitions).fill(0);
   }
 
+  /** For a topic of one partition that exists, and that nobody writes to. */
+  static of(cluster: StoryCluster): MovingTopic {
+    return new MovingTopic(cluster, 1);
+  }
+
   /** `brokers`: of each partition. Resolves when each has a record. */
   static async create(cluster: StoryCluster, brokers: readonly (readonly number[])[]): Promise<MovingTopic> {
     const { client } = cluster;
