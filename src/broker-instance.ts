@@ -113,7 +113,7 @@ const INTERNAL_REPLICATION_FACTORS: ReadonlyMap<string, ReplicationFactorName> =
   [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],
 ]);
 const METADATA_ATTEMPTS_UNSAID = 3;
-const LEVEL_REFRESH_TIMEOUT_MS = 2_000;
+const REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_RETRY_MS = 50;
 
@@ -404,6 +404,7 @@ export class BrokerInstance {
     this.#restoreSource = this.#createRestoreSource(() => stateMachine.image);
     const source = this.#restoreSource;
     stateMachine.onImageChanged(() => source?.forget());
+    const refresh = async (): Promise<boolean> => this.#services?.controller.refresh(REFRESH_TIMEOUT_MS) ?? false;
     const partitions = new Partitions({
       machine: this.#machine,
       config,
@@ -414,6 +415,7 @@ export class BrokerInstance {
       isSpaceShort: () => this.#space.refusesProduce,
       filesMax: this.#machine.descriptors?.partitionFiles,
       image: () => stateMachine.image,
+      refresh,
       onFailure: this.#onFailure,
       onRemoteDamage: (partition, damage) => this.#remote?.tier.foundDamage(partition, damage),
     });
@@ -424,7 +426,7 @@ export class BrokerInstance {
       featureLevel: highestFeatureLevel,
       clientAddresses: config.advertised,
       clusterLevel: () => stateMachine.image.featureLevel,
-      refreshClusterLevel: async () => (await this.#services?.controller.refresh(LEVEL_REFRESH_TIMEOUT_MS)) ?? false,
+      refreshClusterLevel: refresh,
       clock,
       timers,
       random,

@@ -56,6 +56,8 @@ export interface PartitionsOptions {
   /** Open files at a time. */
   readonly filesMax: number | undefined;
   image(): MetadataImage & { topicById(topicId: string): TopicImage | undefined };
+  /** Resolves with true once the image has everything that was committed before the call. */
+  refresh(): Promise<boolean>;
   onFailure(error: unknown): void;
   /** Records of a partition, by its name, that are not on this broker are damaged or gone where they should be. */
   onRemoteDamage(partition: string, damage: PartitionDamageError): void;
@@ -104,6 +106,8 @@ export class Partitions {
   #askTransaction: AskTransaction | undefined;
   #timer: TimerHandle | undefined;
   #tidyTimer: TimerHandle | undefined;
+  /** Shared by the partitions that ask in one turn. */
+  #refresh: Promise<boolean> | undefined;
   /** By a topic's own configs, which its partitions share; they hold for these configs of all brokers. */
   #resolved = new WeakMap<ReadonlyMap<string, string>, TopicSettings>();
   #resolvedWith: MetadataImage['brokerConfigs'] | undefined;
@@ -287,6 +291,7 @@ export class Partitions {
       topicId: topic.topicId,
       partition,
       settings: () => local.settings,
+      confirmSettings: (done) => void this.#confirmSettings(group, local).then(done).catch(this.#options.onFailure),
       producerIdExpirationMs: this.#options.config['producer.id.expiration.ms'],
       featureLevel: () => this.#options.image().featureLevel,
       ...(this.#options.hold === undefined ? {} : { hold: this.#options.hold }),
@@ -299,6 +304,18 @@ export class Partitions {
     this.#open.add(log);
     local.coordinated?.opened(log);
     return log;
+  }
+
+  async #confirmSettings(group: RaftGroup, { topicId, settings, coordinated }: LocalPartition): Promise<boolean> {
+    const { currentTerm } = group;
+    this.#refresh ??= Promise.resolve().then(() => {
+      this.#refresh = undefined;
+      return this.#options.refresh();
+    });
+    if (!(await this.#refresh) || group.currentTerm !== currentTerm || !group.isReady) return false;
+    const topic = this.#options.image().topicById(topicId);
+    const current = topic && this.#settingsOf(topic.configs, coordinated !== undefined);
+    return JSON.stringify(current) === JSON.stringify(settings);
   }
 
   /** Resolves the topic's settings anew. */

@@ -19,6 +19,7 @@ import type { ClusterDefaults, JudgeStore } from './change-executor.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import { ClusterController } from './cluster-controller.ts';
 import type { ClusterTime } from './cluster-time.ts';
+import { ControllerHandover } from './controller-handover.ts';
 import { LeaderBalancer } from './leader-balancer.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import { metadataMembershipTask } from './metadata-membership.ts';
@@ -139,6 +140,7 @@ export class ClusterServices {
       fail,
     });
     const balancer = new LeaderBalancer({ brokerId, groups, registry, stateMachine, clock, timers, fail });
+    const handover = new ControllerHandover({ brokerId, groups, stateMachine, timers, log: options.log, fail });
     const clusterClock = new ClusterClock({
       groups,
       stateMachine,
@@ -198,6 +200,7 @@ export class ClusterServices {
       reassignment.task,
       this.mover.task,
       balancer.task,
+      handover.task,
       clusterClock.task,
       founder,
     ];

@@ -2,6 +2,7 @@
 
 import { offset } from '../../std/brands.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
+import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionLog } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { RestoredRecords } from './restored-records.ts';
@@ -12,6 +13,7 @@ export interface PartitionRetentionOptions {
   readonly log: PartitionLog;
   readonly machine: PartitionStateMachine;
   readonly settings: () => TopicSettings;
+  readonly confirmSettings: ConfirmSettings;
   /** Undefined: nothing waits for a lake. */
   readonly hold: RetentionHold | undefined;
   readonly restored: RestoredRecords | undefined;
@@ -27,7 +29,7 @@ export class PartitionRetention {
 
   /** `nowMs` undefined: nothing goes for its age. */
   maintain(nowMs: number | undefined): void {
-    const { log, machine, settings } = this.#options;
+    const { log, machine, settings, confirmSettings } = this.#options;
     // What is only compacted stays for ever.
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
@@ -36,9 +38,10 @@ export class PartitionRetention {
     const to = Math.min(wanted ?? 0, lastStableOffset);
     if (to <= log.logStartOffset || this.#isMoving) return;
     this.#isMoving = true;
-    log.moveLogStart(offset(to), () => {
+    const done = (): void => {
       this.#isMoving = false;
-    });
+    };
+    confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
   }
 
   /** Nothing is held here any more. */

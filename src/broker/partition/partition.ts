@@ -14,6 +14,7 @@ import { type GroupId, type Offset, offset, type Term } from '../../std/brands.t
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { BatchContent } from './batch-content.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
+import type { ConfirmSettings } from './confirm-settings.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import { NewProducers } from './new-producers.ts';
 import { encodeExported, encodeExtensionHeader, encodeMoveLogStart } from './partition-command.ts';
@@ -73,6 +74,8 @@ export interface PartitionOptions {
   readonly hold?: RetentionHold;
   /** All of the log, wherever it is; undefined: it is here. */
   readonly records?: TieredLog;
+  /** Without it, the settings count as current. */
+  readonly confirmSettings?: ConfirmSettings;
   /** Without it, no record leaves the disk for the bucket. */
   readonly confirmTiered?: ConfirmExtents | undefined;
   /** The disk of this broker is full. */
@@ -143,8 +146,10 @@ export class Partition implements PartitionLog {
       // Only a leader that has applied everything committed knows that there is no such offset.
       isEndKnown: () => this.isReady && !this.#mayBeOfLostCluster(),
     });
+    const { confirmSettings = (done) => done(true) } = options;
     this.#retention = new PartitionRetention({
       log: this,
+      confirmSettings,
       machine: options.machine,
       settings: options.settings,
       hold: options.hold,
@@ -170,6 +175,7 @@ export class Partition implements PartitionLog {
       timers,
       settings: options.settings,
       featureLevel: this.#featureLevel,
+      confirmSettings,
       confirm: options.confirmTiered,
       isSpaceShort: options.isSpaceShort ?? (() => false),
       nextTimeMs: () => this.#nextTimeMs() ?? -1,
@@ -180,6 +186,7 @@ export class Partition implements PartitionLog {
       clock,
       settings: options.settings,
       featureLevel: this.#featureLevel,
+      confirmSettings,
       isReady: () => this.isReady,
       exportedOffset: () => this.exportedOffset,
       nextTimeMs: () => this.#nextTimeMs() ?? -1,

@@ -160,6 +160,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
       clock: time,
       settings: () => ({ cleanupPolicy: 'compact', compaction: EAGER, isExported: false }),
       featureLevel: () => (step < raisedAt ? COMPACTION_FEATURE_LEVEL : SECOND_RULES_FEATURE_LEVEL),
+      confirmSettings: (done) => done(true),
       isReady: () => true,
       exportedOffset: () => undefined,
       nextTimeMs: () => step,

@@ -6,7 +6,8 @@
 import { askRecovery } from '../../../src/client/ask-recovery.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
 import { KafkaClient } from '../../../src/client/kafka-client.ts';
-import { CONSUMER_OFFSETS_TOPIC, type RecoveryOutcome, recoverCluster } from '../../../src/client/recover-cluster.ts';
+import { type RecoveryOutcome, recoverCluster } from '../../../src/client/recover-cluster.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
 import type { RecoveryPlan } from '../../../src/kafka-protocol/messages/recovery.ts';
 import { Violation } from '../raft-oracle.ts';

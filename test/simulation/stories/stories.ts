@@ -19,6 +19,7 @@ import { followerAhead } from './follower-ahead.ts';
 import { grownAndShrunk } from './grown-and-shrunk.ts';
 import { idleProducers } from './idle-producers.ts';
 import { interruptedRecovery } from './interrupted-recovery.ts';
+import { interruptedFill, lateFounder, lostWhileGrown, shrunkOntoLagging } from './joining-replicas.ts';
 import { frozenLeader } from './kafkajs/frozen-leader.ts';
 import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
@@ -54,9 +55,10 @@ import { restoredTopic } from './restored-topic.ts';
 import { restoredTransactions } from './restored-transactions.ts';
 import { restoredTwice } from './restored-twice.ts';
 import { revokedMeanwhile } from './revoked-meanwhile.ts';
-import { rolledBackCluster } from './rolled-back-cluster.ts';
+import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
+import { staleConfigs, staleMetadata } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
 import { stalledAdministration } from './stalled-administration.ts';
@@ -97,10 +99,12 @@ export const STORIES = {
   gentleRestarts,
   guardedGateway,
   idleProducers,
+  interruptedFill,
   interruptedRecovery,
   grownAndShrunk,
   largeRecord,
   lateCommits,
+  lateFounder,
   lateJoiner,
   lateRequests,
   leaderBeginsAgain,
@@ -119,6 +123,7 @@ export const STORIES = {
   rememberedDigests,
   removedReplica,
   lostForGood,
+  lostWhileGrown,
   oneDiskLost,
   replacedWal,
   restoredCluster,
@@ -130,10 +135,14 @@ export const STORIES = {
   returningGateway,
   revokedMeanwhile,
   rolledBackCluster,
+  rolledBackUnseen,
   rolledBackVolume,
+  shrunkOntoLagging,
   slowEndings,
   staleCoordinator,
   staleLeader,
+  staleConfigs,
+  staleMetadata,
   stalledAdministration,
   startWithoutSpace,
   supersededRows,

@@ -26,6 +26,7 @@ function leaderOf(
     clock: fixture.time,
     settings: () => ({ cleanupPolicy: 'compact', compaction, isExported: false }),
     featureLevel,
+    confirmSettings: (done) => done(true),
     isReady: () => true,
     exportedOffset: () => undefined,
     nextTimeMs,

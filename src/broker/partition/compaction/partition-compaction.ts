@@ -6,6 +6,7 @@
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
+import type { ConfirmSettings } from '../confirm-settings.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { type CompactionCommand, encodeCompactionCommand } from '../partition-command.ts';
@@ -37,6 +38,7 @@ export interface PartitionCompactionOptions {
   readonly replica: CompactedReplica;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly settings: () => Pick<TopicSettings, 'cleanupPolicy' | 'compaction' | 'isExported'>;
+  readonly confirmSettings: ConfirmSettings;
   readonly featureLevel: () => number;
   readonly isReady: () => boolean;
   /** Records below are in the lake. */
@@ -81,6 +83,8 @@ export class PartitionCompaction {
     // Tombstones also go when nothing new is written. Under the first rules only `to` tells how far a replica is.
     const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
+    // The settings may have changed while the other replicas were asked.
+    if (settings().cleanupPolicy !== cleanupPolicy || !(await new Promise(this.#options.confirmSettings))) return;
     const timeMs = this.#options.nextTimeMs();
     this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo, rules });
   }

@@ -7,6 +7,7 @@ import type { Timers } from '../../../std/environment.ts';
 import { leavesDisks } from '../../config/remote-storage-rules.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { type BatchRun, readBatchRun } from '../batch-run.ts';
+import type { ConfirmSettings } from '../confirm-settings.ts';
 import { encodeMoveLogStart, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { retentionLogStart } from '../retention.ts';
@@ -22,6 +23,8 @@ const REMOVED_FEATURE_LEVEL = 6;
 /** A command that finds no room is worth more patience than another upload. */
 const ROOM_PAUSE_MS = 200;
 const ROOM_ATTEMPTS_MAX = 100;
+/** Before a full disk asks the bucket again. */
+const RELEASE_PAUSE_MS = 2_000;
 
 export interface PartitionTierOptions {
   readonly log: Pick<PartitionLog, 'topic' | 'topicId' | 'partition' | 'isReady' | 'read'>;
@@ -30,6 +33,7 @@ export interface PartitionTierOptions {
   readonly records: Pick<TieredLog, 'untieredParts' | 'isBackupNeeded'>;
   readonly timers: Timers;
   readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
+  readonly confirmSettings: ConfirmSettings;
   readonly featureLevel: () => number;
   /** Undefined: this broker has no bucket. */
   readonly confirm: ConfirmExtents | undefined;
@@ -167,7 +171,7 @@ export class PartitionTier implements TierablePartition {
       this.#rest(nowMs);
       this.#release(nowMs);
     } else if (isGivenUp && this.extents.length > 0) {
-      this.#giveUp();
+      this.#options.confirmSettings((isConfirmed) => isConfirmed && this.#giveUp());
     }
   }
 
@@ -199,7 +203,7 @@ export class PartitionTier implements TierablePartition {
 
   /** Local retention: as that of the log, but only what is in the bucket goes. */
   #release(nowMs: number | undefined): void {
-    const { replica } = this.#options;
+    const { replica, timers } = this.#options;
     const wanted = this.#wantedStart(nowMs);
     if (wanted === undefined) return;
     const tieredTo = this.#untieredOffset;
@@ -212,10 +216,11 @@ export class PartitionTier implements TierablePartition {
     const to = this.#keepsNothing ? endOffset : closed.findLast(({ nextOffset }) => nextOffset <= tieredTo)?.nextOffset;
     if (to === undefined || to <= releasedOffset || this.#isProposing) return;
     this.#isProposing = true;
-    void this.#releaseConfirmed(to).then((isReleased) => {
+    const goOn = (): void => {
       this.#isProposing = false;
-      if (isReleased) this.makeRoom();
-    });
+      this.makeRoom();
+    };
+    void this.#releaseConfirmed(to).then((isReleased) => (isReleased ? goOn() : timers.after(RELEASE_PAUSE_MS, goOn)));
   }
 
   /** The upload may be days old, and the local copy is about to be the last one that could replace it. */

@@ -1,0 +1,87 @@
+/**
+ * A broker whose only broken link is the one to the controller goes on leading partitions and groups, with metadata that
+ * gets older and older. So the controller hands over to a voter that reaches more brokers than it does.
+ */
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import type { Timers } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import { BackgroundTask } from './background-task.ts';
+import { decodeMessage, encodeMessage } from './metadata-change.ts';
+import type { MetadataStateMachine } from './metadata-state-machine.ts';
+
+const SERVICE = 'metadata.reach';
+const INTERVAL_MS = 5_000;
+const TIMEOUT_MS = 2_000;
+
+interface Brokers {
+  readonly brokers: readonly BrokerId[];
+}
+
+export interface ControllerHandoverOptions {
+  readonly brokerId: BrokerId;
+  readonly groups: RaftGroups;
+  readonly stateMachine: MetadataStateMachine;
+  readonly timers: Timers;
+  readonly log: Log;
+  fail(error: unknown): void;
+}
+
+export class ControllerHandover {
+  readonly task: BackgroundTask;
+  readonly #options: ControllerHandoverOptions;
+  /** Found in the last pass. A broker that is just starting reaches its peers one after the other. */
+  #better: BrokerId | undefined;
+
+  constructor(options: ControllerHandoverOptions) {
+    this.#options = options;
+    const { groups, timers, fail } = options;
+    this.task = new BackgroundTask({ timers, intervalMs: INTERVAL_MS, run: () => this.#run(), fail });
+    groups.serve(SERVICE, async (_, payload) =>
+      encodeMessage({ brokers: await this.#reached(decodeMessage<Brokers>(payload).brokers) }),
+    );
+  }
+
+  async #run(): Promise<void> {
+    const { groups, log } = this.#options;
+    const before = this.#better;
+    this.#better = await this.#findBetter();
+    if (before === undefined || before !== this.#better) return;
+    log.warn({ broker: before }, 'The controller cannot reach all brokers, and hands over to one that reaches more');
+    await groups.get(METADATA_GROUP_ID)?.transferLeadership(before);
+    this.#better = undefined;
+  }
+
+  async #findBetter(): Promise<BrokerId | undefined> {
+    const { brokerId, groups, stateMachine } = this.#options;
+    const group = groups.get(METADATA_GROUP_ID);
+    if (group?.isReady !== true) return undefined;
+    const voters = group.membership.voters.map((voter) => voter.brokerId).filter((id) => id !== brokerId);
+    const candidates = voters.filter((id) => group.inSyncBrokers.includes(id));
+    const brokers = [...stateMachine.image.brokers.keys()];
+    const isWell =
+      candidates.length === voters.length && brokers.every((id) => id === brokerId || groups.isBrokerLive(id));
+    if (isWell) return undefined;
+    const own = await this.#reached(brokers);
+    for (const candidate of candidates) {
+      const theirs = (await this.#ask(candidate, brokers, 2 * TIMEOUT_MS)) ?? [];
+      if (theirs.length > own.length && own.every((id) => theirs.includes(id))) return candidate;
+    }
+    return undefined;
+  }
+
+  /** Those that answer this broker, so that their links work in both directions. */
+  async #reached(brokers: readonly BrokerId[]): Promise<BrokerId[]> {
+    const { brokerId } = this.#options;
+    const answers = await Promise.all(brokers.map((id) => (id === brokerId ? [] : this.#ask(id, [], TIMEOUT_MS))));
+    return brokers.filter((_, at) => answers[at] !== undefined);
+  }
+
+  /** Which of `brokers` another one reaches; undefined if it does not answer. */
+  #ask(broker: BrokerId, brokers: readonly BrokerId[], timeoutMs: number): Promise<readonly BrokerId[] | undefined> {
+    return this.#options.groups.request(broker, SERVICE, encodeMessage({ brokers }), timeoutMs).then(
+      (answer) => decodeMessage<Brokers>(answer).brokers,
+      () => undefined,
+    );
+  }
+}
