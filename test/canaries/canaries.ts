@@ -1380,9 +1380,9 @@ export const CANARIES: readonly Canary[] = [
     bug: 'After a rollback of all disks, leaders delete the newer objects that the backup names',
     harness: 'story',
     story: 'rolledBackCluster',
-    file: 'src/backup/tier-needs.ts',
-    find: 'index === 0 && row !== undefined ? term < row.term : index <= throughIndex',
-    replace: 'index <= throughIndex',
+    file: 'src/broker/partition/tier/tier-removals.ts',
+    find: 'lost.push({ ...extent, index: 0 });',
+    replace: 'await this.#remove([key]);',
   },
   {
     name: 'backup-joins-histories',

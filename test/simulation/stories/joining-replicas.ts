@@ -29,11 +29,9 @@ export async function lostWhileGrown(seed: number): Promise<void> {
   await untilFillBegins(cluster, cluster.nodes.slice(0, 2));
   only.wipe(cluster.random);
   only.start();
-  await cluster.time.runFor(STEP_MS);
-  const end = Math.max(...cluster.machinesOf(MOVED).map(({ log }) => log.endOffset));
-  if (cluster.leaderOf(MOVED) !== undefined && end < RECORDS) {
-    throw new Violation(`${RECORDS - end} acknowledged records were given up without a command`);
-  }
+  await cluster.step(cluster.client.sleep(STEP_MS));
+  if (cluster.leaderOf(MOVED) !== undefined)
+    throw new Violation('Acknowledged records were given up without a command');
 }
 
 /** A new replica's fill is interrupted, and the tombstone that it has not got yet is removed meanwhile. */
@@ -106,11 +104,11 @@ export async function shrunkOntoLagging(seed: number): Promise<void> {
   const lagging = cluster.nodes[2]!;
   await cluster.form();
   const topic = await MovingTopic.create(cluster, [[1, 2, 3]]);
-  const configs = [{ name: 'leader.replication.throttled.rate', configOperation: 0, value: '20000' }];
+  const configs = [{ name: 'leader.replication.throttled.rate', configOperation: 0, value: '262144' }];
   const resources = ['1', '2'].map((resourceName) => ({ resourceType: 4, resourceName, configs }));
   await cluster.step(cluster.client.ask(incrementalAlterConfigsApi, 1, { resources, validateOnly: false }));
   lagging.crash(cluster.random, false);
-  for (let i = 0; i < 40; i++) await append(cluster, 60_000);
+  for (let i = 0; i < 200; i++) await append(cluster, 60_000);
   lagging.start();
   await cluster.time.runFor(1_000);
   await topic.move([1, 3]);

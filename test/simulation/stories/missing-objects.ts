@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { backupApi } from '../../../src/kafka-protocol/messages/backup.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { findingsOf, recover } from '../cluster/recovery-operator.ts';
+import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
 import { takeOver } from './heirs.ts';
@@ -30,11 +31,15 @@ export async function deletedObject(seed: number): Promise<void> {
   await fillTieredTopic(cluster);
   const [first] = backup.bucket.keys().filter((key) => key.includes('/tier/'));
   backup.bucket.change(first!, undefined);
+  await pushOffDisks(cluster, backup);
+}
+
+async function pushOffDisks(cluster: StoryCluster, backup: SimulatedBackup): Promise<void> {
   await fillTieredTopic(cluster);
   if (cluster.machinesOf(TOPIC).some(({ log }) => log.localStartOffset === 0)) {
     throw new Violation('Local retention does not go on');
   }
-  await cluster.settle(readAll(cluster), STEP_MS, 'The records of the deleted object are lost');
+  await cluster.settle(readAll(cluster), STEP_MS, 'Records that were on the disks are lost');
   checkNewestPoint(cluster, backup);
 }
 
@@ -68,9 +73,7 @@ export async function emptiedFolder(seed: number): Promise<void> {
     return answer?.errorCode === ErrorCode.NONE || undefined;
   };
   await cluster.retry(reopen, STEP_MS, 'The cluster is not reopened');
-  await fillTieredTopic(cluster);
-  await cluster.settle(readAll(cluster), STEP_MS, 'Records that were on the disks are lost');
-  checkNewestPoint(cluster, backup);
+  await pushOffDisks(cluster, backup);
 }
 
 /** A survivor was away for so long that the objects it names have expired. Doctor's advice must get it going again. */

@@ -22,6 +22,8 @@ const SWEPT_MS = 100_000;
 export async function rolledBackCluster(seed: number): Promise<void> {
   const { cluster, backup } = await writeTieredTopic(seed);
   await writeAndRollBack(cluster);
+  // Only objects of earlier terms are looked at.
+  for (const node of cluster.nodes) await cluster.moveLeader(TOPIC, node);
   await cluster.time.runFor(SWEPT_MS);
   checkNewestPoint(cluster, backup);
   await cluster.configure(TOPIC, { 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' });
