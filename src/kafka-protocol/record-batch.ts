@@ -208,7 +208,8 @@ export interface BatchHeader {
   readonly isTransactional?: boolean | undefined;
   readonly isControl?: boolean | undefined;
   readonly lastOffsetDelta: number;
-  readonly baseTimestamp: number;
+  /** Undefined: the bytes have it already. A producer's may be too large for a number. */
+  readonly baseTimestamp: number | undefined;
   readonly maxTimestamp: number;
   readonly producerId?: number | undefined;
   readonly producerEpoch?: number | undefined;
@@ -231,7 +232,7 @@ export function writeBatchHeader(bytes: Uint8Array, header: BatchHeader): void {
       (header.isControl ? CONTROL : 0),
   );
   view.setInt32(23, header.lastOffsetDelta);
-  setInt64(view, 27, header.baseTimestamp);
+  if (header.baseTimestamp !== undefined) setInt64(view, 27, header.baseTimestamp);
   setInt64(view, 35, header.maxTimestamp);
   setInt64(view, 43, header.producerId ?? NO_PRODUCER_ID);
   view.setInt16(51, header.producerEpoch ?? -1);

@@ -74,10 +74,10 @@ export async function filterBatch(
     isLogAppendTime,
     isTransactional,
     lastOffsetDelta,
-    baseTimestamp,
-    maxTimestamp: isLogAppendTime
-      ? batch.maxTimestamp
-      : Math.min(batch.maxTimestamp, boundedTime(baseTimestamp + maxTimestampDelta)),
+    baseTimestamp: undefined,
+    maxTimestamp: boundedTime(
+      isLogAppendTime ? batch.maxTimestamp : Math.min(batch.maxTimestamp, baseTimestamp + maxTimestampDelta),
+    ),
     producerId,
     producerEpoch,
     baseSequence,

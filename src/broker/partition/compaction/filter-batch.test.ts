@@ -1,0 +1,27 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
+import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
+import { filterBatch } from './filter-batch.ts';
+
+const BASE_TIMESTAMP_AT = 27;
+const MAX_TIMESTAMP_AT = 35;
+
+test('a batch that is thinned out keeps any base timestamp, also one in nanoseconds', () =>
+  fc.assert(
+    fc.asyncProperty(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), async (timestamp) => {
+      const records = ['a', 'b'].map((key) => ({ timestamp: 0, key: Buffer.from(key), value: Buffer.from(key) }));
+      const batch = Buffer.from(encodeRecordBatch(records));
+      for (const at of [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT]) batch.writeBigInt64BE(timestamp, at);
+      const filtered = await filterBatch(
+        batch,
+        0,
+        (_, offset) => offset === 1,
+        () => undefined,
+        2,
+      );
+      expect(RecordBatch.at(filtered!, 0)?.recordCount).toBe(1);
+      expect(Buffer.from(filtered!).readBigInt64BE(BASE_TIMESTAMP_AT)).toBe(timestamp);
+    }),
+    { seed: 1, examples: [[1_798_000_000_000_000_000n]] },
+  ));
