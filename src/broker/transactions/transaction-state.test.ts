@@ -274,3 +274,10 @@ describe('TransactionState', () => {
     );
   });
 });
+
+it('lets nobody begin a transaction with the epoch that fences all producers, as its marker would need a higher one', () => {
+  const log = new Log();
+  log.init();
+  log.apply({ kind: 'fenceAll' });
+  expect(log.join()).toMatchObject({ errorCode: ErrorCode.PRODUCER_FENCED });
+});

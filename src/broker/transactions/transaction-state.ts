@@ -223,7 +223,8 @@ export class TransactionState {
 /** NONE for the identity that may act now. */
 export function identityRefusal({ current }: TransactionalId, identity: ProducerIdentity): ErrorCode {
   if (identity.producerId !== current.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
-  return identity.producerEpoch === current.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
+  const mayAct = identity.producerEpoch === current.producerEpoch && current.producerEpoch <= LAST_EPOCH;
+  return mayAct ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
 }
 
 /** Whether the producer has a transaction open, with all of these partitions. */
