@@ -292,7 +292,9 @@ export class BackupRound {
 
   /** All disks were put back to snapshots, so the log has other records at offsets that the row has. */
   #isRolledBack(row: PointRow, log: CapturedLog): boolean {
-    return log.logEndOffset < row.logEndOffset || saysRolledBack(this.#options.gaps.get(nameOf(row)));
+    return (
+      (log.knownTermEnd ?? log.logEndOffset) < row.logEndOffset || saysRolledBack(this.#options.gaps.get(nameOf(row)))
+    );
   }
 
   #learnTiered(answer: UploadedPartition | string): void {

@@ -121,11 +121,9 @@ export class PartitionUploads {
       .map((partition, position) => ({ partition, position, sizeBytes: this.#sizeOf(round, partition) }))
       .sort((some, other) => some.sizeBytes - other.sizeBytes);
     try {
-      const rolledBack = await this.#findRolledBack(round, partitions);
+      const doubts = await this.#findRolledBack(round, partitions);
       for (const { partition, position } of bySize) {
-        answers[position] = rolledBack.has(partition)
-          ? ROLLED_BACK
-          : await this.#uploadPartition(round, partition, untilMs);
+        answers[position] = doubts.get(partition) ?? (await this.#uploadPartition(round, partition, untilMs));
         round.captured.get(nameOf(partition))?.hold?.release();
       }
     } finally {
@@ -166,12 +164,13 @@ export class PartitionUploads {
     return log;
   }
 
+  /** Those that must not continue their backup now, each with the reason. */
   async #findRolledBack(
     { captured }: Round,
     partitions: UploadQuestion['partitions'],
-  ): Promise<ReadonlySet<PartitionId>> {
+  ): Promise<ReadonlyMap<PartitionId, string>> {
     const { find, folder } = this.#options;
-    const rolledBack = new Set<PartitionId>();
+    const doubts = new Map<PartitionId, string>();
     const grown = partitions.filter((each) => {
       const end = captured.get(nameOf(each))?.log.logEndOffset ?? 0;
       return each.last !== undefined && each.last.next < end && !this.#continuing.has(nameOf(each));
@@ -180,12 +179,13 @@ export class PartitionUploads {
       for (let next = grown.pop(); next !== undefined; next = grown.pop()) {
         const source = find(next);
         if (source === undefined) continue;
-        if (await continuesExtent(source, folder, next.last!)) this.#continuing.add(nameOf(next));
-        else rolledBack.add(next);
+        const continues = await continuesExtent(source, folder, next.last!).catch((error: Error) => error.message);
+        if (continues === true) this.#continuing.add(nameOf(next));
+        else if (continues !== undefined) doubts.set(next, continues || ROLLED_BACK);
       }
     };
     await Promise.all(Array.from({ length: COMPARED_AT_ONCE }, work));
-    return rolledBack;
+    return doubts;
   }
 
   #sizeOf({ captured }: Round, partition: UploadQuestion['partitions'][number]): number {

@@ -24,6 +24,8 @@ export interface CapturedLog {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
+  /** Where the records of `knownTerm` and earlier terms end. Older brokers do not send it. */
+  readonly knownTermEnd?: number | undefined;
   readonly compacted?: CompactedLog | undefined;
 }
 

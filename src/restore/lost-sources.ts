@@ -4,6 +4,7 @@ import type { Point } from '../backup/point.ts';
 import { checkPoint } from '../backup/restorable-point.ts';
 import type { MetadataState } from '../broker/cluster/metadata-state.ts';
 import type { RestoredTopic } from '../broker/cluster/restored-topic.ts';
+import { ObjectStoreError } from '../std/object-store.ts';
 import { topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import { partOfPoint } from './part-of-point.ts';
@@ -46,6 +47,7 @@ async function flawOfSource(
     await checkPoint({ folder, point: partOfPoint(point, restored.topicId) }, () => undefined);
     return undefined;
   } catch (error) {
+    if (error instanceof ObjectStoreError && error.kind === 'unavailable') throw error;
     return (error as Error).message;
   }
 }

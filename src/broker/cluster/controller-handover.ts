@@ -32,6 +32,8 @@ export class ControllerHandover {
   readonly #options: ControllerHandoverOptions;
   /** Found in the last pass. A broker that is just starting reaches its peers one after the other. */
   #better: BrokerId | undefined;
+  /** It did not take over, perhaps because its disk is full, so the others are tried first. */
+  #failed: BrokerId | undefined;
 
   constructor(options: ControllerHandoverOptions) {
     this.#options = options;
@@ -47,8 +49,13 @@ export class ControllerHandover {
     const before = this.#better;
     this.#better = await this.#findBetter();
     if (before === undefined || before !== this.#better) return;
-    log.warn({ broker: before }, 'The controller cannot reach all brokers, and hands over to one that reaches more');
-    await groups.get(METADATA_GROUP_ID)?.transferLeadership(before);
+    const isDone = await groups.get(METADATA_GROUP_ID)?.transferLeadership(before);
+    if (isDone)
+      log.warn(
+        { broker: before },
+        'The controller did not reach all brokers, and handed over to one that reaches more',
+      );
+    this.#failed = isDone ? undefined : before;
     this.#better = undefined;
   }
 
@@ -63,7 +70,7 @@ export class ControllerHandover {
       candidates.length === voters.length && brokers.every((id) => id === brokerId || groups.isBrokerLive(id));
     if (isWell) return undefined;
     const own = await this.#reached(brokers);
-    for (const candidate of candidates) {
+    for (const candidate of candidates.sort((a, b) => Number(a === this.#failed) - Number(b === this.#failed))) {
       const theirs = (await this.#ask(candidate, brokers, 2 * TIMEOUT_MS)) ?? [];
       if (theirs.length > own.length && own.every((id) => theirs.includes(id))) return candidate;
     }

@@ -128,8 +128,12 @@ describe('findProblems()', () => {
     ['compaction-behind', { cleaner: () => ({ behindMs: 5_000_000 }) as never }],
     ['taken-over', { backup: { isTakenOver: true, recoveryPointAgeMs: () => undefined } as never }],
     ['backup-old', { backup: { isTakenOver: false, recoveryPointAgeMs: () => 600_000 } as never }],
-    ['bucket-full', { tier: { isBucketFull: true, copyStalledMs: 0 } as never }],
-    ['bucket-away', { tier: { isBucketFull: false, copyStalledMs: 90_000 } as never }],
+    ['bucket-full', { tier: { isBucketFull: true, copyStalledMs: 0, missingObjects: () => [] } as never }],
+    ['bucket-away', { tier: { isBucketFull: false, copyStalledMs: 90_000, missingObjects: () => [] } as never }],
+    [
+      'tiered-objects-missing',
+      { tier: { missingObjects: () => [{ topic: 'orders', partition: 0, address: 's3://b/a', next: 9 }] } as never },
+    ],
     [
       'export-failing',
       { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } }] } as never },

@@ -7,6 +7,7 @@ import { type CompactionHold, PartitionStateMachine, type StateCapture } from '.
 import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
 
 export interface BackupCapture extends StateCapture {
+  readonly knownTermEnd: number | undefined;
   readonly compacted: CompactionState | undefined;
   readonly tiered: TieredRecords | undefined;
   readonly hold: CompactionHold;
@@ -51,11 +52,12 @@ export class BackupReplica {
   async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
-    const { appliedTerm } = this.#machine;
+    const { appliedTerm, log } = this.#machine;
     if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
     const tiered = tieredRecords(this, this.#machine.tier.extents);
     return {
       ...this.#machine.capture(),
+      knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
       compacted: this.compacted,
       tiered,
       hold: this.#machine.holdCompaction(HOLD_MS),

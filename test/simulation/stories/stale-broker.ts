@@ -24,11 +24,34 @@ export async function staleConfigs(seed: number): Promise<void> {
   await cluster.createTopic(TOPIC, [SMALL_SEGMENTS, ...before]);
   const [controller, stale, third] = byRole(cluster);
   await cluster.moveLeader(TOPIC, third);
-  controller.driver!.get(METADATA_GROUP_ID)!.transferLeadership = async () => false;
-  cluster.cut(controller, stale);
+  cutForGood(cluster, controller, stale);
   await configureAt(cluster, controller, after);
   await fillTieredTopic(cluster);
   await cluster.moveLeader(TOPIC, stale);
+  await checkAfterHealing(cluster);
+}
+
+/** It leads a tiered partition, and must not take records off the disks once tiering is off. */
+export async function staleTiering(seed: number): Promise<void> {
+  const { cluster } = await formBackedUpCluster(seed);
+  await cluster.createTopic(TOPIC, TIERED_CONFIGS);
+  const [controller, stale] = byRole(cluster);
+  await cluster.moveLeader(TOPIC, stale);
+  cutForGood(cluster, controller, stale);
+  await configureAt(cluster, controller, [
+    { name: 'remote.storage.enable', value: 'false' },
+    { name: 'remote.log.delete.on.disable', value: 'true' },
+  ]);
+  await fillTieredTopic(cluster);
+  await checkAfterHealing(cluster);
+}
+
+function cutForGood(cluster: StoryCluster, controller: SimulatedNode, stale: SimulatedNode): void {
+  controller.driver!.get(METADATA_GROUP_ID)!.transferLeadership = async () => false;
+  cluster.cut(controller, stale);
+}
+
+async function checkAfterHealing(cluster: StoryCluster): Promise<void> {
   await cluster.time.runFor(10_000);
   cluster.network.heal();
   await cluster.time.runFor(5_000);

@@ -58,7 +58,7 @@ import { revokedMeanwhile } from './revoked-meanwhile.ts';
 import { rolledBackCluster, rolledBackUnseen } from './rolled-back-cluster.ts';
 import { rolledBackVolume } from './rolled-back-volume.ts';
 import { slowEndings } from './slow-endings.ts';
-import { staleConfigs, staleMetadata } from './stale-broker.ts';
+import { staleConfigs, staleMetadata, staleTiering } from './stale-broker.ts';
 import { staleCoordinator } from './stale-coordinator.ts';
 import { staleLeader } from './stale-leader.ts';
 import { stalledAdministration } from './stalled-administration.ts';
@@ -143,6 +143,7 @@ export const STORIES = {
   staleLeader,
   staleConfigs,
   staleMetadata,
+  staleTiering,
   stalledAdministration,
   startWithoutSpace,
   supersededRows,

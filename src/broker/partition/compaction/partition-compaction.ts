@@ -84,9 +84,15 @@ export class PartitionCompaction {
     const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
     // The settings may have changed while the other replicas were asked.
-    if (settings().cleanupPolicy !== cleanupPolicy || !(await new Promise(this.#options.confirmSettings))) return;
-    const timeMs = this.#options.nextTimeMs();
-    this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo, rules });
+    if (settings().cleanupPolicy !== cleanupPolicy || this.#isProposing) return;
+    // Not awaited: the cleaner has other partitions and its own rewrites, also while the controller is away.
+    this.#isProposing = true;
+    this.#options.confirmSettings((isConfirmed) => {
+      this.#isProposing = false;
+      if (!isConfirmed) return;
+      const timeMs = this.#options.nextTimeMs();
+      this.#propose({ kind: 'compact', timeMs, to: next, removeTo: isDue ? dropped.offset : removeTo, rules });
+    });
   }
 
   /** The rules change when every replica has finished its work, so that all store the same bytes. */

@@ -225,12 +225,14 @@ export class PartitionTier implements TierablePartition {
 
   /** The upload may be days old, and the local copy is about to be the last one that could replace it. */
   async #releaseConfirmed(wanted: number): Promise<boolean> {
-    const { replica, confirm, nextTimeMs } = this.#options;
+    const { replica, confirm, confirmSettings, settings, nextTimeMs } = this.#options;
     const { ledTerm } = this;
     const { extents, releasedOffset } = replica.tier;
     const covered = extents.filter(({ base, next }) => next > releasedOffset && base < wanted);
     const to = Math.min(wanted, (await confirm?.(this, covered)) ?? 0);
     if (to <= releasedOffset || this.ledTerm !== ledTerm) return false;
+    // If tiering has been turned off, what leaves the disks is deleted.
+    if (!settings().remoteStorage.isEnabled || !(await new Promise(confirmSettings))) return false;
     return (await this.#propose({ kind: 'released', timeMs: nextTimeMs(), to })).kind === 'applied';
   }
 
