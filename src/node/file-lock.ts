@@ -37,10 +37,16 @@ function lockOpened(path: string): FileLockOutcome {
   if (status === 1 && stderr === '') return { kind: 'held', holder: holderIn(path) };
   if (signal !== null) throw new Error(`The command flock, which locks ${path}, was ended by ${signal}`);
   const isAbsent = (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
+  // A lack of processes or memory passes, and another broker may hold the lock.
+  if (isShortage(error)) throw new Error(`The command flock, which locks ${path}, did not start: ${error!.message}`);
   return {
     kind: 'unavailable',
     reason: isAbsent ? 'there is no command flock (package util-linux)' : (error?.message ?? stderr.trim()),
   };
+}
+
+function isShortage(error: NodeJS.ErrnoException | undefined): boolean {
+  return ['EAGAIN', 'ENOMEM', 'EMFILE', 'ENFILE'].includes(error?.code ?? '');
 }
 
 function openLocked(path: string): FileLockOutcome {

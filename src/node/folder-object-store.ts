@@ -129,6 +129,8 @@ export class FolderObjectStore implements ObjectStore {
         if (objects.length === OBJECTS_PER_PAGE) return false;
         objects.push(object);
       }
+      // A folder that was unmounted meanwhile looks empty.
+      await this.#checkRoot();
       return true;
     });
     return { objects, isLast: isLast ?? true };

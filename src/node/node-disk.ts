@@ -110,9 +110,17 @@ export class NodeDisk implements Disk {
 
   async removeDirectory(path: string): Promise<void> {
     const files = (await this.list(path).catch(() => [])).map((name) => `${path}/${name}`);
-    await this.#remove(path, files, 'removeDirectory', (callback) =>
-      fs.rm(this.#absolute(path), { recursive: true, force: true }, callback),
-    );
+    const remove =
+      (maxRetries: number): Operation<void> =>
+      (callback) =>
+        fs.rm(this.#absolute(path), { recursive: true, force: true, maxRetries }, callback);
+    try {
+      await this.#remove(path, files, 'removeDirectory', remove(0));
+    } catch (error) {
+      // NFS keeps a name for a removed file until it is closed, and large files were held open.
+      if (codeOf(error) !== 'ENOTEMPTY' && codeOf(error) !== 'EBUSY') throw error;
+      await this.run('bulk', 'removeDirectory', path, remove(10));
+    }
   }
 
   async #remove(path: string, files: readonly string[], operation: string, start: Operation<void>): Promise<void> {

@@ -136,7 +136,10 @@ export class S3Client {
       const answer = await this.#attempt(request, { payloadHash, credentials, deadline, attempt });
       if ('body' in answer && isSettled(request, answer)) return { ...answer, attempts: attempt };
       const problem = 'body' in answer ? readProblem(answer) : answer;
-      const isTransient = TRANSIENT_STATUSES.includes(problem.status) || TRANSIENT_CODES.includes(problem.code);
+      const isTransient =
+        TRANSIENT_STATUSES.includes(problem.status) ||
+        TRANSIENT_CODES.includes(problem.code) ||
+        isForeign(request, problem);
       if (attempt < attemptsMax && !deadline.isOver) {
         // The answer to a HEAD has no body that would name a wrong clock or an expired token.
         const isUnexplained = mayGuess && (problem.status === 400 || problem.status === 403);
@@ -284,10 +287,19 @@ function isFull({ status, code }: Pick<Problem, 'status' | 'code'>): boolean {
   return status === 507 || FULL_CODES.includes(code);
 }
 
-function isSettled({ expects = [] }: S3Request, answer: HttpAnswer): boolean {
+function isSettled(request: S3Request, answer: HttpAnswer): boolean {
+  const { expects = [] } = request;
   if (answer.status >= 200 && answer.status < 300) return true;
-  // Also 404, but nobody expects that.
-  return expects.includes(answer.status) && !(answer.status === 404 && readProblem(answer).code === 'NoSuchBucket');
+  if (!expects.includes(answer.status)) return false;
+  // A missing bucket is a 404 too.
+  return (
+    answer.status !== 404 || !(readProblem(answer).code === 'NoSuchBucket' || isForeign(request, readProblem(answer)))
+  );
+}
+
+/** A 404 without an S3 error, as from a load balancer without a backend, says nothing about the object. */
+function isForeign({ method, expects = [] }: S3Request, { status, code }: Problem): boolean {
+  return status === 404 && code === '' && method !== 'HEAD' && expects.includes(status);
 }
 
 function readProblem(answer: HttpAnswer): Problem {

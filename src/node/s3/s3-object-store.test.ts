@@ -43,6 +43,19 @@ describe('S3ObjectStore', () => {
     },
   }));
 
+  it("does not take a load balancer's 404 for a missing object", async () => {
+    const store = openStore();
+    const foreign = { status: 404, body: '404 page not found' };
+    await store.put('a', CONTENT);
+    fail('GET', foreign);
+    expect(await store.read('a')).toBeDefined();
+    fail('HEAD', foreign);
+    await expect(store.sizeOf('a')).rejects.toEqual(failure('unavailable'));
+    fail('DELETE', foreign);
+    await store.remove(['a']);
+    expect(server.objects.size).toBe(0);
+  });
+
   describe('with objects in parts', () => {
     const limits = { singleBytesMax: 10, partBytes: 7 };
     const large = [Buffer.from('0123456789'), Buffer.from('abcdefghij')];

@@ -64,7 +64,12 @@ export class S3ObjectStore implements ObjectStore {
   async sizeOf(key: string): Promise<number | undefined> {
     checkObjectKey(key);
     const answer = await this.#call((deadline) => this.#client.send({ method: 'HEAD', key, expects: [404] }, deadline));
-    if (answer.status === 404) return undefined;
+    if (answer.status === 404) {
+      // Without this header, only the body of a GET tells the store's 404 from that of a load balancer.
+      if ('x-amz-request-id' in answer.headers || (await this.read(key, { from: 0, to: 1 })) === undefined)
+        return undefined;
+      throw new ObjectStoreError('unavailable', `HEAD ${this.location}/${key} gets 404, but the object is there`);
+    }
     const length = answer.headers['content-length'];
     if (length === undefined) throw this.#misread(key, 'no content-length');
     return Number(length);
