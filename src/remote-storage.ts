@@ -10,6 +10,7 @@ import { OwnedStore } from './backup/owned-store.ts';
 import { OwnerWatch } from './backup/owner-watch.ts';
 import { readOwner } from './backup/ownership.ts';
 import { TierNeeds } from './backup/tier-needs.ts';
+import { decodeMessage, encodeMessage } from './broker/cluster/metadata-change.ts';
 import type { BackupOwner } from './broker/cluster/ownership-state.ts';
 import type { BrokerConfig } from './broker/config/broker-config.ts';
 import { Tier, type TieredCluster } from './broker/partition/tier/tier.ts';
@@ -44,6 +45,7 @@ export interface RemoteStorageCluster
 }
 
 const REFRESH_TIMEOUT_MS = 5_000;
+const FINDS_SERVICE = 'tier.finds';
 
 export class RemoteStorage {
   readonly tier: Tier;
@@ -91,8 +93,21 @@ export class RemoteStorage {
     const all = { ...this.#options, ...parts, ownership, pace: this.#copyPace };
     this.#backup = createClusterBackup(all, this.#place);
     this.#backup.start();
+    groups.serve(FINDS_SERVICE, async (_, payload) => {
+      const { key } = decodeMessage<{ key: string }>(payload);
+      return encodeMessage({ isFound: (await this.#place.store.sizeOf(key)) !== undefined });
+    });
     const tiered: TieredCluster = {
       partitions,
+      async othersFind(key) {
+        const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
+        const asked = others.map((broker) =>
+          groups.request(broker, FINDS_SERVICE, encodeMessage({ key }), REFRESH_TIMEOUT_MS),
+        );
+        const answers = (await Promise.allSettled(asked)).filter((each) => each.status === 'fulfilled');
+        if (answers.length === 0) return undefined;
+        return answers.some(({ value }) => decodeMessage<{ isFound: boolean }>(value).isFound);
+      },
       async topicIds() {
         const isLeader = (): boolean => isMetadataLeader(groups);
         const isCurrent = isLeader() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isLeader();

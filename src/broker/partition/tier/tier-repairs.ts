@@ -26,6 +26,8 @@ export interface TierRepairsOptions {
   partitions(): Iterable<TierablePartition>;
   /** Whether the bucket says that another cluster once owned this folder, and so may have emptied it. */
   wasTakenOver(): Promise<boolean>;
+  /** Whether another broker finds this key in its store; undefined if none answers. */
+  othersFind(key: string): Promise<boolean | undefined>;
 }
 
 /** The last object of a partition that is missing and cannot be uploaded again. */
@@ -49,6 +51,7 @@ export class TierRepairs {
   /** One check runs at a time, which also bounds the memory of uploads. */
   #tail: Promise<unknown> = Promise.resolve();
   #isAuditing = false;
+  #isShared = false;
   #timer: TimerHandle | undefined;
 
   constructor(options: TierRepairsOptions) {
@@ -91,10 +94,21 @@ export class TierRepairs {
         if ((await store.sizeOf(prefix + tieredKey(partition, extent))) !== objectBytes(extent)) {
           return this.#audit(partition);
         }
+        await this.#checkShared(partition, extent);
         confirmed = extent.next;
       }
     });
     return confirmed;
+  }
+
+  /** A folder that was not mounted yet when this broker started takes objects too, and hides them later. */
+  async #checkShared(partition: TierablePartition, extent: TieredExtent): Promise<void> {
+    if (this.#isShared) return;
+    const isFound = await this.#options.othersFind(this.#options.prefix + tieredKey(partition, extent));
+    this.#isShared = isFound === true;
+    if (isFound !== false) return;
+    const advice = 'all brokers need the same remote.storage.url, and a folder that they share';
+    throw new ObjectStoreError('refused', `No other broker finds ${this.#addressOf(partition, extent)}: ${advice}`);
   }
 
   async #auditAll(): Promise<void> {

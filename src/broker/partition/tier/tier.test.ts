@@ -33,6 +33,7 @@ class Fixture {
   readonly tier: Tier;
   topicIds: ReadonlySet<string> | undefined;
   wasTakenOver = false;
+  othersFind = true;
   /** By the backup: keys, and ids of topics. */
   readonly needed = new Set<string>();
 
@@ -64,7 +65,11 @@ class Fixture {
   }
 
   start(): void {
-    this.tier.start({ partitions: () => this.partitions, topicIds: () => Promise.resolve(this.topicIds) });
+    this.tier.start({
+      partitions: () => this.partitions,
+      topicIds: () => Promise.resolve(this.topicIds),
+      othersFind: async () => this.othersFind,
+    });
   }
 
   fill(partition: FakeTierablePartition, batches = 50): void {
@@ -306,6 +311,16 @@ describe('Tier', () => {
     fixture.wasTakenOver = true;
     expect([await confirm(), await confirm()]).toEqual([0, log.end]);
     await fixture.expectWhole(log);
+  });
+
+  it('confirms nothing in a place that no other broker has', async () => {
+    const fixture = Object.assign(new Fixture(), { othersFind: false });
+    const log = fixture.partitions[0]!;
+    fixture.fill(log);
+    fixture.start();
+    await fixture.time.runFor(120_000);
+    expect(await fixture.time.settle(fixture.tier.confirm(log, log.extents))).toBe(0);
+    expect(fixture.lines).toEqual([expect.stringContaining('Their records stay on the disks')]);
   });
 
   it('keeps to its limits of memory and speed', async () => {

@@ -12,7 +12,7 @@ import { BucketReader } from './bucket-reader.ts';
 import { ChunkCache } from './chunk-cache.ts';
 import { DeletedTopics, type DeletedTopicsOptions } from './deleted-topics.ts';
 import { TierRemovals } from './tier-removals.ts';
-import { type MissingObject, TierRepairs } from './tier-repairs.ts';
+import { type MissingObject, TierRepairs, type TierRepairsOptions } from './tier-repairs.ts';
 import type { TierRules } from './tier-rules.ts';
 import { TierUploads } from './tier-uploads.ts';
 import type { ConfirmExtents, TierablePartition } from './tierable-partition.ts';
@@ -39,7 +39,7 @@ export interface TierOptions {
 }
 
 /** What there is to know once the broker takes part in its cluster. */
-export interface TieredCluster extends Pick<DeletedTopicsOptions, 'topicIds'> {
+export interface TieredCluster extends Pick<DeletedTopicsOptions, 'topicIds'>, Pick<TierRepairsOptions, 'othersFind'> {
   partitions(): Iterable<TierablePartition>;
 }
 
@@ -120,13 +120,13 @@ export class Tier {
     return pools;
   }
 
-  start({ partitions, topicIds }: TieredCluster): void {
+  start({ partitions, topicIds, othersFind }: TieredCluster): void {
     const { environment, rules, copyPace, log, prefix, intervalMs, needs, wasTakenOver } = this.#options;
     this.#partitions = partitions;
     const shared = { store: this.store, prefix, environment, rules, problems: this.#problems, intervalMs, partitions };
     const uploads = new TierUploads({ ...shared, pace: copyPace, log });
     this.#uploads = uploads;
-    this.#repairs = new TierRepairs({ ...shared, pace: copyPace, log, wasTakenOver });
+    this.#repairs = new TierRepairs({ ...shared, pace: copyPace, log, wasTakenOver, othersFind });
     this.#removals = new TierRemovals({ ...shared, needs, takeRemains: () => uploads.takeRemains() });
     this.#deletedTopics = new DeletedTopics({ ...shared, needs, intervalMs: rules.deletedTopicsMs, topicIds });
     for (const part of [uploads, this.#repairs, this.#removals, this.#deletedTopics]) part.start();
