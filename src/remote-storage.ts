@@ -101,11 +101,11 @@ export class RemoteStorage {
       partitions,
       async othersFind(key) {
         const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
+        if (others.length === 0) return undefined;
         const asked = others.map((broker) =>
           groups.request(broker, FINDS_SERVICE, encodeMessage({ key }), REFRESH_TIMEOUT_MS),
         );
         const answers = (await Promise.allSettled(asked)).filter((each) => each.status === 'fulfilled');
-        if (answers.length === 0) return undefined;
         return answers.some(({ value }) => decodeMessage<{ isFound: boolean }>(value).isFound);
       },
       async topicIds() {

@@ -47,7 +47,9 @@ async function flawOfSource(
     await checkPoint({ folder, point: partOfPoint(point, restored.topicId) }, () => undefined);
     return undefined;
   } catch (error) {
-    if (error instanceof ObjectStoreError && error.kind === 'unavailable') throw error;
-    return (error as Error).message;
+    const { message } = error as Error;
+    if (!(error instanceof ObjectStoreError) || error.kind !== 'unavailable') return message;
+    const need = `Topic ${restored.name} was still being restored from ${restored.origin.address}, which does not answer`;
+    throw new Error(`${need}: ${message}. Try again, or choose a later point with --point`, { cause: error });
   }
 }

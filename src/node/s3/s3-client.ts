@@ -253,7 +253,8 @@ export class S3Client {
   ): S3Error {
     const { status, code, message } = problem;
     const what = `${method} s3://${this.#settings.bucket}${key === undefined ? '' : `/${key}`}`;
-    const details = [status === 0 ? '' : `${status}`, code, message].filter((part) => part !== '').join(' ');
+    const hint = isTransient && status === 404 ? '(no S3 error: a proxy has no backend, or replaces error pages)' : '';
+    const details = [status === 0 ? '' : `${status}`, code, message, hint].filter((part) => part !== '').join(' ');
     const attempts = attempt === 1 ? '' : ` (attempt ${attempt})`;
     const text = withoutSecrets(`${what}: ${details}${attempts}`, [
       credentials.secretAccessKey,

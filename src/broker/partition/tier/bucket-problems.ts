@@ -5,7 +5,7 @@ import type { ObjectStoreError, ObjectStoreErrorKind } from '../../../std/object
 import { storeAdvice } from '../../../std/store-advice.ts';
 import type { PartitionDamageError } from '../log/partition-damage-error.ts';
 
-export type BucketTask = 'copy' | 'check' | 'fetch' | 'delete';
+export type BucketTask = 'copy' | 'check' | 'share' | 'fetch' | 'delete';
 
 interface Problem {
   readonly kind: ObjectStoreErrorKind | 'full';
@@ -19,12 +19,14 @@ const DAMAGED_MAX = 1_000;
 const TROUBLE: Readonly<Record<BucketTask, string>> = {
   copy: 'Records of tiered topics can not be copied to the bucket. They stay on the disks of the brokers',
   check: 'Objects of tiered topics cannot be checked in the bucket. Their records stay on the disks of the brokers',
+  share: 'Records of tiered topics stay on the disks, as other brokers do not find their objects. All need the same remote.storage.url, and a folder that they share',
   fetch: 'Records of tiered topics can not be read from the bucket. Their consumers wait',
   delete: 'Objects that no tiered topic needs any more can not be removed from the bucket. They only cost space',
 };
 const END: Readonly<Record<BucketTask, string>> = {
   copy: 'Records of tiered topics are copied to the bucket again',
   check: 'Objects of tiered topics are checked in the bucket again',
+  share: 'Other brokers find the objects of tiered topics again',
   fetch: 'Records of tiered topics are read from the bucket again',
   delete: 'Objects that no tiered topic needs any more are removed from the bucket again',
 };

@@ -26,7 +26,7 @@ export interface TierRepairsOptions {
   partitions(): Iterable<TierablePartition>;
   /** Whether the bucket says that another cluster once owned this folder, and so may have emptied it. */
   wasTakenOver(): Promise<boolean>;
-  /** Whether another broker finds this key in its store; undefined if none answers. */
+  /** Whether another broker finds this key in its store; undefined if no other one runs. */
   othersFind(key: string): Promise<boolean | undefined>;
 }
 
@@ -94,7 +94,7 @@ export class TierRepairs {
         if ((await store.sizeOf(prefix + tieredKey(partition, extent))) !== objectBytes(extent)) {
           return this.#audit(partition);
         }
-        await this.#checkShared(partition, extent);
+        if (!this.#isShared && !(await this.#checkShared(partition, extent))) return;
         confirmed = extent.next;
       }
     });
@@ -102,13 +102,14 @@ export class TierRepairs {
   }
 
   /** A folder that was not mounted yet when this broker started takes objects too, and hides them later. */
-  async #checkShared(partition: TierablePartition, extent: TieredExtent): Promise<void> {
-    if (this.#isShared) return;
-    const isFound = await this.#options.othersFind(this.#options.prefix + tieredKey(partition, extent));
+  async #checkShared(partition: TierablePartition, extent: TieredExtent): Promise<boolean> {
+    const { othersFind, prefix, problems } = this.#options;
+    const isFound = await othersFind(prefix + tieredKey(partition, extent));
     this.#isShared = isFound === true;
-    if (isFound !== false) return;
-    const advice = 'all brokers need the same remote.storage.url, and a folder that they share';
-    throw new ObjectStoreError('refused', `No other broker finds ${this.#addressOf(partition, extent)}: ${advice}`);
+    const message = `No other broker finds ${this.#addressOf(partition, extent)}`;
+    if (isFound === false) problems.failed('share', new ObjectStoreError('refused', message));
+    else problems.wentWell('share');
+    return isFound !== false;
   }
 
   async #auditAll(): Promise<void> {

@@ -320,7 +320,9 @@ describe('Tier', () => {
     fixture.start();
     await fixture.time.runFor(120_000);
     expect(await fixture.time.settle(fixture.tier.confirm(log, log.extents))).toBe(0);
-    expect(fixture.lines).toEqual([expect.stringContaining('Their records stay on the disks')]);
+    await fixture.time.runFor(2 * HOUR_MS);
+    expect(fixture.lines).toEqual([expect.stringContaining('other brokers do not find their objects')]);
+    expect(fixture.tier.copyStalledMs).toBeGreaterThan(HOUR_MS);
   });
 
   it('keeps to its limits of memory and speed', async () => {

@@ -80,9 +80,9 @@ export class Tier {
     });
   }
 
-  /** How long nothing could be copied; 0 if it can. */
+  /** How long nothing could be copied to where other brokers find it; 0 if it can. */
   get copyStalledMs(): number {
-    return this.#problems.ageMs('copy');
+    return Math.max(this.#problems.ageMs('copy'), this.#problems.ageMs('share'));
   }
 
   /** The bucket has no room for what is copied. */
