@@ -76,6 +76,15 @@ export function findByTimestamp(
   return undefined;
 }
 
+/** The highest timestamp of the records from `offsetMin` on; -1 if there is none. Throws `ProtocolError`. */
+export function maxTimestampFrom(batch: RecordBatch, offsetMin: number): number {
+  const cursor = openCursor(batch, DECOMPRESSED_BYTES_MAX_DEFAULT);
+  let highest = NO_TIMESTAMP;
+  while (cursor.next())
+    if (offsetAt(batch, cursor) >= offsetMin) highest = Math.max(highest, timestampAt(batch, cursor));
+  return highest;
+}
+
 /** The first of the records with the highest timestamp of a batch. Throws `ProtocolError`. */
 export function findMaxTimestamp(
   batch: RecordBatch,

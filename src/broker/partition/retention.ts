@@ -12,6 +12,17 @@ export interface RetentionSettings {
 export type RetainedSegment = Pick<LogSegment, 'nextOffset' | 'sizeBytes' | 'maxTimestampMs' | 'createdTimeMs'>;
 
 /**
+ * When a segment's newest record was written at the latest, also if its timestamp is missing or in the future. For
+ * what must not wait for ever on such a record, and deletes nothing that retention keeps. -1 if it is not known.
+ */
+export function writtenByMs(segments: readonly RetainedSegment[], index: number, writtenMs: number): number {
+  const times = [segments[index]!.maxTimestampMs, segments[index + 1]?.createdTimeMs ?? writtenMs].filter(
+    (ms) => ms >= 0,
+  );
+  return times.length === 0 ? -1 : Math.min(...times);
+}
+
+/**
  * The new log start: the end of the last segment that may go, or undefined if none may. `nowMs` is a time on which the brokers agree, because one wrong clock must not delete everything; without it
  * nothing goes for its age. `writtenMs`: the log was not written to since, -1 if unknown.
  */

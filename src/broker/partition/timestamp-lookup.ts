@@ -6,7 +6,7 @@
  */
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
-import { findByTimestamp as findInBatch, readRecords } from '../../kafka-protocol/records.ts';
+import { findByTimestamp as findInBatch, maxTimestampFrom as maxInBatch } from '../../kafka-protocol/records.ts';
 import { assert } from '../../std/assert.ts';
 import type { LogSegment } from './log/log-segment.ts';
 import type { SegmentedLog } from './log/segmented-log.ts';
@@ -79,13 +79,7 @@ async function maxTimestampFrom(log: SegmentedLog, segment: LogSegment): Promise
 
 function maxTimestampIn(batch: RecordBatch, log: SegmentedLog): number {
   if (batch.baseOffset >= log.startOffset) return batch.maxTimestamp;
-  return orIfUnreadable(batch.maxTimestamp, () => {
-    let maxTimestampMs = -1;
-    for (const { offset, timestamp } of readRecords(batch)) {
-      if (offset >= log.startOffset && timestamp > maxTimestampMs) maxTimestampMs = timestamp;
-    }
-    return maxTimestampMs;
-  });
+  return orIfUnreadable(batch.maxTimestamp, () => maxInBatch(batch, log.startOffset));
 }
 
 function batchAt(bytes: Uint8Array, at: number): RecordBatch {

@@ -1,6 +1,7 @@
 /** Chooses the types of columns that a table does not have yet, from all values that the records of a task have for them. */
 import { fieldPaths, type TableSchema } from '../../iceberg/table-schema.ts';
 import type { ColumnChange } from '../encoder.ts';
+import { columnPrefix } from './initial-columns.ts';
 import { isDouble, isInt64, parseDecimal, parseInteger } from './json-number.ts';
 import { JsonKind } from './json-object-scanner.ts';
 import { recordColumnNames } from './record-columns.ts';
@@ -16,6 +17,8 @@ const ICEBERG_NAMES = new Set([
   '_partition',
   '_row_id',
   '_last_updated_sequence_number',
+  // Partition fields.
+  ...['hour', 'day', 'month', 'year'].map((unit) => `${columnPrefix('json')}timestamp_${unit}`),
 ]);
 
 /** What the values of a field were so far, as bits. */

@@ -34,6 +34,8 @@ export class JsonFault {
 
 const DEPTH_MAX = 500;
 const FIELDS_FIRST = 64;
+/** A table has far fewer columns, but a name can be repeated, and each repeat costs memory. */
+const FIELDS_MAX = 2 ** 18;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -89,6 +91,7 @@ export class JsonObjectScanner {
   #fields(): void {
     for (;;) {
       const index = this.count++;
+      if (index === FIELDS_MAX) throw new JsonFault(`The object has more than ${FIELDS_MAX} fields`);
       if (index === this.kinds.length) this.#grow();
       if (this.#next() !== QUOTE) throw this.#fault();
       this.nameStarts[index] = this.#at + 1;

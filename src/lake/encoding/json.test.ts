@@ -198,6 +198,8 @@ describe('JSON tables', () => {
       '{"Amount":5}': 'Amount differs from the column amount in case only',
       '{"_kafka_offset":5}': '_kafka_offset is a column that the table has for the record itself',
       '{"_Partition":5}': '_Partition is a name that Iceberg keeps for itself',
+      '{"_kafka_timestamp_day":5}': '_kafka_timestamp_day is a name that Iceberg keeps for itself',
+      [`{${'"ab":1,'.repeat(2 ** 18)}"ab":1}`]: 'The object has more than 262144 fields',
       '{"":5}': 'A field has no name',
       '{"a\\u0000":5}': 'The name "a\\u0000" has characters that a column\'s can not have',
       [`{"${'n'.repeat(256)}":5}`]: "The name of a field has 256 bytes, and a column's no more than 255",

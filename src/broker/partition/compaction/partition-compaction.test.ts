@@ -147,3 +147,17 @@ it('PartitionCompaction does not wait for a large segment to fill, unless its re
   await fixture.compact();
   expect(replica.log.sizeBytes).toBe(2 * upsert.length);
 });
+
+it.each([-1, Number.MAX_SAFE_INTEGER])(
+  'PartitionCompaction counts the minimum lag from the write if the timestamp is %i',
+  async (timestamp) => {
+    const fixture = new PartitionFixture();
+    const replica = await fixture.start();
+    const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 100 }, () => SECOND_RULES_FEATURE_LEVEL);
+    fixture.apply(batchesCommand([encodeRecordBatch([{ timestamp, key: Buffer.from('key'), value: null }])], 1_000));
+    await leader.maintain(1_099, async () => undefined);
+    expect(replica.compaction.to).toBe(0);
+    await leader.maintain(1_100, async () => undefined);
+    expect(replica.compaction.to).toBe(1);
+  },
+);

@@ -10,6 +10,7 @@ import type { ConfirmSettings } from '../confirm-settings.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { type CompactionCommand, encodeCompactionCommand } from '../partition-command.ts';
+import { writtenByMs } from '../retention.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
 import {
   COMPACTION_FEATURE_LEVEL,
@@ -31,6 +32,8 @@ export interface CompactedReplica {
   readonly compaction: CompactionState;
   readonly durablyCompactedTo: number;
   readonly lastStableOffset: number;
+  /** Of the last command. */
+  readonly timeMs: number;
 }
 
 export interface PartitionCompactionOptions {
@@ -111,18 +114,18 @@ export class PartitionCompaction {
     const { replica, settings } = this.#options;
     const { dirtyShareMin, lagMinMs, lagMaxMs } = settings().compaction;
     const { log, compaction } = replica;
-    const isOldEnough = ({ maxTimestampMs }: { maxTimestampMs: number }): boolean =>
-      lagMinMs === 0 || (nowMs !== undefined && nowMs - maxTimestampMs >= lagMinMs);
+    const isOldEnough = (index: number): boolean =>
+      lagMinMs === 0 || (nowMs !== undefined && nowMs - writtenByMs(log.segments, index, replica.timeMs) >= lagMinMs);
     // A segment that was begun while the time was unknown counts as very old.
     const isLate = (segment: LogSegment | undefined): boolean =>
       nowMs !== undefined && segment !== undefined && nowMs - segment.createdTimeMs > lagMaxMs;
     const isOverdue = isLate(log.segments.find(({ nextOffset }) => nextOffset > compaction.to));
     const open = log.segments.at(-1);
     // New records would keep it too young for ever.
-    if (isLate(open) && !isOldEnough(open!)) log.sealBelow(log.endOffset);
+    if (isLate(open) && !isOldEnough(log.segments.length - 1)) log.sealBelow(log.endOffset);
     const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= OPEN_BYTES_MIN;
     const candidates = isOverdue || isOpenLarge ? log.segments : log.segments.slice(0, -1);
-    const young = candidates.findIndex((segment) => !isOldEnough(segment));
+    const young = candidates.findIndex((_, index) => !isOldEnough(index));
     const old = young === -1 ? candidates : candidates.slice(0, young);
     const logEnd = rules === 1 ? log.endOffset - 1 : log.endOffset;
     const end = Math.min(old.at(-1)?.nextOffset ?? 0, logEnd, replica.lastStableOffset, this.#exportedTo());

@@ -197,6 +197,19 @@ describe('PartitionTier', () => {
     expect(partition.localStartOffset).toBe(8);
   });
 
+  it('takes a record from the future off the disks like its neighbours, and finds it in the bucket', async () => {
+    configs['local.retention.ms'] = '10000';
+    for (const timestampMs of [Number.MAX_SAFE_INTEGER, ...new Array(8).fill(41_000)]) {
+      group.propose([batchesCommand([testBatch({ timestampMs })], 41_000)], () => undefined);
+    }
+    group.commit();
+    await upload();
+    await maintain(60_000);
+    expect(partition.localStartOffset).toBeGreaterThan(BATCHES);
+    const records = new TieredLog(fixture.machine, { ...ORDERS, cold: bucket });
+    expect((await fixture.time.settle(records.findMaxTimestamp()))?.offset).toBe(BATCHES);
+  });
+
   it('needs no agreed time to close the last segment for local.retention.bytes', async () => {
     configs['local.retention.bytes'] = '0';
     await upload();

@@ -10,7 +10,7 @@ import { type BatchRun, readBatchRun } from '../batch-run.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
 import { encodeMoveLogStart, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import { retentionLogStart } from '../retention.ts';
+import { retentionLogStart, writtenByMs } from '../retention.ts';
 import { bytesFrom } from './stored-parts.ts';
 import type { HeldExtent } from './tier-state.ts';
 import type { ConfirmExtents, TierablePartition, UntieredRecords } from './tierable-partition.ts';
@@ -198,7 +198,13 @@ export class PartitionTier implements TierablePartition {
     const { log, timeMs } = replica;
     const { localRetentionMs: retentionMs, localRetentionBytes: retentionBytes } = settings().remoteStorage;
     if (this.#keepsNothing) return log.endOffset;
-    return retentionLogStart(log.segments, { retentionMs, retentionBytes }, nowMs, timeMs);
+    const segments = log.segments.map(({ nextOffset, sizeBytes, createdTimeMs }, index) => ({
+      nextOffset,
+      sizeBytes,
+      createdTimeMs,
+      maxTimestampMs: writtenByMs(log.segments, index, timeMs),
+    }));
+    return retentionLogStart(segments, { retentionMs, retentionBytes }, nowMs, timeMs);
   }
 
   /** Local retention: as that of the log, but only what is in the bucket goes. */

@@ -152,7 +152,8 @@ export class TieredLog implements ColdLog {
     for (const place of places) {
       const { extent, from } = place;
       if (extent.maxTimestampMs <= highestMs) continue;
-      if (extent.maxTimestampMs === Number.MAX_SAFE_INTEGER) {
+      // A backup does not know the timestamps of its records.
+      if (place.log !== this) {
         throw new ObjectStoreError('unavailable', 'The records of the partition are still copied from its backup');
       }
       // The log start may have passed the record that gave the first extent its maximum.
