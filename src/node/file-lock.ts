@@ -18,16 +18,16 @@ export type FileLockOutcome =
   | { readonly kind: 'unavailable'; readonly reason: string };
 
 /** Locks the file at `path`, which is made if absent, until the descriptor is closed. */
-export function tryLockFile(path: string): FileLockOutcome {
-  const outcome = process.platform === 'linux' ? lockOpened(path) : openLocked(path);
+export function tryLockFile(path: string, spawn = spawnSync): FileLockOutcome {
+  const outcome = process.platform === 'linux' ? lockOpened(path, spawn) : openLocked(path);
   if (outcome.kind === 'locked') leaveName(outcome.fd);
   return outcome;
 }
 
 /** Linux: Node has no flock(2). The command of that name locks the descriptor that it inherits, and as both are the same open file, the lock stays when the command is gone. */
-function lockOpened(path: string): FileLockOutcome {
+function lockOpened(path: string, spawn: typeof spawnSync): FileLockOutcome {
   const fd = openSync(path, constants.O_RDWR | constants.O_CREAT, OWNER_ONLY);
-  const { status, signal, stderr, error } = spawnSync('flock', ['-n', '3'], {
+  const { status, signal, stderr, error } = spawn('flock', ['-n', '3'], {
     stdio: ['ignore', 'ignore', 'pipe', fd],
     encoding: 'utf8',
   });
