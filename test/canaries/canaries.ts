@@ -598,7 +598,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'proposed-bytes-kept',
     bug: 'What a leader had proposed when it lost its office counts against the limit for ever',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'abandonedProposals',
     file: 'src/raft/driver/pending-proposals.ts',
     find: '    for (const { proposal } of logged) this.#release(proposal);\n',
     replace: '',
@@ -695,7 +696,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'node-id-given-away',
     bug: 'A second broker with a copied node.id takes the place of the right one while that restarts, which is then locked out',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'copiedNodeId',
     file: 'src/broker/cluster/store-claims.ts',
     find: "if (examined.result === 'nobody' && replaces === owner.storeId) examined.result = 'itself';",
     replace: "if (examined.result === 'nobody') examined.result = 'itself';",
@@ -931,7 +933,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'released-before-copied',
     bug: 'Local retention deletes segments that are not in the bucket yet',
-    harness: 'backup',
+    harness: 'story',
+    story: 'swallowedUploads',
     file: 'src/broker/partition/tier/partition-tier.ts',
     find: 'closed.findLast(({ nextOffset }) => nextOffset <= tieredTo)?.nextOffset;',
     replace: 'closed.at(-1)?.nextOffset;',
@@ -940,6 +943,11 @@ export const CANARIES: readonly Canary[] = [
         file: 'src/broker/partition/tier/tier-state.ts',
         find: 'const releasedOffset = Math.min(to, this.endOffset ?? 0);',
         replace: 'const releasedOffset = to;',
+      },
+      {
+        file: 'src/broker/partition/tier/partition-tier.ts',
+        find: 'Math.min(wanted, (await confirm?.(this, covered)) ?? 0)',
+        replace: 'wanted',
       },
     ],
   },
@@ -1027,7 +1035,8 @@ export const CANARIES: readonly Canary[] = [
   {
     name: 'retry-after-later-batch',
     bug: 'A gateway retries a batch but not the later one that was stored, so an old value of a key comes last',
-    harness: 'cluster',
+    harness: 'story',
+    story: 'overtakenBatch',
     file: 'src/broker/gateway/forwarded-produce.ts',
     find: 'mayDuplicate: isFromKafkajs && !isIdempotent,',
     replace: 'mayDuplicate: false,',

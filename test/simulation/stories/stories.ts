@@ -2,10 +2,13 @@
  * Stories: states that dice reach hardly ever, reached by a script. A seed still chooses latencies and moments, but what happens and in which order is written down. Each one runs production code and rejects with what
  * went wrong; each is there for a canary that nothing else finds soon (test/canaries).
  */
+
+import { abandonedProposals } from './abandoned-proposals.ts';
 import { campaignBeforeCatchUp } from './campaign-before-catch-up.ts';
 import { cancelledMove } from './cancelled-move.ts';
 import { changedPolicies } from './changed-policies.ts';
 import { compactedReplicas } from './compacted-replicas.ts';
+import { copiedNodeId } from './copied-node-id.ts';
 import { crowdedCompaction } from './crowded-compaction.ts';
 import { crowdedFetch } from './crowded-fetch.ts';
 import { deletedUser } from './deleted-user.ts';
@@ -25,6 +28,7 @@ import { gatewayFaults } from './kafkajs/gateway-faults.ts';
 import { gentleRestarts } from './kafkajs/gentle-restarts.ts';
 import { guardedGateway } from './kafkajs/guarded-gateway.ts';
 import { otherClients } from './kafkajs/other-clients.ts';
+import { overtakenBatch } from './kafkajs/overtaken-batch.ts';
 import { pipelinedSends } from './kafkajs/pipelined-sends.ts';
 import { rememberedDigests } from './kafkajs/remembered-digests.ts';
 import { returningGateway } from './kafkajs/returning-gateway.ts';
@@ -76,10 +80,12 @@ import { uninformedCoordinator } from './uninformed-coordinator.ts';
 import { wrongClocks } from './wrong-clocks.ts';
 
 export const STORIES = {
+  abandonedProposals,
   campaignBeforeCatchUp,
   compactedReplicas,
   cancelledMove,
   changedPolicies,
+  copiedNodeId,
   crowdedCompaction,
   crowdedFetch,
   deletedObject,
@@ -112,6 +118,7 @@ export const STORIES = {
   movedWhileRestored,
   officeLost,
   otherClients,
+  overtakenBatch,
   pendingPositions,
   pipelinedProducer,
   pipelinedSends,

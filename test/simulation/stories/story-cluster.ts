@@ -12,6 +12,7 @@ import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import { brokerId, type GroupId } from '../../../src/std/brands.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { ClusterOracle } from '../cluster/cluster-oracle.ts';
+import { CopiedBroker } from '../cluster/copied-broker.ts';
 import { isDamageLine } from '../cluster/coverage.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { NO_TOPIC_ID } from '../cluster/partition-reader.ts';
@@ -67,6 +68,8 @@ export class StoryCluster {
   onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
   /** A broker stops or refuses to start. True: the story expects it. */
   onFailed: (node: SimulatedNode, error: unknown) => boolean = () => false;
+  /** A second process with the properties of a broker, and an empty disk. */
+  readonly copyOf: (node: SimulatedNode) => CopiedBroker;
   readonly #createNode: (id: number) => SimulatedNode;
   readonly #bootstrap: number[];
   #failure: { readonly error: unknown } | undefined;
@@ -98,6 +101,8 @@ export class StoryCluster {
     });
     this.network.onSend = (_from, _to, channel, bytes) => this.oracle.sent(channel, bytes);
     const peers = new SimulatedPeerPorts(this.network);
+    const ignore = (): void => undefined;
+    this.copyOf = (node) => new CopiedBroker({ node, time, random, peers, fail, ended: ignore, log: ignore });
     this.#createNode = (id) =>
       new SimulatedNode({
         time,
