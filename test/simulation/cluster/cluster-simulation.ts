@@ -786,7 +786,9 @@ export class ClusterSimulation {
     if (this.#kafkajs !== undefined) {
       await this.#settle(this.#kafkajs.readLast(), CONVERGE_MS, 'Reading everything with kafkajs');
     }
-    await this.#settle(this.#compareReplicas(core), CONVERGE_MS, 'Comparing the replicas');
+    // The last records can start another round of compaction, which is as slow as the one before.
+    const compactionMs = this.plan.compaction === undefined ? 0 : this.plan.calmMs;
+    await this.#settle(this.#compareReplicas(core), CONVERGE_MS + compactionMs, 'Comparing the replicas');
     const verdict = checkHistory(this.#history.events);
     const [worst] = verdict.examples;
     if (worst !== undefined) {
