@@ -242,7 +242,10 @@ export class BackupRound {
       const { topicId, partition } = captured.partition;
       const name = nameOf({ topicId, partition });
       const extents = this.#extentsBefore(captured);
-      const known = { last: this.#isDamaged(extents.slice(-1)) ? undefined : extents.at(-1), ...(namesTiered ? { newestTiered: newestTiered(extents) } : {}) };
+      const known = {
+        last: this.#isDamaged(extents.slice(-1)) ? undefined : extents.at(-1),
+        ...(namesTiered ? { newestTiered: newestTiered(extents) } : {}),
+      };
       // One that is behind has enough to upload.
       if (this.#options.gaps.has(name)) {
         return { topicId, partition, from: extents.at(-1)?.next, level: 0, ...known };

@@ -19,7 +19,8 @@ const DAMAGED_MAX = 1_000;
 const TROUBLE: Readonly<Record<BucketTask, string>> = {
   copy: 'Records of tiered topics can not be copied to the bucket. They stay on the disks of the brokers',
   check: 'Objects of tiered topics cannot be checked in the bucket. Their records stay on the disks of the brokers',
-  share: 'Records of tiered topics stay on the disks, as other brokers do not find their objects. All need the same remote.storage.url, and a folder that they share',
+  share:
+    'Records of tiered topics stay on the disks, as other brokers do not find their objects. All need the same remote.storage.url, and a folder that they share',
   fetch: 'Records of tiered topics can not be read from the bucket. Their consumers wait',
   delete: 'Objects that no tiered topic needs any more can not be removed from the bucket. They only cost space',
 };
