@@ -13,6 +13,7 @@ const STEP_MS = 60_000;
 
 export async function lateJoiner(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
+  cluster.stepMs = STEP_MS;
   const { time, random, oracle } = cluster;
   await cluster.form();
   const [survivor, ...lost] = cluster.nodes;

@@ -7,12 +7,13 @@ import { endOrphanedTransactions, recoverGroups } from '../cluster/recovery-oper
 import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
 import { StoryCluster } from './story-cluster.ts';
 import { TransactionScene } from './transaction-scene.ts';
-import { TRANSACTION_PROPERTIES } from './transaction-stage.ts';
+import { STEP_MS, TRANSACTION_PROPERTIES } from './transaction-stage.ts';
 
 const TOPIC = 'orders';
 
 export async function recoveredMarker(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, TRANSACTION_PROPERTIES);
+  cluster.stepMs = STEP_MS;
   const { time, random, oracle, client } = cluster;
   await cluster.form();
   const scene = new TransactionScene(cluster, TOPIC, false);

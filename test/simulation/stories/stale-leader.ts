@@ -16,6 +16,7 @@ const LATEST = -1;
 
 export async function staleLeader(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, [0.3, 1, 1]);
+  cluster.stepMs = STEP_MS;
   const { client, nodes } = cluster;
   await cluster.form();
   await cluster.createTopic(TOPIC);

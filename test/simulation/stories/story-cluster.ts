@@ -30,7 +30,6 @@ import { SimulatedNetwork, SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.
 import { SimulatedBucket } from '../simulated-object-store.ts';
 
 const IDS = [1, 2, 3];
-const STEP_MS = 120_000;
 const FORM_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 1_500;
 const RETRY_MS = 50;
@@ -68,6 +67,8 @@ export class StoryCluster {
   onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
   /** A broker stops or refuses to start. True: the story expects it. */
   onFailed: (node: SimulatedNode, error: unknown) => boolean = () => false;
+  /** How long a {@link step} may take. */
+  stepMs = 120_000;
   /** A second process with the properties of a broker, and an empty disk. */
   readonly copyOf: (node: SimulatedNode) => CopiedBroker;
   readonly #createNode: (id: number) => SimulatedNode;
@@ -197,7 +198,7 @@ export class StoryCluster {
 
   /** As {@link settle}, for something that has no reason to hang. */
   step<T>(promise: Promise<T>): Promise<T> {
-    return this.settle(promise, STEP_MS, 'A step does not end');
+    return this.settle(promise, this.stepMs, 'A step does not end');
   }
 
   /** For stories in which committed entries are given up on purpose, which the oracle would report. */

@@ -17,6 +17,7 @@ const CONFIGS = {
 
 export async function trimmedDamage(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'log.cleaner.backoff.ms': '500' });
+  cluster.stepMs = STEP_MS;
   const { time, client } = cluster;
   await cluster.form();
   await cluster.createTopic(TOPIC);
