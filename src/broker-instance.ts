@@ -113,7 +113,6 @@ const INTERNAL_REPLICATION_FACTORS: ReadonlyMap<string, ReplicationFactorName> =
   [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],
 ]);
 const METADATA_ATTEMPTS_UNSAID = 3;
-const REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_RETRY_MS = 50;
 
@@ -404,7 +403,8 @@ export class BrokerInstance {
     this.#restoreSource = this.#createRestoreSource(() => stateMachine.image);
     const source = this.#restoreSource;
     stateMachine.onImageChanged(() => source?.forget());
-    const refresh = async (): Promise<boolean> => this.#services?.controller.refresh(REFRESH_TIMEOUT_MS) ?? false;
+    const refresh = async (): Promise<boolean> =>
+      this.#services?.controller.refresh(METADATA_REFRESH_TIMEOUT_MS) ?? false;
     const partitions = new Partitions({
       machine: this.#machine,
       config,

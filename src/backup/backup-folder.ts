@@ -1,6 +1,8 @@
 /** The backup of one cluster as a folder of an object store: finds its points, and reads what they name. */
+
 import { crc32c } from '../std/crc32c.ts';
 import { foldersIn } from '../std/folders-in.ts';
+import { listPages } from '../std/list-pages.ts';
 import type { ObjectStore, StoredObject } from '../std/object-store.ts';
 import { POINTS, pointKey, pointNumberOf } from './backup-keys.ts';
 import { decodePoint, type Place, type Point } from './point.ts';
@@ -32,12 +34,8 @@ export class BackupFolder {
 
   /** What is below `folder` and behind `after`, with keys of this backup. */
   async *list(folder: string, after = folder): AsyncGenerator<StoredObject> {
-    let last = this.keyOf(after);
-    for (;;) {
-      const { objects, isLast } = await this.store.list(this.keyOf(folder), last);
+    for await (const objects of listPages(this.store, this.keyOf(folder), this.keyOf(after))) {
       for (const object of objects) yield { ...object, key: object.key.slice(this.#prefix.length) };
-      if (isLast) return;
-      last = objects.at(-1)!.key;
     }
   }
 

@@ -1,10 +1,8 @@
+import { RECORD_BATCH_HEADER_BYTES } from '../kafka-protocol/record-batch.ts';
 import { ObjectStoreError } from '../std/object-store.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import type { PartitionSource } from './partition-source.ts';
 import type { Extent } from './point.ts';
-
-/** A batch's header, with its offset, length, epoch and checksum. */
-const COMPARED_BYTES = 61;
 
 /**
  * Whether a log has the batch with which an extent of its backup ends; undefined if that cannot be told. After a rollback of
@@ -19,7 +17,8 @@ export async function continuesExtent(
   const run = await source.read(next - 1, next).catch(() => undefined);
   if (run === undefined || (source.compacted?.to ?? 0) > run.base) return undefined;
   if (run.next !== next || run.bytes.length > sizeBytes) return false;
-  const own = run.bytes.subarray(0, COMPARED_BYTES);
+  // The header is enough: it has the batch's offset, length, epoch and checksum.
+  const own = run.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES);
   const from = position + sizeBytes - run.bytes.length;
   const stored = await folder.store.read(folder.keyOf(key), { from, to: from + own.length }).catch((error: unknown) => {
     if (error instanceof ObjectStoreError && error.kind !== 'unavailable') return undefined;

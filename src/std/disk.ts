@@ -70,3 +70,14 @@ export class DiskError extends Error {
 export function isNoSpace(error: unknown): error is DiskError {
   return error instanceof DiskError && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }
+
+/** For a write that is not worth waiting for. False if the disk is full. */
+export async function ifThereIsSpace(write: () => Promise<void>): Promise<boolean> {
+  try {
+    await write();
+    return true;
+  } catch (error) {
+    if (isNoSpace(error)) return false;
+    throw error;
+  }
+}

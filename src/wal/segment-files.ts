@@ -3,7 +3,7 @@
  * life, and putting damaged ones aside. Never touches a file whose content is still needed: the caller hands files back.
  */
 import { assert } from '../std/assert.ts';
-import { type Disk, type DiskFile, isNoSpace } from '../std/disk.ts';
+import { type Disk, type DiskFile, ifThereIsSpace } from '../std/disk.ts';
 import { BLOCK_BYTES } from './layout.ts';
 import { encodeSegmentHeader, type SegmentHeader } from './segment.ts';
 
@@ -188,16 +188,5 @@ export class SegmentFiles {
 
   #path(name: string): string {
     return `${this.#directory}/${name}`;
-  }
-}
-
-/** For evidence, which is not worth waiting for. False if the disk is full. */
-async function ifThereIsSpace(write: () => Promise<void>): Promise<boolean> {
-  try {
-    await write();
-    return true;
-  } catch (error) {
-    if (isNoSpace(error)) return false;
-    throw error;
   }
 }

@@ -1426,7 +1426,7 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'lostWhileGrown',
     file: 'src/raft/core/choose-survivor.ts',
-    find: '(id) => !hasVoted(id)',
+    find: '(id) => !isIntactVoter(id)',
     replace: '(id) => !intact.has(id)',
   },
   {

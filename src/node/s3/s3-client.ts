@@ -292,10 +292,10 @@ function isSettled(request: S3Request, answer: HttpAnswer): boolean {
   const { expects = [] } = request;
   if (answer.status >= 200 && answer.status < 300) return true;
   if (!expects.includes(answer.status)) return false;
+  if (answer.status !== 404) return true;
+  const problem = readProblem(answer);
   // A missing bucket is a 404 too.
-  return (
-    answer.status !== 404 || !(readProblem(answer).code === 'NoSuchBucket' || isForeign(request, readProblem(answer)))
-  );
+  return problem.code !== 'NoSuchBucket' && !isForeign(request, problem);
 }
 
 /** A 404 without an S3 error, as from a load balancer without a backend, says nothing about the object. */

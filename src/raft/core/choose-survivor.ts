@@ -51,7 +51,7 @@ export function chooseSurvivor(survivors: readonly Survivor[]): ChosenSurvivor {
   // A leader leaves a joint configuration by itself, so the survivors may never have heard of the final one.
   const possible = survivor.memberships.flatMap((membership) => [membership, leaveJoint(membership)]);
   // A replica that joins guesses the voters until its log tells them, and may take another joining one for a voter.
-  const hasVoted = (id: ReplicaId): boolean =>
+  const isIntactVoter = (id: ReplicaId): boolean =>
     survivors.some(
       (each) => each.replicaId === id && each.isIntact && each.memberships.some((one) => isVoter(one, id)),
     );
@@ -59,7 +59,7 @@ export function chooseSurvivor(survivors: readonly Survivor[]): ChosenSurvivor {
     survivor,
     voters: survivors.filter(votes).map(({ replicaId, brokerId, storeId }) => ({ replicaId, brokerId, storeId })),
     // An empty log knows only the configuration that its replica was created with, which may be a guess.
-    isComplete: survivor.lastIndex > 0 && possible.every((each) => !isQuorum(each, (id) => !hasVoted(id))),
+    isComplete: survivor.lastIndex > 0 && possible.every((each) => !isQuorum(each, (id) => !isIntactVoter(id))),
   };
 }
 

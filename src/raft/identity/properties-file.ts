@@ -5,7 +5,7 @@
 import { parse, stringify } from 'dot-properties';
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { type Disk, isNoSpace } from '../../std/disk.ts';
+import { type Disk, ifThereIsSpace } from '../../std/disk.ts';
 import { IdentityError } from './identity-error.ts';
 
 const CHECKSUM = 'checksum';
@@ -87,10 +87,8 @@ export async function writeProperties(
 
 /** On a full disk it takes the space that the old content just gave back. */
 async function setAside(disk: Disk, path: string, sizeBytes: number): Promise<void> {
-  try {
+  await ifThereIsSpace(async () => {
     const file = await disk.openFile(path, { create: true, failsWithoutSpace: true });
     await file.write(0, [Buffer.alloc(sizeBytes, '\n')]).finally(() => file.close());
-  } catch (error) {
-    if (!isNoSpace(error)) throw error;
-  }
+  });
 }

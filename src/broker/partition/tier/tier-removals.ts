@@ -6,10 +6,12 @@
  * But a recovery or a rollback of all disks can lose extents that the backup names. So unnamed objects count as dropped
  * at index 0, and wait for the backup like the others.
  */
-import type { Environment, TimerHandle } from '../../../std/environment.ts';
+import type { Environment } from '../../../std/environment.ts';
+import { listPages } from '../../../std/list-pages.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { BackupNeeds, DroppedObject } from './backup-needs.ts';
 import type { BucketProblems } from './bucket-problems.ts';
+import { PeriodicTask } from './periodic-task.ts';
 import type { TierRules } from './tier-rules.ts';
 import type { TierablePartition } from './tierable-partition.ts';
 import { type DroppedExtent, parseTieredKey, tieredFolder, tieredKey } from './tiered-extent.ts';
@@ -44,33 +46,27 @@ const DROPPED_MAX = 1_000;
 
 export class TierRemovals {
   readonly #options: TierRemovalsOptions;
+  readonly #task: PeriodicTask;
   readonly #sweeps = new WeakMap<TierablePartition, Sweep>();
   /** Of failed uploads, until they are gone: nobody else in this term looks for them. */
   #remains: readonly string[] = [];
-  #isBusy = false;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
-  #timer: TimerHandle | undefined;
 
   constructor(options: TierRemovalsOptions) {
     this.#options = options;
+    this.#task = new PeriodicTask(options.environment.timers, options.intervalMs, () =>
+      this.#work().catch((error: unknown) => {
+        if (error instanceof ObjectStoreError) options.problems.failed('delete', error);
+      }),
+    );
   }
 
   start(): void {
-    this.#timer = this.#options.environment.timers.after(this.#options.intervalMs, () => this.start());
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    this.#work()
-      .catch((error: unknown) => {
-        if (error instanceof ObjectStoreError) this.#options.problems.failed('delete', error);
-      })
-      .finally(() => {
-        this.#isBusy = false;
-      });
+    this.#task.start();
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#task.stop();
   }
 
   /** What was dropped first: after a failover there is much to look through. */
@@ -81,7 +77,7 @@ export class TierRemovals {
     await this.#remove(this.#remains);
     this.#remains = [];
     for (const partition of partitions) {
-      if (this.#timer === undefined) return;
+      if (this.#task.isStopped) return;
       await this.#sweep(partition);
     }
   }
@@ -100,7 +96,7 @@ export class TierRemovals {
     }));
     const now = await needs.look();
     for (const { partition, led, dropped } of candidates) {
-      if (this.#timer === undefined) return;
+      if (this.#task.isStopped) return;
       await this.#removeUnneeded(partition, await now.unneeded(led, dropped));
     }
     this.#lookedAtMs = nowMs;
@@ -141,20 +137,16 @@ export class TierRemovals {
       this.#sweeps.set(partition, sweep);
     }
     if (sweep.isDone || nowMs < sweep.atMs || !partition.mayHaveObjects) return;
-    const folder = prefix + tieredFolder(partition);
     const lost: DroppedExtent[] = [];
-    for (let after = folder; ; ) {
-      const page = await store.list(folder, after);
+    for await (const objects of listPages(store, prefix + tieredFolder(partition))) {
       // As the state is now: an extent that came in since is named.
       if (partition.ledTerm !== ledTerm) return;
       const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
-      for (const { key } of page.objects) {
+      for (const { key } of objects) {
         const extent = parseTieredKey(key);
         if (extent !== undefined && extent.term < ledTerm && !needed.has(extent.nonce))
           lost.push({ ...extent, index: 0 });
       }
-      if (page.isLast) break;
-      after = page.objects.at(-1)!.key;
     }
     sweep.lost = lost;
     sweep.isDone = true;

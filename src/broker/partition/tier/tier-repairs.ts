@@ -2,11 +2,13 @@
  * Checks that the bucket still has the objects that partitions count on: before their local copies are deleted, at the
  * start of a term, and hourly. A missing object is uploaded again, under the same key, if this broker has its records.
  */
-import type { Environment, TimerHandle } from '../../../std/environment.ts';
+import type { Environment } from '../../../std/environment.ts';
+import { listPages } from '../../../std/list-pages.ts';
 import type { Log } from '../../../std/log.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
 import type { BucketProblems } from './bucket-problems.ts';
+import { PeriodicTask } from './periodic-task.ts';
 import { readExtent } from './read-extent.ts';
 import type { TierRules } from './tier-rules.ts';
 import type { TierablePartition } from './tierable-partition.ts';
@@ -47,29 +49,23 @@ interface Audit {
 
 export class TierRepairs {
   readonly #options: TierRepairsOptions;
+  readonly #task: PeriodicTask;
   readonly #audits = new WeakMap<TierablePartition, Audit>();
   /** One check runs at a time, which also bounds the memory of uploads. */
   #tail: Promise<unknown> = Promise.resolve();
-  #isAuditing = false;
   #isShared = false;
-  #timer: TimerHandle | undefined;
 
   constructor(options: TierRepairsOptions) {
     this.#options = options;
+    this.#task = new PeriodicTask(options.environment.timers, options.intervalMs, () => this.#auditAll());
   }
 
   start(): void {
-    this.#timer = this.#options.environment.timers.after(this.#options.intervalMs, () => this.start());
-    if (this.#isAuditing) return;
-    this.#isAuditing = true;
-    void this.#auditAll().finally(() => {
-      this.#isAuditing = false;
-    });
+    this.#task.start();
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#task.stop();
   }
 
   missingObjects(): MissingObject[] {
@@ -126,7 +122,7 @@ export class TierRepairs {
   #inTurn(partition: TierablePartition, check: () => Promise<void>): Promise<unknown> {
     const { problems, log } = this.#options;
     this.#tail = this.#tail
-      .then(() => (this.#timer === undefined || partition.ledTerm === undefined ? undefined : check()))
+      .then(() => (this.#task.isStopped || partition.ledTerm === undefined ? undefined : check()))
       .catch((error: unknown) => {
         if (error instanceof ObjectStoreError) problems.failed('check', error);
         else log.debug({ topic: partition.topic, error: String(error) }, 'Objects in the bucket were not checked');
@@ -166,15 +162,14 @@ export class TierRepairs {
   ): Promise<ReadonlyMap<string, { readonly base: number; readonly sizeBytes: number }>> {
     const { store, prefix } = this.#options;
     const found = new Map<string, { base: number; sizeBytes: number }>();
-    for (let after = prefix + tieredKey(partition, { base, term: 0, nonce: '' }); ; ) {
-      const { objects, isLast } = await store.list(prefix + tieredFolder(partition), after);
+    const after = prefix + tieredKey(partition, { base, term: 0, nonce: '' });
+    for await (const objects of listPages(store, prefix + tieredFolder(partition), after)) {
       for (const { key, sizeBytes } of objects) {
         const extent = parseTieredKey(key);
         if (extent !== undefined) found.set(extent.nonce, { base: extent.base, sizeBytes });
       }
-      if (isLast) return found;
-      after = objects.at(-1)!.key;
     }
+    return found;
   }
 
   async #uploadAgain(partition: TierablePartition, extent: TieredExtent): Promise<boolean> {

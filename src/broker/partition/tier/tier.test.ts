@@ -76,6 +76,15 @@ class Fixture {
     partition.append(Array.from({ length: batches }, () => testBatch({ valueBytes: this.random.below(400) })));
   }
 
+  /** Resolves to the first partition, filled and copied to the bucket. */
+  async startAndUpload(): Promise<FakeTierablePartition> {
+    const log = this.partitions[0]!;
+    this.fill(log);
+    this.start();
+    await this.time.runFor(120_000);
+    return log;
+  }
+
   /** Keys that the states of all partitions name. */
   named(): string[] {
     return this.partitions
@@ -279,10 +288,7 @@ describe('Tier', () => {
   it('uploads a missing object again within an hour, and names one whose records have left the disk', async () => {
     const fixture = new Fixture();
     const { time, bucket, tier } = fixture;
-    const log = fixture.partitions[0]!;
-    fixture.fill(log);
-    fixture.start();
-    await time.runFor(120_000);
+    const log = await fixture.startAndUpload();
     const [released, local] = log.extents.map((extent) => PREFIX + tieredKey(log, extent));
     const contents = [released, local].map((key) => bucket.contentOf(key!));
     log.localStartOffset = log.extents[0]!.next;
@@ -298,10 +304,7 @@ describe('Tier', () => {
   it('confirms extents only up to the first that is missing, and fills an emptied folder only after a take-over', async () => {
     const fixture = new Fixture();
     const { time, bucket, tier } = fixture;
-    const log = fixture.partitions[0]!;
-    fixture.fill(log);
-    fixture.start();
-    await time.runFor(120_000);
+    const log = await fixture.startAndUpload();
     const confirm = () => time.settle(tier.confirm(log, log.extents));
     bucket.change(PREFIX + tieredKey(log, log.extents[1]!), undefined);
     expect(await confirm()).toBe(log.extents[0]!.next);
@@ -315,10 +318,7 @@ describe('Tier', () => {
 
   it('confirms nothing in a place that no other broker has', async () => {
     const fixture = Object.assign(new Fixture(), { othersFind: false });
-    const log = fixture.partitions[0]!;
-    fixture.fill(log);
-    fixture.start();
-    await fixture.time.runFor(120_000);
+    const log = await fixture.startAndUpload();
     expect(await fixture.time.settle(fixture.tier.confirm(log, log.extents))).toBe(0);
     await fixture.time.runFor(2 * HOUR_MS);
     expect(fixture.lines).toEqual([expect.stringContaining('other brokers do not find their objects')]);
@@ -346,10 +346,7 @@ describe('Tier', () => {
   it('leaves what the backup needs, until it does not', async () => {
     const fixture = new Fixture();
     const { time, bucket, needed } = fixture;
-    const log = fixture.partitions[0]!;
-    fixture.fill(log);
-    fixture.start();
-    await time.runFor(120_000);
+    const log = await fixture.startAndUpload();
     log.moveStart(log.end);
     const [first, second] = log.dropped.map((extent) => tieredKey(log, extent));
     needed.add(second!);
@@ -364,10 +361,7 @@ describe('Tier', () => {
   it('leaves the objects that a recovery lost until the backup no longer needs them', async () => {
     const fixture = new Fixture();
     const { time, bucket, needed } = fixture;
-    const log = fixture.partitions[0]!;
-    fixture.fill(log);
-    fixture.start();
-    await time.runFor(120_000);
+    const log = await fixture.startAndUpload();
     const kept = tieredKey(log, log.extents[1]!);
     needed.add(kept);
     Object.assign(log, { extents: [], logStart: log.end, ledTerm: firstTermOf(1) });
