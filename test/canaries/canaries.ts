@@ -1465,6 +1465,15 @@ export const CANARIES: readonly Canary[] = [
     find: ' || !(await new Promise(confirmSettings))',
     replace: '',
   },
+  {
+    name: 'applies-overtaken-read',
+    bug: 'Entries that were read before a catch-up are applied after it, and the broker stops',
+    harness: 'story',
+    story: 'overtakenRead',
+    file: 'src/raft/driver/apply-loop.ts',
+    find: 'if (entries[0]!.index <= replica.appliedIndex) {',
+    replace: 'if (entries.length === 0) {',
+  },
   ...TRANSACTION_CANARIES,
   ...KAFKAJS_CANARIES,
 ];

@@ -125,6 +125,11 @@ export class ApplyLoop {
       this.offer(next);
     }
     if (replica.frozen || replica.removed) return;
+    // A catch-up was installed while the disk was read.
+    if (entries[0]!.index <= replica.appliedIndex) {
+      this.offer(replica);
+      return;
+    }
     for (const entry of entries) {
       assert(
         isEntryIntact(replica.groupId, entry),

@@ -43,6 +43,7 @@ import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
 import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
+import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
 import { pointsBesideCompaction } from './points-beside-compaction.ts';
@@ -119,6 +120,7 @@ export const STORIES = {
   officeLost,
   otherClients,
   overtakenBatch,
+  overtakenRead,
   pendingPositions,
   pipelinedProducer,
   pipelinedSends,
