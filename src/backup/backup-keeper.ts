@@ -12,7 +12,7 @@ import { ObjectStoreError } from '../std/object-store.ts';
 import { probeObjectStore } from '../std/probe-object-store.ts';
 import { messageWithAdvice } from '../std/store-advice.ts';
 import type { BackupFolder } from './backup-folder.ts';
-import { isTiered, nameOf, POINTS, pointKey } from './backup-keys.ts';
+import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
 import {
   BackupRound,
   completeUntil,
@@ -336,6 +336,7 @@ export class BackupKeeper {
     if (result.point !== undefined) {
       await this.#checkSamples(result);
       await this.#noteDeleted(kept.last, result.deletedTopicIds);
+      if (result.supersedesLast) await this.#noteSuperseded(kept.last);
       const isCreated = await createPoint(folder, result.point, { environment, recentMs: retention.recentMs });
       if (!isCreated) throw new KeeperChangedError(`Another broker made point ${result.point.number}`);
       this.#pointAtMs = clock.monotonicMs();
@@ -393,6 +394,13 @@ export class BackupKeeper {
     const names = cluster.topicNamesIn(last.metadata);
     const topics = new Map(topicIds.map((topicId) => [topicId, names.get(topicId)!]));
     await noteDeletedTopics(folder, environment, last, topics);
+  }
+
+  /** So that the sweep keeps it for all of `backup.keep.deleted.ms`. */
+  async #noteSuperseded({ number }: Point): Promise<void> {
+    const { folder, environment } = this.#options;
+    const key = folder.keyOf(supersededKey(number));
+    await createObject({ ...environment, store: folder.store }, key, [Buffer.from(`${number}\n`)]);
   }
 
   /** One large object at each broker that has something to settle. */

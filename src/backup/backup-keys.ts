@@ -5,6 +5,7 @@
  *     CLUSTER/data/000000004711/pack-BROKER-RANDOM            states and small extents that a broker uploaded for that point
  *     CLUSTER/data/000000004711/log-TOPIC-PARTITION-RANDOM    one large extent
  *     CLUSTER/deleted/NAME/000000004711-TOPIC                 the last point that has a topic, see `deleted-topics.ts`
+ *     CLUSTER/superseded/000000004711                         the last point that has records lost in a recovery or a rollback
  *     CLUSTER/holds/NAME                                      what somebody still reads, see `holds.ts`
  *     CLUSTER/owners/00000001                                 who took the backup over, see `ownership.ts`
  *     CLUSTER/tier/TOPIC/PARTITION/NAME                       records of tiered topics, which belong to their partitions
@@ -17,6 +18,7 @@ export const POINTS = 'points/';
 export const DATA = 'data/';
 export const HOLDS = 'holds/';
 export const DELETED = 'deleted/';
+export const SUPERSEDED = 'superseded/';
 export const OWNERS = 'owners/';
 export const TIER = 'tier/';
 const DIGITS = 12;
@@ -70,6 +72,15 @@ export function tieredTopicOf(key: string): string | undefined {
 /** `point`: the last one that has the topic. */
 export function deletedKey(name: string, point: number, topicId: string): string {
   return `${DELETED}${name}/${digitsOf(point)}-${topicId}`;
+}
+
+export function supersededKey(point: number): string {
+  return SUPERSEDED + digitsOf(point);
+}
+
+/** Undefined for other keys. */
+export function supersededPointOf(key: string): number | undefined {
+  return numberIn(/^superseded\/(\d{12})$/, key);
 }
 
 export function ownerKey(number: number): string {

@@ -66,6 +66,8 @@ export interface RoundResult {
   readonly fingerprint: number;
   /** Topics that the last point has, and nobody any more. */
   readonly deletedTopicIds: readonly string[];
+  /** The last point has records that a recovery or a rollback has replaced, and this one does not. */
+  readonly supersedesLast: boolean;
   /** Undefined: nothing changed. */
   readonly point: Point | undefined;
   /** An object of each broker that uploaded something. */
@@ -117,7 +119,16 @@ export class BackupRound {
     const topicIds = new Set(last.rows.map(({ topicId }) => topicId));
     const deletedTopicIds = [...topicIds].filter((topicId) => !metadata.hasTopic(topicId));
     const lost = Array.from(this.#lost.values(), ({ topicId, partition }) => ({ topicId, partition }));
-    const result = { startedMs, lost, gaps: this.#gaps, fingerprint, samples: this.#samples, deletedTopicIds };
+    const supersedesLast = [...uploaded.keys()].some((name) => this.#hasOtherHistory(this.#captured.get(name)!));
+    const result = {
+      startedMs,
+      lost,
+      gaps: this.#gaps,
+      fingerprint,
+      samples: this.#samples,
+      deletedTopicIds,
+      supersedesLast,
+    };
     if (uploaded.size === 0 && settled.size === 0 && fingerprint === previous && !isWanted) {
       return { ...result, point: undefined };
     }
@@ -276,15 +287,22 @@ export class BackupRound {
   }
 
   /** What the backup has of the partition, if that can go on. */
-  #extentsBefore({ partition, log }: Captured): readonly Extent[] {
+  #extentsBefore(captured: Captured): readonly Extent[] {
+    const { partition, log } = captured;
     const row = this.#rows.get(nameOf(partition));
-    if (row === undefined || log === 'same' || this.#continues(row, log)) return row?.extents ?? [];
+    if (row === undefined || log === 'same') return row?.extents ?? [];
+    if (!this.#hasOtherHistory(captured) && this.#continues(row, log)) return row.extents;
     this.#begun.add(nameOf(partition));
     return [];
   }
 
+  #hasOtherHistory({ partition, log }: Captured): boolean {
+    const row = this.#rows.get(nameOf(partition));
+    if (row === undefined || log === 'same') return false;
+    return isRecoveredSince(row, log) || (!isBehind(row, log) && this.#isRolledBack(row, log));
+  }
+
   #continues(row: PointRow, log: CapturedLog): boolean {
-    if (isRecoveredSince(row, log) || (!isBehind(row, log) && this.#isRolledBack(row, log))) return false;
     const end = row.extents.at(-1)?.next;
     if (end === undefined) return true;
     // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.

@@ -7,8 +7,18 @@
  * Somebody who reads a point for long says so with an object in `holds/`, see `holds.ts`.
  */
 import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
-import { DATA, dataFolder, dataNumberOf, POINTS, pointKey, pointNumberOf } from './backup-keys.ts';
-import { deletedTopicNotes } from './deleted-topics.ts';
+import {
+  DATA,
+  DELETED,
+  dataFolder,
+  dataNumberOf,
+  deletedTopicOf,
+  POINTS,
+  pointKey,
+  pointNumberOf,
+  SUPERSEDED,
+  supersededPointOf,
+} from './backup-keys.ts';
 import { readHolds } from './holds.ts';
 import type { Point } from './point.ts';
 import { type ListedPoint, pointsToRemove, type RetentionRules } from './retained-points.ts';
@@ -30,8 +40,8 @@ export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): 
   }
   // Later than the points: what is said of one is said before the next one is there.
   const held = await readHolds(folder);
-  const lastOfDeleted = await sweepDeletedTopics(folder, points.at(-1)?.modifiedMs ?? 0, rules);
-  const going = pointsToRemove(points, new Set([...held.points, ...lastOfDeleted]), rules);
+  const noted = await sweepNotes(folder, points.at(-1)?.modifiedMs ?? 0, rules);
+  const going = pointsToRemove(points, new Set([...held.points, ...noted]), rules);
   // Points first, so that one that is there is whole. What nobody removes after that goes when a neighbor does.
   await remove(folder, [...going].map(pointKey));
   const kept = going.size === 0 ? held.objects : (await readHolds(folder)).objects;
@@ -49,17 +59,21 @@ export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): 
   return { points: going.size, objects, oldest: points.find(({ number }) => !going.has(number)) };
 }
 
-/** Gives the points that are kept for topics that were deleted, and forgets those that were deleted long ago. */
-async function sweepDeletedTopics(
+/** Gives the points that are the last to have a deleted topic or superseded records, and removes old notes of them. */
+async function sweepNotes(
   folder: BackupFolder,
   newestMs: number,
   { retentionMs }: RetentionRules,
 ): Promise<ReadonlySet<number>> {
   const points = new Set<number>();
   const over: string[] = [];
-  for await (const { key, point, modifiedMs } of deletedTopicNotes(folder)) {
-    if (newestMs - modifiedMs > retentionMs) over.push(key);
-    else points.add(point);
+  for (const prefix of [DELETED, SUPERSEDED]) {
+    for await (const { key, modifiedMs } of folder.list(prefix)) {
+      const point = deletedTopicOf(key)?.point ?? supersededPointOf(key);
+      if (point === undefined) continue;
+      if (newestMs - modifiedMs > retentionMs) over.push(key);
+      else points.add(point);
+    }
   }
   await remove(folder, over);
   return points;

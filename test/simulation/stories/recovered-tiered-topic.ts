@@ -8,10 +8,14 @@ import { recover } from '../cluster/recovery-operator.ts';
 import { Violation } from '../raft-oracle.ts';
 import { LATE_MS, type SimulatedBucket } from '../simulated-object-store.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
+import type { StoryCluster } from './story-cluster.ts';
 import { fillTieredTopic, STEP_MS, TIERED_CONFIGS, TOPIC } from './tiered-topic.ts';
 
 /** Longer than a new leader waits before it deletes the objects of earlier ones. */
 const SWEPT_MS = 1.5 * LATE_MS;
+/** More than the simulated backup keeps without thinning them out. */
+const LATER_POINTS = 10;
+const POINT = /^(.*\/)points\/0*[1-9]/;
 
 export async function recoveredTieredTopic(seed: number): Promise<void> {
   const { cluster, backup } = await formBackedUpCluster(seed);
@@ -25,20 +29,38 @@ export async function recoveredTieredTopic(seed: number): Promise<void> {
 
   oracle.rewound(cluster.groupIdOf(TOPIC)!, 0, 0);
   await cluster.settle(recover(client, []), STEP_MS, 'The recovery does not end');
-  await cluster.append(TOPIC, random.bytes(100), STEP_MS, 'The empty partition takes no record');
+  const lastWithRecords = await lastPointWithTieredKeys(cluster, backup.bucket);
+  for (let point = 0; point < LATER_POINTS; point++) {
+    await cluster.append(TOPIC, random.bytes(100), STEP_MS, 'The empty partition takes no record');
+    await time.runFor(500);
+  }
   await time.runFor(SWEPT_MS);
 
-  const named = tieredKeysOfPoints(backup.bucket);
-  if (named.length === 0) throw new Violation('No recovery point has the lost records');
+  if (backup.bucket.contentOf(lastWithRecords) === undefined)
+    throw new Violation('The last recovery point that has the lost records was thinned out');
+  const named = backup.bucket.keys().flatMap((key) => tieredKeysOf(backup.bucket, key));
   const missing = named.find((key) => backup.bucket.contentOf(key) === undefined);
   if (missing !== undefined) throw new Violation(`A recovery point lacks ${missing}`);
 }
 
-function tieredKeysOfPoints(bucket: SimulatedBucket): string[] {
-  return bucket.keys().flatMap((key) => {
-    const folder = /^(.*\/)points\/0*[1-9]/.exec(key)?.[1];
-    if (folder === undefined) return [];
-    const { objects } = decodePoint(bucket.contentOf(key)!);
-    return [...objects.keys()].filter(isTiered).map((name) => folder + name);
-  });
+/** Waits until a newer recovery point names no tiered object. */
+async function lastPointWithTieredKeys(cluster: StoryCluster, bucket: SimulatedBucket): Promise<string> {
+  const points = (): string[] =>
+    bucket
+      .keys()
+      .filter((key) => POINT.test(key))
+      .sort();
+  const hasTieredKeys = (key: string): boolean => tieredKeysOf(bucket, key).length > 0;
+  await cluster.until(() => !hasTieredKeys(points().at(-1)!), STEP_MS, 'The backup does not follow the recovery');
+  const last = points().findLast(hasTieredKeys);
+  if (last === undefined) throw new Violation('No recovery point has the lost records');
+  return last;
+}
+
+/** Empty unless `key` is that of a recovery point. */
+function tieredKeysOf(bucket: SimulatedBucket, key: string): string[] {
+  const folder = POINT.exec(key)?.[1];
+  if (folder === undefined) return [];
+  const { objects } = decodePoint(bucket.contentOf(key)!);
+  return [...objects.keys()].filter(isTiered).map((name) => folder + name);
 }
