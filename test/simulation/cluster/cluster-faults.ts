@@ -269,6 +269,7 @@ export class ClusterFaults {
     this.#makeRoom(node);
     this.#options.clients.unblock(node.brokerId);
     node.slowDiskMs = 0;
+    node.slowReadMs = 0;
     node.stalledUntilMs = 0;
     node.failNext = undefined;
     node.haltAfter = undefined;
@@ -384,6 +385,12 @@ export class ClusterFaults {
         node.slowDiskMs = random.pick([5, 50, 300]);
         this.#later(3_000, () => {
           node.slowDiskMs = 0;
+        });
+        return true;
+      case 'slowReads':
+        node.slowReadMs = random.pick([30, 300, 2_000]);
+        this.#later(10_000, () => {
+          node.slowReadMs = 0;
         });
         return true;
       case 'stalledDisk':

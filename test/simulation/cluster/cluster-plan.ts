@@ -59,6 +59,8 @@ const OPERATIONS = ['upgrade', 'daysPass'] as const;
 const MISTAKES = ['copyNodeId'] as const;
 /** All disks are left so little room that background work can fill them. */
 const CROWDING = ['crowdedDisks'] as const;
+/** Some reads take so long that what they were begun for is over when they return. */
+const OVERTAKING = ['slowReads'] as const;
 export const CLUSTER_FAULTS = [
   ...FAULTS,
   ...LATER_FAULTS,
@@ -66,6 +68,7 @@ export const CLUSTER_FAULTS = [
   ...OPERATIONS,
   ...MISTAKES,
   ...CROWDING,
+  ...OVERTAKING,
   ...LAKE_FAULTS,
 ] as const;
 export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
@@ -252,6 +255,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const combined = users?.quota === undefined ? drawn : undefined;
   const crowding = CROWDING.filter(() => random.chance(0.4) && (combined ?? compaction) !== undefined);
   const settlesFirst = random.chance(0.6) && !plan.chaosFromStart;
+  const overtaking = OVERTAKING.filter(() => random.chance(0.3));
   return {
     ...plan,
     settlesFirst,
@@ -263,6 +267,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
       ...operations,
       ...mistakes,
       ...crowding,
+      ...overtaking,
       ...(lake?.faults ?? []),
     ],
     properties: {

@@ -52,6 +52,9 @@ export const NO_HTTP: HttpServer = {
   listen: () => Promise.resolve({ port: 0, close: () => Promise.resolve() }),
 };
 
+/** Share of the reads that are slow while any are. */
+const SLOW_READS = 0.25;
+
 export class SimulatedNode {
   readonly brokerId: number;
   readonly port: number;
@@ -67,6 +70,8 @@ export class SimulatedNode {
   starts = 0;
   /** Time of a sync on a slow disk, in milliseconds. */
   slowDiskMs = 0;
+  /** The longest time of a read, in milliseconds. Most reads stay quick, so they overtake the others. */
+  slowReadMs = 0;
   /** Syncs that begin before this time take until then. */
   stalledUntilMs = 0;
   /** Kind of operation of which the next one fails, which ends the process. */
@@ -233,6 +238,8 @@ export class SimulatedNode {
       this.failNext = undefined;
       return { error: 'EIO' };
     }
+    if (kind === 'read' && this.slowReadMs > 0 && disk.random.chance(SLOW_READS))
+      return { delayMs: this.slowReadMs * disk.random.next() };
     if (kind !== 'sync') return undefined;
     const stallMs = this.stalledUntilMs - this.#options.time.now;
     if (stallMs > 0) return { delayMs: stallMs };
