@@ -97,6 +97,11 @@ export class Flusher {
     return this.#segment;
   }
 
+  /** What that segment still takes. */
+  get roomBytes(): number {
+    return this.#segment.sizeBytes - this.#position - (this.#open?.length ?? 0);
+  }
+
   get failed(): boolean {
     return this.#failed;
   }

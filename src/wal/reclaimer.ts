@@ -168,6 +168,7 @@ export class Reclaimer {
     await this.#flushed(successor.tableEndLsn);
     let run: Segment[] = [];
     for (;;) {
+      if (!this.#canMove(segment)) await this.#until(() => this.#canMove(segment));
       if (segment.liveBytes > 0) await this.#moveLive(segment);
       // Entries are dead only once the frames that say so are flushed: checkpoints, truncations, removals as well as moves.
       // A hold may bring entries back to life meanwhile.
@@ -191,6 +192,12 @@ export class Reclaimer {
       else await files.giveBack(file, dead.sizeBytes);
       stats.segmentsReused++;
     }
+  }
+
+  /** A move that runs out of room would stop all appends, also the checkpoints and deletions that make room. */
+  #canMove({ liveBytes }: Segment): boolean {
+    const { allocator, flusher } = this.#options;
+    return !allocator.isStarved || liveBytes <= flusher.roomBytes;
   }
 
   /** `first` and the segments behind it in which nothing is live, as far as they follow each other; each has a successor, whose table is appended. */

@@ -45,6 +45,11 @@ export class SegmentAllocator {
     return this.#preparing > 0;
   }
 
+  /** There is no next segment, and the disk had no room for one. */
+  get isStarved(): boolean {
+    return this.#lacksSpace && this.#wake !== undefined;
+  }
+
   /** The file of segment `sequence`, its header durable. Begins to prepare the one after it. */
   take(sequence: number): Promise<DiskFile> {
     this.#wanted = sequence;

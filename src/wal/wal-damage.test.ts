@@ -541,6 +541,25 @@ describe('Wal on a full disk', () => {
     const again = await fixture.open();
     expect(again.recovered).toMatchObject([{ lastIndex: next - 1 }, { hardState: { currentTerm: 4 } }]);
   });
+
+  it('does not spend its last segment on a move that cannot finish', async () => {
+    const fixture = new WalFixture({ segmentBytes: 256 * 1024, bytesLimit: 4096 * 1024 });
+    const wal = await fixture.open();
+    wal.createReplica(R1, Uint8Array.of(1));
+    await fixture.flush(wal);
+    await fixture.time.runFor(10);
+    fixture.platter.capacityBytes = fixture.platter.usedBytes;
+    let next = 1;
+    for (; wal.stats.segmentCreationFailures === 0; next += 50) {
+      wal.appendEntries(R1, makeEntries(next, 50, { bytes: 1000 }), hint);
+      await fixture.flush(wal);
+      await fixture.time.runFor(10);
+    }
+    wal.setCheckpoint(R1, { index: logIndex(next - 1), term: term(1), payload: Uint8Array.of(1) });
+    await fixture.flush(wal);
+    await fixture.time.runFor(10);
+    expect(wal.stats).toMatchObject({ movedBytes: 0, segmentsReused: 1 });
+  });
 });
 
 describe('Wal that meets damage in a live entry which it has to move', () => {
