@@ -70,7 +70,7 @@ describe('S3ObjectStore with versitygw', () => {
         });
       // Node reads its authorities once, at the start.
       expect((await run({ NODE_EXTRA_CA_CERTS: secure.caFile })).stdout).toBe('created exists 20000000\n');
-      expect((await run({})).stdout).toMatch(/^unavailable .*certificate/);
+      expect((await run({})).stdout).toMatch(/^refused .*certificate/);
     } finally {
       await secure.stop();
     }
