@@ -30,7 +30,8 @@ export function deleteAclsHandler({ cluster, config, audit }: HandlerServices): 
       const changed = await cluster.change<'deleteAcls'>({ kind: 'deleteAcls', filters }, options);
       if (changed.kind === 'failed') return respond(filters.map(() => ({ ...changed.outcome, acls: [] })));
       const removed = new Set(changed.result.flatMap(({ acls }) => acls.map(describeAcl)));
-      if (removed.size > 0) audit.changed(context, 'acls', { removed: [...removed] });
+      // Also if nothing was found: an earlier attempt whose outcome got lost may have removed it.
+      audit.changed(context, 'acls', removed.size > 0 ? { removed: [...removed] } : { removed: [], filters });
       return respond(changed.result);
     },
   });
