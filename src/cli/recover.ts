@@ -54,7 +54,9 @@ async function carryOut(client: KafkaClient, plan: RecoveryPlan): Promise<Recove
 function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
   const { clusterId, metadata, partitions, lost, raisesLevelTo } = outcome;
   const rows: Row[] = [
-    ...(metadata === null ? [] : [{ ...metadata, name: '(cluster metadata)', endOffset: null, damagedOn: [] }]),
+    ...(metadata === null
+      ? []
+      : [{ ...metadata, name: '(cluster metadata)', endOffset: null, stableOffset: null, damagedOn: [] }]),
     ...partitions.toSorted(byName).map((each) => ({ ...each, name: nameOf(each) })),
   ];
   if (rows.length + lost.length === 0 && outcome.endedTransactions === 0) {
@@ -92,7 +94,8 @@ function groupNote({ group, partitions, isRewound }: RewoundGroup): string {
     : `Group ${printable(group)} had read lost records of ${where} and has members. Check that they skip nothing: flotilla groups describe`;
 }
 
-type Row = GroupRecovery & Pick<PartitionRecovery, 'endOffset' | 'damagedOn'> & { readonly name: string };
+type Row = GroupRecovery &
+  Pick<PartitionRecovery, 'endOffset' | 'stableOffset' | 'damagedOn'> & { readonly name: string };
 
 function planOf({ action, broker, waitsFor }: Row): string {
   if (action === 'continue') return `continues from broker ${broker}`;
@@ -100,7 +103,7 @@ function planOf({ action, broker, waitsFor }: Row): string {
   return action === 'blocked' ? `waits for ${brokers(waitsFor)}` : 'elects a leader';
 }
 
-function lossOf({ action, isComplete, endOffset, lastWriteMs, damagedOn }: Row): string {
+function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, damagedOn }: Row): string {
   if (action === 'empty') {
     return damagedOn.length === 0 ? 'everything' : `everything, and the damaged files on ${brokers(damagedOn)}`;
   }
@@ -108,7 +111,9 @@ function lossOf({ action, isComplete, endOffset, lastWriteMs, damagedOn }: Row):
   if (isComplete) return 'nothing';
   const since = lastWriteMs === null ? '' : ` after ${new Date(lastWriteMs).toISOString().slice(0, 19)}Z`;
   if (endOffset === 0) return 'everything: the survivor is empty';
-  return endOffset === null ? `what was written${since}` : `offsets from ${endOffset}, written${since}`;
+  if (endOffset === null) return `what was written${since}`;
+  const open = (stableOffset ?? endOffset) < endOffset ? `, and open transactions from offset ${stableOffset}` : '';
+  return `offsets from ${endOffset}, written${since}${open}`;
 }
 
 const COLUMNS: readonly Column<Row>[] = [

@@ -19,6 +19,7 @@ export interface GroupFacts {
 
 export interface GroupPlan extends GroupRecovery {
   readonly endOffset: number | null;
+  readonly stableOffset: number | null;
   /** Replicas that have no usable state. */
   readonly unusable: readonly Member[];
   /** Those of them that may never act under their id again. */
@@ -32,6 +33,7 @@ const NOTHING = {
   isComplete: false,
   lastWriteMs: null,
   endOffset: null,
+  stableOffset: null,
   waitsFor: [],
   unusable: [],
   voteForgotten: [],
@@ -69,13 +71,16 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   // Clients ignore a leader whose epoch is below one that they have seen, and the lost replicas may have had later terms.
   const next = isComplete ? known + 1 : firstTermOf(Math.max(eraOf(known), facts.era) + 1);
   const { replicaId, brokerId, lastIndex } = survivor;
-  const { endOffset, lastWriteMs } = reports.find((each) => each.kind === 'survivor' && each.survivor === survivor)!;
+  const { endOffset, stableOffset, lastWriteMs } = reports.find(
+    (each) => each.kind === 'survivor' && each.survivor === survivor,
+  )!;
   return {
     action: lastIndex === 0 ? 'empty' : 'continue',
     broker: brokerId,
     isComplete,
     lastWriteMs,
     endOffset,
+    stableOffset,
     waitsFor: [],
     unusable,
     voteForgotten,

@@ -339,6 +339,7 @@ function describePartition({ topic, placement, plan }: PlannedPartition): Partit
     partition: placement.partition,
     ...describeGroup(plan),
     endOffset: plan.endOffset,
+    stableOffset: plan.stableOffset,
     damagedOn: plan.unusable.map((member) => member.brokerId),
   };
 }

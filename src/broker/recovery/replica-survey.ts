@@ -11,11 +11,13 @@ const SURVEY = 'recovery.survey';
 const APPOINT = 'recovery.appoint';
 const TIMEOUT_MS = 5_000;
 
-export type SurveyedReplica = ReplicaReport & {
-  readonly groupId: GroupId;
+interface ReplicaExtent {
   readonly endOffset: number | null;
+  readonly stableOffset: number | null;
   readonly lastWriteMs: number | null;
-};
+}
+
+export type SurveyedReplica = ReplicaReport & ReplicaExtent & { readonly groupId: GroupId };
 
 export interface Survey {
   /** The stores that answered. */
@@ -89,13 +91,14 @@ export class ReplicaSurvey {
     return { storeId: this.#groups.storeId, replicas };
   }
 
-  #extentOf(groupId: GroupId, { kind }: ReplicaReport): Pick<SurveyedReplica, 'endOffset' | 'lastWriteMs'> {
+  #extentOf(groupId: GroupId, { kind }: ReplicaReport): ReplicaExtent {
     const machine = kind === 'survivor' ? this.#groups.get(groupId)?.stateMachine : undefined;
     if (machine instanceof PartitionStateMachine) {
-      return { endOffset: machine.log.endOffset, lastWriteMs: machine.timeMs > 0 ? machine.timeMs : null };
+      const { log, lastStableOffset, timeMs } = machine;
+      return { endOffset: log.endOffset, stableOffset: lastStableOffset, lastWriteMs: timeMs > 0 ? timeMs : null };
     }
     const timeMs = machine instanceof MetadataStateMachine ? machine.image.clusterTimeMs : undefined;
-    return { endOffset: null, lastWriteMs: timeMs ?? null };
+    return { endOffset: null, stableOffset: null, lastWriteMs: timeMs ?? null };
   }
 
   #appointHere({ groupId, survivor, term, membership, commands }: LeaderAppointment): Promise<boolean> {

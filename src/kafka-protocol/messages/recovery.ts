@@ -34,6 +34,8 @@ export interface PartitionRecovery extends GroupRecovery {
   readonly partition: number;
   /** The surviving replica has at least the records before this offset. */
   readonly endOffset: number | null;
+  /** Its last stable offset. Transactions from here on may be aborted although they were committed. */
+  readonly stableOffset: number | null;
   /** Brokers whose replicas are too damaged to serve. Their files are deleted. */
   readonly damagedOn: readonly number[];
 }

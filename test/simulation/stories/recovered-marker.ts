@@ -3,8 +3,9 @@
  * next transaction before the recovery has ended the old one, and must not be told that it committed what is then aborted.
  */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { endOrphanedTransactions, recoverGroups } from '../cluster/recovery-operator.ts';
+import { endOrphanedTransactions, planRecovery, recoverGroups } from '../cluster/recovery-operator.ts';
 import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
+import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';
 import { TransactionScene } from './transaction-scene.ts';
 import { STEP_MS, TRANSACTION_PROPERTIES } from './transaction-stage.ts';
@@ -36,6 +37,9 @@ export async function recoveredMarker(seed: number): Promise<void> {
   oracle.rewound(groupId, lastIndex, 1);
   oracle.transactions.losesMarkers(groupId);
 
+  const [planned] = (await cluster.step(planRecovery(client, lostIds))).partitions;
+  if (planned?.endOffset !== 1 || planned.stableOffset !== 0)
+    throw new Violation(`The plan does not name the open transaction: ${JSON.stringify(planned)}`);
   await cluster.step(recoverGroups(client, lostIds));
   const isTaken = (await cluster.step(producer.write(0, [ledgerRecord(2)]))).errorCode === ErrorCode.NONE;
   await cluster.step(endOrphanedTransactions(client));
