@@ -14,13 +14,16 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { itKeepsTheObjectStoreContract } from '../../test/contracts/object-store-contract.ts';
 import { FolderObjectStore } from './folder-object-store.ts';
+
+vi.mock('node:fs/promises', { spy: true });
 
 const roots: string[] = [];
 function newRoot(): string {
@@ -169,6 +172,18 @@ describe('FolderObjectStore', () => {
     renameSync(`${root}-away`, root);
     expect(Buffer.from((await store.read('a/b'))!).toString()).toBe('1');
     expect(await store.create('c/d', [])).toBe('created');
+  });
+
+  it('does not list an empty mount point when its file system goes away during the listing', async () => {
+    const root = join(newRoot(), 'lake');
+    const store = await FolderObjectStore.open(root);
+    await store.create('a', []);
+    vi.mocked(readdir).mockImplementationOnce(async () => {
+      renameSync(root, `${root}-away`);
+      mkdirSync(root);
+      return [];
+    });
+    await expect(store.list('')).rejects.toThrow(`${root} is gone`);
   });
 
   it('opens while its file system is away, and works when that is back', async () => {

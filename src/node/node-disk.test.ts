@@ -1,10 +1,12 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rm, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { DiskError } from '../std/disk.ts';
 import { NodeDisk } from './node-disk.ts';
 import { makePrivate } from './private-files.ts';
+
+vi.mock('node:fs', { spy: true });
 
 let root: string;
 let disk: NodeDisk;
@@ -91,6 +93,15 @@ describe('NodeDisk', () => {
     const { freeBytes, totalBytes } = await disk.space();
     expect(freeBytes).toBeGreaterThan(0);
     expect(totalBytes).toBeGreaterThanOrEqual(freeBytes);
+  });
+
+  test('removes a directory in which NFS still has a name for a file that was open', async () => {
+    await disk.makeDirectory('d');
+    writeFileSync(join(root, 'd/a'), 'x');
+    const notEmpty = Object.assign(new Error('not empty'), { code: 'ENOTEMPTY' });
+    vi.mocked(rm).mockImplementationOnce((_path, _options, callback) => callback(notEmpty));
+    await disk.removeDirectory('d');
+    expect(await disk.list('.')).toEqual([]);
   });
 
   test('runs many operations through few threads', async () => {
