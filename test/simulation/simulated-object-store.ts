@@ -78,6 +78,8 @@ export class SimulatedBucket {
   readonly #random: SeededRandom;
   readonly #latencyMs: (random: SeededRandom) => number;
   readonly #objects = new Map<string, StoredContent>();
+  /** Checks ask for them at every step. */
+  #sortedKeys: readonly string[] | undefined;
   readonly #hash = new EventHash();
 
   constructor(time: SimulatedTime, options: SimulatedBucketOptions = {}) {
@@ -100,7 +102,8 @@ export class SimulatedBucket {
   // What tests see and do behind the processes' backs.
 
   keys(): string[] {
-    return [...this.#objects.keys()].sort(compareObjectKeys);
+    this.#sortedKeys ??= [...this.#objects.keys()].sort(compareObjectKeys);
+    return [...this.#sortedKeys];
   }
 
   contentOf(key: string): Uint8Array | undefined {
@@ -109,6 +112,7 @@ export class SimulatedBucket {
 
   /** Creates, replaces or, without content, removes an object at once. */
   change(key: string, content: Uint8Array | undefined): void {
+    this.#sortedKeys = undefined;
     if (content === undefined) this.#objects.delete(key);
     else this.store(key, content);
   }
@@ -119,7 +123,7 @@ export class SimulatedBucket {
   run<T>(
     machine: SimulatedMachineTime,
     call: { readonly operation: Operation; readonly key: string; readonly content?: Uint8Array },
-    effect: (objects: Map<string, StoredContent>) => T,
+    effect: (objects: ReadonlyMap<string, StoredContent>) => T,
   ): Promise<T> {
     const { operation, key, content } = call;
     this.calls++;
@@ -155,6 +159,7 @@ export class SimulatedBucket {
   }
 
   store(key: string, content: Uint8Array): void {
+    this.#sortedKeys = undefined;
     this.#objects.set(key, { content, modifiedMs: this.#time.wallMs() });
     this.onStored(key, content);
   }
@@ -216,7 +221,7 @@ class SimulatedObjectStore implements ObjectStore {
   async remove(keys: readonly string[]): Promise<void> {
     for (const key of keys) checkObjectKey(key);
     for (const key of keys) {
-      await this.#bucket.run(this.#machine, { operation: 'remove', key }, (objects) => void objects.delete(key));
+      await this.#bucket.run(this.#machine, { operation: 'remove', key }, () => this.#bucket.change(key, undefined));
     }
   }
 
