@@ -136,10 +136,10 @@ export class BackupOracle {
     return new Set(keys.filter(isTiered).map(nonceOf));
   }
 
-  /** Of the row that the oldest point has of a partition. */
-  oldestIndexOf({ topicId, partition }: PartitionId): number | undefined {
+  /** The row that the oldest point has of a partition. */
+  oldestRowOf({ topicId, partition }: PartitionId): PointRow | undefined {
     const oldest = this.#points.get(Math.min(...this.#points.keys()));
-    return oldest?.rows.find((row) => row.topicId === topicId && row.partition === partition)?.index;
+    return oldest?.rows.find((row) => row.topicId === topicId && row.partition === partition);
   }
 
   addCoverage(coverage: Coverage): void {

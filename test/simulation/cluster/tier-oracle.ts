@@ -6,7 +6,13 @@ import { tieredTopicOf } from '../../../src/backup/backup-keys.ts';
 import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { TierState } from '../../../src/broker/partition/tier/tier-state.ts';
-import { TIER, type TieredExtent, tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
+import {
+  parseTieredKey,
+  TIER,
+  type TieredExtent,
+  tieredFolder,
+  tieredKey,
+} from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
@@ -64,17 +70,21 @@ export class TierOracle {
   /** Why the bucket is not as it should be when everybody has time; undefined if it is. */
   missing(image: Image, nodes: readonly SimulatedNode[], backup: BackupOracle): string | undefined {
     const needed = backup.tieredObjects();
+    // A leader cannot tell what earlier ones left from a history that was rolled back, so that waits for newer points.
+    const waiting = new Map<string, { readonly from: number; readonly to: number }>();
     for (const { name, topicId, partitions, configs } of image.topics.values()) {
       for (const { partition, groupId } of partitions) {
         const state = this.#states.get(groupId) ?? TierState.NONE;
+        const oldest = backup.oldestRowOf({ topicId, partition });
         for (const { nonce, index } of state.dropped) {
-          const isOver = !needed.has(nonce) && (backup.oldestIndexOf({ topicId, partition }) ?? 0) >= index;
+          const isOver = !needed.has(nonce) && (oldest?.index ?? 0) >= index;
           if (isOver) return `${name}-${partition} has a dropped object that no point needs: ${nonce}`;
           needed.add(nonce);
         }
         for (const { nonce } of state.extents) needed.add(nonce);
-        if (configs.get('remote.storage.enable') !== 'true') continue;
         const leader = nodes.map(({ driver }) => driver?.get(groupId)).find((group) => group?.isReady === true);
+        waiting.set(tieredFolder({ topicId, partition }), { from: oldest?.term ?? 0, to: leader?.currentTerm ?? 0 });
+        if (configs.get('remote.storage.enable') !== 'true') continue;
         if (!(leader?.stateMachine instanceof PartitionStateMachine)) return `${name}-${partition} has no leader`;
         const { segments, startOffset, endOffset } = leader.stateMachine.log;
         // Where nothing shall stay on the disks, what rests goes, too.
@@ -87,8 +97,12 @@ export class TierOracle {
     // Those of deleted topics wait for points that are not made while nothing happens.
     const topicIds = new Set([...image.topics.values()].map(({ topicId }) => topicId));
     const lost = this.#bucket.keys().find((key) => {
-      const topicId = tieredTopicOf(key.slice(key.indexOf(`/${TIER}`) + 1));
-      return topicId !== undefined && topicIds.has(topicId) && !needed.has(nonceOf(key));
+      const name = key.slice(key.indexOf(`/${TIER}`) + 1);
+      const topicId = tieredTopicOf(name);
+      if (topicId === undefined || !topicIds.has(topicId) || needed.has(nonceOf(key))) return false;
+      const terms = waiting.get(name.slice(0, name.lastIndexOf('/') + 1));
+      const term = parseTieredKey(key)?.term;
+      return terms === undefined || term === undefined || term < terms.from || term >= terms.to;
     });
     return lost === undefined ? undefined : `nobody needs ${lost}`;
   }
