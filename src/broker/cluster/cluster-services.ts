@@ -20,6 +20,7 @@ import { ClusterClock } from './cluster-clock.ts';
 import { ClusterController } from './cluster-controller.ts';
 import type { ClusterTime } from './cluster-time.ts';
 import { ControllerHandover } from './controller-handover.ts';
+import { lostGroups } from './is-lost-for-good.ts';
 import { LeaderBalancer } from './leader-balancer.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import { metadataMembershipTask } from './metadata-membership.ts';
@@ -177,6 +178,7 @@ export class ClusterServices {
       brokerId,
       groups,
       partitions: () => registry.all(),
+      lostGroups: () => lostGroups(stateMachine.image),
       clock,
       timers,
       log: options.log,

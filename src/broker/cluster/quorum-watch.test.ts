@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import type { LeaderAnnouncement, RaftGroup } from '../../raft/raft-group.ts';
-import { brokerId, groupId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { brokerId, type GroupId, groupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { SILENT_LOG } from '../../std/log.ts';
 import { QuorumWatch } from './quorum-watch.ts';
 
@@ -12,6 +12,7 @@ function stage() {
   const time = new SimulatedTime();
   const live = new Set([1, 2, 3]);
   const leaderless = new Set<number>();
+  const lost = new Set<GroupId>();
   const lines: string[] = [];
   const group = {
     membership: { voters: [1, 2, 3].map((id) => ({ brokerId: brokerId(id) })), votersOutgoing: [] },
@@ -25,6 +26,7 @@ function stage() {
       isBrokerLive: (id) => live.has(id),
     },
     partitions: () => PARTITIONS.map((id, partition) => ({ group, groupId: id, topic: 'orders', partition })),
+    lostGroups: () => lost,
     clock: machine,
     timers: machine,
     log: {
@@ -37,7 +39,7 @@ function stage() {
     },
   });
   watch.task.start();
-  return { time, live, leaderless, lines };
+  return { time, live, leaderless, lost, lines };
 }
 
 test('A lost quorum is one warning with what helps, and its return one line', async () => {
@@ -67,6 +69,17 @@ test('Partitions without a quorum are told while the cluster has one', async () 
   await time.runFor(60_000);
   expect(lines).toHaveLength(2);
   expect(lines[1]).toMatch(/^Warning: The cluster has no leader/);
+});
+
+test('Nobody is told to wait for a partition that lost its majority for good', async () => {
+  const { time, leaderless, lost, lines } = stage();
+  for (const id of PARTITIONS) leaderless.add(id);
+  await time.runFor(60_000);
+  lost.add(PARTITIONS[1]!);
+  await time.runFor(60_000);
+  expect(lines.slice(1)).toEqual([
+    'Warning: 2 of 2 partitions here have no leader and take no records. orders-1 lost its majority for good: flotilla recover',
+  ]);
 });
 
 test('An election is no outage', async () => {

@@ -3,7 +3,7 @@
  * leader. Whoever reads only the log of the last broker that runs learns there why nothing is acknowledged.
  */
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
-import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -20,14 +20,16 @@ export interface QuorumWatchOptions {
   readonly groups: Pick<RaftGroups, 'get' | 'leaderOf' | 'isBrokerLive'>;
   /** Of this broker. */
   readonly partitions: () => Iterable<Pick<PartitionLog, 'group' | 'groupId' | 'topic' | 'partition'>>;
+  /** Groups that lost their majority for good. */
+  readonly lostGroups: () => ReadonlySet<GroupId>;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
   fail(error: unknown): void;
 }
 
-/** Without a leader of its metadata a whole cluster stands still; else some partitions do. */
-type Outage = 'cluster' | 'partitions';
+/** Without a leader of its metadata a whole cluster stands still; else some partitions do, or have lost their majority for good. */
+type Outage = 'cluster' | 'partitions' | 'lost';
 
 export class QuorumWatch {
   readonly task: BackgroundTask;
@@ -48,13 +50,16 @@ export class QuorumWatch {
   }
 
   #look(): void {
-    const { groups, partitions, clock, log } = this.#options;
+    const { groups, partitions, lostGroups, clock, log } = this.#options;
     const held = [...partitions()];
     const leaderless = held.filter(({ groupId }) => groups.leaderOf(groupId) === undefined);
     const metadata = groups.get(METADATA_GROUP_ID);
     const isClusterDown = metadata !== undefined && groups.leaderOf(METADATA_GROUP_ID) === undefined;
     const nowMs = clock.monotonicMs();
-    const outage = isClusterDown ? 'cluster' : leaderless.length > 0 ? 'partitions' : undefined;
+    const lostIds = leaderless.length > 0 ? lostGroups() : undefined;
+    const lost = leaderless.find(({ groupId }) => lostIds?.has(groupId));
+    const kind = lost === undefined ? 'partitions' : 'lost';
+    const outage = isClusterDown ? 'cluster' : leaderless.length > 0 ? kind : undefined;
     if (outage !== this.#outage) {
       this.#outage = outage;
       this.#sinceMs = nowMs;
@@ -67,12 +72,10 @@ export class QuorumWatch {
     }
     const names = leaderless.slice(0, PARTITIONS_NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
     const standstill = `${leaderless.length} of ${held.length} partitions here have no leader and take no records`;
-    log.warn(
-      { leaderless: leaderless.length, partitions: names },
-      isClusterDown
-        ? `The cluster has no leader: ${this.#whatElects(metadata)}. ${standstill}`
-        : `${standstill}. For ${names[0]}, ${this.#whatElects(leaderless[0]!.group)}`,
-    );
+    const warn = (message: string): void => log.warn({ leaderless: leaderless.length, partitions: names }, message);
+    if (isClusterDown) warn(`The cluster has no leader: ${this.#whatElects(metadata)}. ${standstill}`);
+    else if (lost === undefined) warn(`${standstill}. For ${names[0]}, ${this.#whatElects(leaderless[0]!.group)}`);
+    else warn(`${standstill}. ${lost.topic}-${lost.partition} lost its majority for good: flotilla recover`);
   }
 
   #whatElects({ membership }: RaftGroup): string {
