@@ -274,6 +274,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
       ...plan.properties,
       'default.replication.factor': `${replicationFactor}`,
       'offsets.topic.replication.factor': `${replicationFactor}`,
+      'transaction.state.log.replication.factor': `${replicationFactor}`,
       'disk.reserve.bytes': `${reserveBytes}`,
       'message.max.bytes': `${2_000 * KIB}`,
       ...(isLong ? SLOW_BEAT : {}),
