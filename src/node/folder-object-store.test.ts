@@ -14,16 +14,15 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import fsPromises from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { itKeepsTheObjectStoreContract } from '../../test/contracts/object-store-contract.ts';
+import { replaceOnce } from '../../test/support/replace-once.ts';
 import { FolderObjectStore } from './folder-object-store.ts';
-
-vi.mock('node:fs/promises', { spy: true });
 
 const roots: string[] = [];
 function newRoot(): string {
@@ -178,7 +177,7 @@ describe('FolderObjectStore', () => {
     const root = join(newRoot(), 'lake');
     const store = await FolderObjectStore.open(root);
     await store.create('a', []);
-    vi.mocked(readdir).mockImplementationOnce(async () => {
+    replaceOnce(fsPromises, 'readdir', async () => {
       renameSync(root, `${root}-away`);
       mkdirSync(root);
       return [];

@@ -1,12 +1,11 @@
-import { chmodSync, mkdirSync, mkdtempSync, rm, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { replaceOnce } from '../../test/support/replace-once.ts';
 import { DiskError } from '../std/disk.ts';
 import { NodeDisk } from './node-disk.ts';
 import { makePrivate } from './private-files.ts';
-
-vi.mock('node:fs', { spy: true });
 
 let root: string;
 let disk: NodeDisk;
@@ -99,7 +98,7 @@ describe('NodeDisk', () => {
     await disk.makeDirectory('d');
     writeFileSync(join(root, 'd/a'), 'x');
     const notEmpty = Object.assign(new Error('not empty'), { code: 'ENOTEMPTY' });
-    vi.mocked(rm).mockImplementationOnce((_path, _options, callback) => callback(notEmpty));
+    replaceOnce(fs, 'rm', (_path: string, _options: object, callback: (error: Error) => void) => callback(notEmpty));
     await disk.removeDirectory('d');
     expect(await disk.list('.')).toEqual([]);
   });
