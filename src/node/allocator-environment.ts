@@ -4,8 +4,8 @@
  * ignore them and have no such heap.
  */
 export const ALLOCATOR_ENVIRONMENT: Readonly<Record<string, string>> = {
-  // Above the usual message between brokers, for which fresh pages would cost more than receiving it.
-  MALLOC_MMAP_THRESHOLD_: `${768 * 1024}`,
+  // Below the usual message between brokers: those that pile up during a disk stall must not grow the heap for good.
+  MALLOC_MMAP_THRESHOLD_: `${128 * 1024}`,
   // Below the threshold memory is used again at once: giving it back in between costs more than it frees.
   MALLOC_TRIM_THRESHOLD_: `${64 * 1024 * 1024}`,
   MALLOC_TOP_PAD_: `${1024 * 1024}`,
