@@ -98,7 +98,8 @@ export const RAFT_DRIVER_DEFAULTS: RaftDriverConfig = {
   groupProposedBytesMax: 16 * 2 ** 20,
   brokerProposedBytesMax: 64 * 2 ** 20,
   groupReceivedBytesMax: 16 * 2 ** 20,
-  brokerReceivedBytesMax: 64 * 2 ** 20,
+  // Eight full flushes. Each byte is held twice, and the broker's own writes wait behind it.
+  brokerReceivedBytesMax: 32 * 2 ** 20,
   groupInFlightBytesMax: 4 * 2 ** 20,
   newsDelayMs: 50,
   appendMessageBytes: 512 * 1024,
