@@ -14,8 +14,14 @@ import { MixedLoad } from './mixed-load.ts';
 const SAMPLE_MS = 5_000;
 const MINUTE_MS = 60_000;
 const NODES = 3;
-/** So that an hour fits on a disk. */
-const PROPERTIES = ['log.retention.bytes=2000000', 'log.segment.bytes=1000000', 'log.retention.check.interval.ms=5000'];
+const PROPERTIES = [
+  // So that an hour fits on a disk.
+  'log.retention.bytes=2000000',
+  'log.segment.bytes=1000000',
+  'log.retention.check.interval.ms=5000',
+  // Otherwise a client may create a deleted topic again before the load does, with one partition.
+  'auto.create.topics.enable=false',
+];
 
 interface Options {
   readonly minutes: number;
