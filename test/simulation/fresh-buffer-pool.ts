@@ -1,14 +1,14 @@
-/** Of Node 20; later versions have larger ones. */
+/** The size of a pool on Node 20; later versions have larger ones. */
 const POOL_BYTES = 8192;
 
 /**
- * Small buffers are cut out of pools. How large those are differs between versions of Node, and how much of one is used up depends on what this process did before; caches count the pools that they keep alive. So every run
- * of a seed begins with a new pool of one size.
+ * Node cuts small buffers out of pools, and caches count the pools that they keep alive. The size of a pool depends on
+ * the version of Node, and how much of it is used depends on what the process did before. So every run of a seed begins
+ * with a new pool of one size.
  */
 export function freshBufferPool(): void {
   Buffer.poolSize = POOL_BYTES;
-  for (;;) {
-    const { byteOffset, buffer } = Buffer.allocUnsafe(1);
-    if (byteOffset === 0 && buffer.byteLength === POOL_BYTES) return;
-  }
+  // Only its identity tells a new pool: Node 26 pads pools for alignment, so their offsets and lengths vary.
+  const used = Buffer.allocUnsafe(1).buffer;
+  while (Buffer.allocUnsafe(1).buffer === used);
 }
