@@ -1,7 +1,8 @@
 import { gzipSync } from 'node:zlib';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { batchesCommand, moveLogStartCommand, PartitionFixture } from '../../../test/support/partition-fixture.ts';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
+import { RecordCursor } from '../../kafka-protocol/record-cursor.ts';
 import { encodeRecordBatch, readRecords } from '../../kafka-protocol/records.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import { findByTimestamp, findMaxTimestamp } from './timestamp-lookup.ts';
@@ -93,6 +94,20 @@ describe('timestamp lookup', () => {
     expect(first).toMatchObject({ offset: 0, leaderEpoch: 1 });
     const late = await fixture.time.settle(findByTimestamp(fixture.machine.log, 790));
     expect(late).toMatchObject({ leaderEpoch: 3 });
+  });
+
+  it('does not decode headers, of which one batch can have millions', async () => {
+    const fixture = new PartitionFixture();
+    await fixture.start();
+    const headers = [{ key: 'trace', value: null }];
+    fixture.apply(batchesCommand([encodeRecordBatch([9, 5, 7].map((timestamp) => ({ timestamp, headers })))]));
+    // With the log start inside the batch, its header no longer says which timestamp is the highest.
+    fixture.apply(moveLogStartCommand(1));
+    const decodeHeaders = vi.spyOn(RecordCursor.prototype, 'headers');
+    onTestFinished(() => decodeHeaders.mockRestore());
+    const found = await fixture.time.settle(findMaxTimestamp(fixture.machine.log));
+    expect(found).toMatchObject({ offset: 2, timestampMs: 7 });
+    expect(decodeHeaders).not.toHaveBeenCalled();
   });
 
   it('finds nothing in an empty log', async () => {

@@ -277,6 +277,19 @@ describe('PartitionTier', () => {
     expect(await offsets()).toEqual(from(0));
   });
 
+  it('asks the bucket again by itself while the disk is full', async () => {
+    await upload(16);
+    confirmedTo = 0;
+    isSpaceShort = true;
+    partition.tier.makeRoom();
+    await commit();
+    expect(partition.localStartOffset).toBe(0);
+    confirmedTo = 16;
+    await fixture.time.runFor(2_000);
+    await commit();
+    expect(partition.localStartOffset).toBe(16);
+  });
+
   it('fills the bucket with what a restored partition lacks, and the disks only where records stay there', async () => {
     let backup: BackedUpLog | undefined = await restore();
     open({ of: () => backup, look: async () => undefined });
