@@ -193,6 +193,11 @@ export class ClusterFaults {
     this.#count('muteChannel');
   }
 
+  /** See {@link RollingUpgrade.upgradeLatecomers}. */
+  upgradeLatecomers(): boolean {
+    return this.#upgrade.upgradeLatecomers();
+  }
+
   /** Brokers of which somebody still runs a copy under the same id. */
   copied(): readonly number[] {
     return [...this.#copies.values()].filter(({ isRunning }) => isRunning).map(({ node }) => node.brokerId);

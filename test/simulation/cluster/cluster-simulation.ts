@@ -517,7 +517,10 @@ export class ClusterSimulation {
       if (this.plan.largeRecordBytes > 0) this.#tempo.scale = LONG_WAIT.scale;
     });
     const isRunning = (): boolean => core.every(({ state }) => state === 'running');
-    if (!(await this.#runUntil(healedMs + CONVERGE_MS, isRunning))) {
+    const areRunning =
+      (await this.#runUntil(healedMs + CONVERGE_MS, isRunning)) ||
+      (this.#faults.upgradeLatecomers() && (await this.#runUntil(this.#time.now + CONVERGE_MS, isRunning)));
+    if (!areRunning) {
       const states = core.map(({ brokerId, state }) => `${brokerId} ${state}`);
       throw new Violation(`Brokers do not run ${CONVERGE_MS} ms after everything healed: ${states.join(', ')}`);
     }

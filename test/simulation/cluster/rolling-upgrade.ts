@@ -50,6 +50,22 @@ export class RollingUpgrade {
     return true;
   }
 
+  /**
+   * Newer voters can form a cluster before an older one has connected, and then refuse it. This upgrades such brokers,
+   * as the refusal asks, and says whether there were any. A registered broker must never be refused, so it is left alone.
+   */
+  upgradeLatecomers(): boolean {
+    const { nodes } = this.#options;
+    const images = nodes.flatMap((node) => imageOf(node) ?? []);
+    const latecomers = nodes.filter(
+      (node) =>
+        images.some(({ featureLevel }) => featureLevel > node.highestFeatureLevel) &&
+        images.every(({ brokers }) => !brokers.has(brokerId(node.brokerId))),
+    );
+    for (const node of latecomers) this.#startWith(node, HIGHEST_FEATURE_LEVEL);
+    return latecomers.length > 0;
+  }
+
   async #run(isWanted: () => boolean): Promise<void> {
     const { nodes, random } = this.#options;
     const client = this.#client();
