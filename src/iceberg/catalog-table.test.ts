@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { SimulatedTime } from '../../test/simulation/simulated-clock.ts';
 import { SimulatedBucket } from '../../test/simulation/simulated-object-store.ts';
 import { type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
@@ -198,6 +198,18 @@ describe('CatalogTable', () => {
     expect(old.watermark).toEqual(new Map([['next-offsets', '10']]));
     expect(await append(old, 20)).toBe('appended');
     expect(await rowsOf(await load())).toEqual(['10', '20']);
+  });
+
+  it('is overtaken by an append that it first sees while it adds its partition spec', async () => {
+    await open({ partitioning: undefined });
+    const stale = await load();
+    const own = catalog();
+    const late = await time.settle(openExportTable(own, OPTIONS, machine()));
+    await append(await open(), 10);
+    vi.spyOn(own, 'load').mockResolvedValueOnce(stale);
+    await time.settle(late.refresh());
+    expect(await append(late, 10, [file('to-10-again')])).toBe('overtaken');
+    expect(await rowsOf(await load())).toEqual(['10']);
   });
 
   it('begins again when others deleted a file that was not in the table yet', async () => {

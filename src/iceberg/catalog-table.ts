@@ -196,7 +196,8 @@ export class CatalogTable implements ExportTable {
   async #tryAppend(attempted: Attempted, attempts: Attempts): Promise<AppendOutcome | 'again'> {
     const { files, watermark } = attempted.request;
     const place = this.#options.watermark;
-    if (positionOf(this.#table.metadata, place).snapshotId !== this.#position.snapshotId) {
+    const hasMoved = (): boolean => positionOf(this.#table.metadata, place).snapshotId !== this.#position.snapshotId;
+    if (hasMoved()) {
       const ours = await this.#findOurs(attempted.ids, attempts);
       if (ours === undefined) {
         await this.#adopt(attempts);
@@ -213,6 +214,8 @@ export class CatalogTable implements ExportTable {
     }
 
     const spec = await this.#ownSpec(attempts);
+    // The steps above may have loaded a newer state, and the commit asserts the tag of the state that it is built on.
+    if (hasMoved()) return 'again';
     const table = this.#table;
     const before = await manifestsOf(table);
     if (before === undefined) {

@@ -733,8 +733,8 @@ export const CANARIES: readonly Canary[] = [
     bug: 'An exporter appends behind what another one appended meanwhile: nothing asks whose watermark the table has (iceberg-kafka-connect 280)',
     harness: 'lake',
     file: 'src/iceberg/catalog-table.ts',
-    find: 'if (positionOf(this.#table.metadata, place).snapshotId !== this.#position.snapshotId) {',
-    replace: 'if (!this.#table) {',
+    find: 'positionOf(this.#table.metadata, place).snapshotId !== this.#position.snapshotId;',
+    replace: '!this.#table;',
   },
   {
     name: 'files-of-unknown-commit-deleted',
