@@ -212,6 +212,20 @@ describe('CatalogTable', () => {
     expect(await rowsOf(await load())).toEqual(['10']);
   });
 
+  it('notices a rollback that it first sees while it adds its partition spec', async () => {
+    const first = await open({ partitioning: undefined });
+    await append(first, 10, []);
+    const earlier = refIdOf((await load()).metadata, 'main')!;
+    await append(first, 20, []);
+    const stale = await load();
+    const own = catalog();
+    const late = await time.settle(openExportTable(own, OPTIONS, machine()));
+    await meddle(() => [{ action: 'set-snapshot-ref', 'ref-name': 'main', type: 'branch', 'snapshot-id': earlier }]);
+    vi.spyOn(own, 'load').mockResolvedValueOnce(stale);
+    await time.settle(late.refresh());
+    await expect(append(late, 30)).rejects.toMatchObject({ kind: 'rolledBack' });
+  });
+
   it('begins again when others deleted a file that was not in the table yet', async () => {
     const table = await open();
     const files = [file('to-10'), file('to-20')];

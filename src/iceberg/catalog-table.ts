@@ -213,10 +213,10 @@ export class CatalogTable implements ExportTable {
       if (missing !== undefined) return 'overtaken';
     }
 
-    const spec = await this.#ownSpec(attempts);
-    // The steps above may have loaded a newer state, and the commit asserts the tag of the state that it is built on.
-    if (hasMoved()) return 'again';
     const table = this.#table;
+    const spec = await this.#ownSpec(attempts);
+    // Reading the history or adding the spec loads a newer state. A commit must be built on one that passed all checks.
+    if (hasMoved() || this.#table !== table) return 'again';
     const before = await manifestsOf(table);
     if (before === undefined) {
       await this.#reloadOther(table, attempts);
