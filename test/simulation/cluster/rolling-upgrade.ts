@@ -77,7 +77,7 @@ export class RollingUpgrade {
       if (random.chance(0.5)) await this.#raiseTooEarly(client, isWanted);
       if (!isWanted()) break;
     }
-    if (hesitates && !this.#mayBeRaised && isWanted()) this.#startWith(random.pick(order), this.#olderLevel);
+    if (hesitates && this.#canGoBack && isWanted()) this.#startWith(random.pick(order), this.#olderLevel);
     while (isWanted() && this.#isComplete && !(await this.#raise(client))) {
       await client.sleep(random.below(PAUSE_MS_MAX));
     }
@@ -90,6 +90,12 @@ export class RollingUpgrade {
     node.highestFeatureLevel = level;
     // Who goes back must be gone before the others are asked what they know.
     this.#restart(node, level > this.#olderLevel && random.chance(0.5));
+  }
+
+  /** A cluster starts at the newer level if all its voters were upgraded before it elected its first controller. */
+  get #canGoBack(): boolean {
+    const levels = this.#options.nodes.flatMap((node) => imageOf(node)?.featureLevel ?? []);
+    return !this.#mayBeRaised && levels.every((level) => level <= this.#olderLevel);
   }
 
   get #isComplete(): boolean {
