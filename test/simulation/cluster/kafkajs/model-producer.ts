@@ -43,6 +43,8 @@ interface Send {
   readonly watch: SendWatch;
   /** Kept from attempt to attempt. True: it has responded. */
   readonly brokers: Map<KnownBroker, boolean>;
+  /** A true leader was put into `brokers`. It stays there even if that attempt fails before it sends anything. */
+  hasTrueLeader: boolean;
 }
 
 export class ModelProducer {
@@ -60,7 +62,7 @@ export class ModelProducer {
 
   /** With messages for several topics it is `sendBatch()`. Rejects with a {@link ClientFailure}. */
   send(messages: readonly Message[], isCompressed: boolean, watch: SendWatch): Promise<void> {
-    const send: Send = { messages, isCompressed, watch, brokers: new Map() };
+    const send: Send = { messages, isCompressed, watch, brokers: new Map(), hasTrueLeader: false };
     return this.view.process.retry(async () => {
       try {
         await this.#attempt(send);
@@ -85,9 +87,10 @@ export class ModelProducer {
       for (const nodeId of new Set(batches.map(({ partition }) => leaders[partition]!))) {
         const broker = await this.view.broker(nodeId);
         send.brokers.set(broker, send.brokers.get(broker) ?? false);
+        send.hasTrueLeader ||= !routes.isPromised;
       }
     }
-    send.watch.attempted(isPromised);
+    send.watch.attempted(isPromised && !send.hasTrueLeader);
     const waiting = [...send.brokers].filter(([, hasResponded]) => !hasResponded);
     await Promise.all(
       waiting.map(([broker]) => {
