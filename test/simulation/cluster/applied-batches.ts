@@ -46,6 +46,10 @@ export class AppliedBatches {
     this.#sources.set(to, from);
   }
 
+  isCopy(groupId: number): boolean {
+    return this.#sources.has(groupId);
+  }
+
   endOf(groupId: number): number {
     return this.#ends.get(groupId) ?? 0;
   }
@@ -57,7 +61,7 @@ export class AppliedBatches {
   /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. */
   flawOf(groupId: number, { base, next }: { readonly base: number; readonly next: number }, copy: Uint8Array) {
     const history = this.keyedHistoryOf(groupId);
-    const compactedTo = this.#sources.has(groupId) ? (this.#compactedTo.get(groupId) ?? 0) : 0;
+    const compactedTo = this.isCopy(groupId) ? (this.#compactedTo.get(groupId) ?? 0) : 0;
     if (history !== undefined && history.compactedTo + compactedTo > 0)
       return history.flawOfBatches({ start: base, end: next }, copy, { compactedTo, end: this.endOf(groupId) });
     const batches = this.#batches.get(groupId);

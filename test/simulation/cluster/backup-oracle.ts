@@ -211,7 +211,8 @@ export class BackupOracle {
     if (history === undefined || history.compactedTo === 0 || this.#compared.has(id)) return;
     this.#compared.add(id);
     const batches = Buffer.concat(extents.map((extent) => this.#contentAt(extent)));
-    const flaw = history.flawOfStored({ start: firstOffset(row), end: row.logEndOffset }, batches);
+    const range = { start: firstOffset(row), end: row.logEndOffset };
+    const flaw = history.flawOfStored(range, batches, this.#applied.isCopy(groupId));
     if (flaw !== undefined) throw new Violation(`${who} ${flaw}`);
   }
 

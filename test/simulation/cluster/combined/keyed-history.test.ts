@@ -22,3 +22,18 @@ it('KeyedHistory finds a key that is lost, stale or no longer deleted', () => {
   expect(flawOf(0, 3)).toMatch('has the value of offset 0 for key a');
   expect(flawOf(1, 2)).toMatch('for key b instead of no value');
 });
+
+it('KeyedHistory lets only a restored topic compact past a transaction that was open', () => {
+  const history = new KeyedHistory();
+  const batches = ['a', 'b', 'a'].map((key, baseOffset) =>
+    encodeRecordBatch([{ timestamp: 0, key: Buffer.from(key), value: Buffer.from(`${baseOffset}`) }], {
+      baseOffset,
+      ...(key === 'b' && { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true }),
+    }),
+  );
+  for (const [offset, batch] of batches.entries()) history.add(offset, batch);
+  const range = { start: 0, end: 3 };
+  expect(history.flawOfStored(range, batches[2]!, true)).toBeUndefined();
+  expect(history.flawOfStored(range, batches[0]!, true)).toMatch('has the value of offset 0 for key a');
+  expect(history.flawOfStored(range, batches[2]!, false)).toMatch('has no value for key a');
+});

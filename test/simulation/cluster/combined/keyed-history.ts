@@ -76,15 +76,19 @@ export class KeyedHistory {
     return this.#flawOfRecords(records);
   }
 
-  /** Like {@link flawOfView}, for batches as they are stored: with aborted records, and with open transactions. */
-  flawOfStored({ start, end }: OffsetRange, batches: Uint8Array): string | undefined {
+  /**
+   * Like {@link flawOfView}, for batches as they are stored: with aborted records, and with open transactions. A
+   * restored topic has aborted those, so it is read and compacted up to its end.
+   */
+  flawOfStored({ start, end }: OffsetRange, batches: Uint8Array, isRestored: boolean): string | undefined {
     const open = [...this.#written].find(([offset, written]) => offset < end && isOpenAt(written, end));
-    const stable = open?.[0] ?? end;
+    const stable = isRestored || open === undefined ? end : open[0];
+    const counts = (written: Written): boolean => isCommitted(written) && !isOpenAt(written, end);
     const records = recordsIn(batches).filter(({ offset }) => {
       const written = this.#written.get(offset);
-      return offset >= start && offset < stable && (written === undefined || isCommitted(written));
+      return offset >= start && offset < stable && (written === undefined || counts(written));
     });
-    return this.#flawOfRecords(records) ?? this.#flawOfKeys({ start, end: stable }, records, isCommitted);
+    return this.#flawOfRecords(records) ?? this.#flawOfKeys({ start, end: stable }, records, counts);
   }
 
   /**
