@@ -342,7 +342,7 @@ export class ClusterSimulation {
     if (kafkajs === undefined) return undefined;
     const isUpgraded = faults.includes('upgrade');
     // A slow cleaner would take minutes for what these clients write.
-    const isFast = (compaction?.overrides['log.cleaner.io.max.bytes.per.second'] ?? 0) > 1_000_000;
+    const isFast = compaction !== undefined && !this.#hasSlowCleaner;
     return new KafkajsWorkload({
       plan: kafkajs,
       client: this.#clientOptions(),
@@ -353,6 +353,11 @@ export class ClusterSimulation {
       mayLackGateway: isUpgraded,
       log: (line) => this.#log(line),
     });
+  }
+
+  get #hasSlowCleaner(): boolean {
+    const bytesPerSecond = this.plan.compaction?.overrides['log.cleaner.io.max.bytes.per.second'];
+    return bytesPerSecond !== undefined && bytesPerSecond <= 1_000_000;
   }
 
   /** For topics with many keys, which would take a tiny table minutes. */
@@ -628,9 +633,10 @@ export class ClusterSimulation {
       return problem === undefined;
     };
     let isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
-    // At the slowest pace, a cleaner needs minutes for what clients wrote in a long calm stretch.
+    // A throttled cleaner needs minutes for many partitions, and longer for what clients wrote in a calm stretch.
     if (problem?.endsWith(NOT_COMPACTED) === true) {
-      isEven = await this.#runUntil(this.#time.now + this.plan.calmMs, hasNoProblem);
+      const extraMs = this.plan.calmMs + (this.#hasSlowCleaner ? CONVERGE_MS : 0);
+      isEven = await this.#runUntil(this.#time.now + extraMs, hasNoProblem);
     }
     if (!isEven) throw new Violation(`Not settled ${CONVERGE_MS} ms after everything healed: ${problem}`);
     // Leaderships may still move to the preferred brokers, once.
