@@ -93,6 +93,8 @@ export interface WalStats {
   segments: number;
   segmentsReused: number;
   bytesInUse: number;
+  /** What the segment being written has beyond the usual size. It is released only after more appends have filled it. */
+  oversizeBytes: number;
   bytesLimit: number;
   /** Entries that no checkpoint covers, with their share of frames. */
   liveBytes: number;

@@ -92,6 +92,7 @@ export class Wal implements ReplicaStorage {
   readonly #files: SegmentFiles;
   readonly #chain: SegmentChain;
   /** The table that the segment being begun opens with. */
+  readonly #segmentBytes: number;
   #table: EncodedTable;
   /** The last frame of moved entries; who waits for its flush, in order. */
   #movedLsn = 0;
@@ -151,6 +152,7 @@ export class Wal implements ReplicaStorage {
     this.#recoveredEntries = recovery.entries;
     this.#cache = new EntryCache(options.cacheBytes ?? DEFAULT_CACHE_BYTES);
     this.#files = files;
+    this.#segmentBytes = segmentBytes;
     this.#table = parts.table;
     this.storeDamage = recovery.storeDamage;
     this.recovered = [...recovery.logs.values()].map(describe);
@@ -164,6 +166,7 @@ export class Wal implements ReplicaStorage {
       segments: files.count,
       segmentsReused: 0,
       bytesInUse: 0,
+      oversizeBytes: 0,
       bytesLimit,
       liveBytes: 0,
       movedBytes: 0,
@@ -485,6 +488,7 @@ export class Wal implements ReplicaStorage {
     const chain = this.#chain;
     stats.segments = this.#files.count;
     stats.bytesInUse = chain.sizeBytes;
+    stats.oversizeBytes = this.#flusher.segment.sizeBytes - this.#segmentBytes;
     stats.liveBytes = chain.liveBytes;
   }
 }

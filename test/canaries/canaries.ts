@@ -580,6 +580,15 @@ export const CANARIES: readonly Canary[] = [
     replace: 'if (totalBytes > 0) return [message];',
   },
   {
+    name: 'oversized-segment-stalls',
+    bug: 'A broker refuses appends until a WAL segment is released that only appends can fill',
+    harness: 'story',
+    story: 'oversizedSegment',
+    file: 'src/raft/driver/raft-driver.ts',
+    find: '(bytesInUse - oversizeBytes) / bytesLimit - 1',
+    replace: 'bytesInUse / bytesLimit - 1',
+  },
+  {
     name: 'entry-larger-than-segment',
     bug: 'A broker with smaller WAL segments than the leader ends when an entry does not fit into them',
     harness: 'cluster',

@@ -251,9 +251,10 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   }
 
   get walShare(): number {
-    const { liveBytes, bytesInUse, bytesLimit } = this.storage.stats;
+    const { liveBytes, bytesInUse, oversizeBytes, bytesLimit } = this.storage.stats;
     // The WAL grows to twice its limit while segments are released more slowly than they fill; then it must get time.
-    return Math.max(liveBytes / bytesLimit, bytesInUse / bytesLimit - 1);
+    // Time does not release an oversized segment that is being written, so that one must not hold up appends.
+    return Math.max(liveBytes / bytesLimit, (bytesInUse - oversizeBytes) / bytesLimit - 1);
   }
 
   get isWalFull(): boolean {

@@ -43,6 +43,7 @@ import { movedOntoAbsent } from './moved-onto-absent.ts';
 import { movedWhileRestored } from './moved-while-restored.ts';
 import { officeLost } from './office-lost.ts';
 import { oneDiskLost } from './one-disk-lost.ts';
+import { oversizedSegment } from './oversized-segment.ts';
 import { overtakenRead } from './overtaken-read.ts';
 import { pendingPositions } from './pending-positions.ts';
 import { pipelinedProducer } from './pipelined-producer.ts';
@@ -110,6 +111,7 @@ export const STORIES = {
   interruptedRecovery,
   grownAndShrunk,
   largeRecord,
+  oversizedSegment,
   lateCommits,
   lateFounder,
   lateJoiner,
