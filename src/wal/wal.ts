@@ -91,8 +91,8 @@ export class Wal implements ReplicaStorage {
   readonly #allocator: SegmentAllocator;
   readonly #files: SegmentFiles;
   readonly #chain: SegmentChain;
-  /** The table that the segment being begun opens with. */
   readonly #segmentBytes: number;
+  /** The table that the segment being begun opens with. */
   #table: EncodedTable;
   /** The last frame of moved entries; who waits for its flush, in order. */
   #movedLsn = 0;
