@@ -97,6 +97,8 @@ interface Seen {
 const FORM_MS = 30_000;
 const CONVERGE_MS = 90_000;
 const NOT_COMPACTED = 'is not compacted';
+/** At 20 KB/s on a slow clock one pass over a partition can take two minutes, and removing markers takes two more passes. */
+const SLOW_CLEANER_MS = 600_000;
 /** An exporter that failed often waits for half a minute, by its own clock. */
 const EXPORT_MS = 180_000;
 /** One file of rejects after the other, from a slow bucket. */
@@ -633,9 +635,9 @@ export class ClusterSimulation {
       return problem === undefined;
     };
     let isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
-    // A throttled cleaner needs minutes for many partitions, and longer for what clients wrote in a calm stretch.
+    // A cleaner also needs time for what clients wrote in a calm stretch.
     if (problem?.endsWith(NOT_COMPACTED) === true) {
-      const extraMs = this.plan.calmMs + (this.#hasSlowCleaner ? CONVERGE_MS : 0);
+      const extraMs = this.plan.calmMs + (this.#hasSlowCleaner ? SLOW_CLEANER_MS : 0);
       isEven = await this.#runUntil(this.#time.now + extraMs, hasNoProblem);
     }
     if (!isEven) throw new Violation(`Not settled ${CONVERGE_MS} ms after everything healed: ${problem}`);
