@@ -4,13 +4,13 @@
  *
  * The native modules stay outside, each loads a binary that lies beside it.
  */
-import { chmodSync, copyFileSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BuildOptions, build } from 'esbuild';
 import { build as buildSite } from 'vite';
-import { commandHeader } from '../src/node/allocator-environment.ts';
-import { bytecodePath } from '../src/node/compiled-program.ts';
+import { commandHeader } from '../src/node/tuning/allocator-environment.ts';
+import { bytecodePath } from '../src/node/tuning/compiled-program.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const program = 'dist/src/main.cjs';
@@ -41,18 +41,28 @@ const commandOptions: BuildOptions = { ...options, banner: { js: `${commandHeade
 
 // It would be that of another program.
 rmSync(bytecodePath(join(root, program)), { force: true });
-await build({ ...options, entryPoints: ['src/main.ts'], outfile: program });
+await build({ ...options, entryPoints: ['src/bin/main.ts'], outfile: program });
 // Found by table-encoder.ts beside the bundle that it is in.
-await build({ ...options, entryPoints: ['src/encoder-thread.ts'], outfile: 'dist/src/encoder-thread.cjs' });
+await build({ ...options, entryPoints: ['src/server/node/encoder-thread.ts'], outfile: 'dist/src/encoder-thread.cjs' });
 for (const [source, command] of [
-  ['src/flotilla-broker.ts', 'dist/src/flotilla-broker.cjs'],
-  ['src/cli/flotilla.ts', 'dist/src/flotilla.cjs'],
+  ['src/bin/flotilla-broker.ts', 'dist/src/flotilla-broker.cjs'],
+  ['src/bin/flotilla.ts', 'dist/src/flotilla.cjs'],
 ] as const) {
   await build({ ...commandOptions, entryPoints: [source], outfile: command });
   chmodSync(join(root, command), 0o755);
 }
+// Released paths that start a broker: service files may still name them.
+await build({
+  ...options,
+  format: 'esm',
+  banner: {},
+  define: {},
+  entryPoints: ['src/bin/flotilla-broker.ts'],
+  outfile: 'dist/src/flotilla-broker.js',
+});
+writeFileSync(join(root, 'dist/src/main.js'), "import './bin/main.js';\n");
 // Loaded by `flotilla console` alone, which finds its pages beside it.
-await build({ ...options, entryPoints: ['src/serve-console.ts'], outfile: 'dist/src/serve-console.cjs' });
+await build({ ...options, entryPoints: ['src/bin/serve-console.ts'], outfile: 'dist/src/serve-console.cjs' });
 // `flotilla/kafkajs`. CommonJS serves both import and require. No banner: applications may bundle it again.
 await build({
   ...options,

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { BROKER_PROPERTIES } from '../src/broker/config/broker-properties.ts';
 import type { ConfigDefinition } from '../src/broker/config/config-definition.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from '../src/broker/config/topic-config.ts';
-import { ALLOCATOR_ENVIRONMENT } from '../src/node/allocator-environment.ts';
+import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.ts';
 
 export const CONFIGURATION_PAGE = fileURLToPath(new URL('../docs/configuration.md', import.meta.url));
 

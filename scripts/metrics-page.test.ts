@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { METRIC_GROUPS } from '../src/broker/metrics/broker-metrics.ts';
+import { RELEASED } from '../test/interfaces/interfaces.ts';
 import { ALARMS, METRICS_PAGE, metricsOf, metricsPage, WATCH } from './metrics-page.ts';
 
 test('docs/metrics.md is what the code is; run `npm run generate`', () => {
@@ -33,13 +34,7 @@ test('each alert has its page, and a page names findings that exist', () => {
   const pages = readdirSync(new URL('../docs/alerts', import.meta.url)).filter((name) => name !== 'README.md');
   expect(alerts.map(([, alert]) => `${alert}.md`).sort()).toEqual(pages.sort());
   for (const [, alert, page] of alerts) expect(page).toBe(alert);
-  const findings = readdirSync(new URL('../src/broker/findings', import.meta.url))
-    .map((name) => read(`src/broker/findings/${name}`))
-    .join('');
-  const codes = new Set(
-    [...findings.matchAll(/code: .*/g)].flatMap(([line]) => line.match(/(?<=')[a-z-]+(?=')/g) ?? []),
-  );
-  codes.add('no-answer');
+  const codes = new Set(RELEASED['finding codes']);
   const lines = pages.flatMap((page) => {
     expect(read('docs/alerts/README.md')).toContain(`](${page})`);
     return [...read(`docs/alerts/${page}`).matchAll(/\(`([a-z]+(?:-[a-z]+)+)`\)/g)].map(([, code]) => code!);

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { CompiledProgram } from '../src/node/compiled-program.ts';
+import { CompiledProgram } from '../src/node/tuning/compiled-program.ts';
 import { untilFirstRecord } from './bench/first-record.ts';
 import { parseEndpoints } from './bench/raw-client.ts';
 import { ClusterFiles } from './cluster/cluster-files.ts';

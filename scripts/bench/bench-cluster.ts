@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ALLOCATOR_ENVIRONMENT } from '../../src/node/allocator-environment.ts';
+import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environment.ts';
 import type { Endpoint } from './raw-client.ts';
 
 const HOST = '127.0.0.1';

@@ -3,7 +3,7 @@
  * A process of its own, because a broker has a thread pool of its own. Arguments: directory, seconds, `twice` or `once` (without the partitions' files). Says how many bytes of records it wrote.
  */
 import { fileURLToPath } from 'node:url';
-import { NodeDisk } from '../../src/node/node-disk.ts';
+import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import type { DiskFile } from '../../src/std/disk.ts';
 
 const MIB = 2 ** 20;

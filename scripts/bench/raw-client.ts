@@ -8,7 +8,7 @@ import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.t
 import { createTopicsApi } from '../../src/kafka-protocol/messages/create-topics.ts';
 import { deleteTopicsApi } from '../../src/kafka-protocol/messages/delete-topics.ts';
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
-import { type ClientTls, connectSocket } from '../../src/node/node-network.ts';
+import { type ClientTls, connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeTimers } from '../../src/node/node-time.ts';
 
 const CLIENT_ID = 'flotilla-bench';

@@ -6,7 +6,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { NodeDisk } from '../../src/node/node-disk.ts';
+import { NodeDisk } from '../../src/node/disk/node-disk.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { type LogIndex, logIndex, replicaId, term } from '../../src/std/brands.ts';
 import { ENTRY_KIND, type Entry } from '../../src/wal/replica-storage.ts';

@@ -18,7 +18,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
 import { REPLICATION_FACTORS, replicationFactor } from '../../src/broker/config/replication-factor.ts';
 import { brokers, type Column, table } from '../../src/cli/terminal.ts';
-import { DirectoryLock } from '../../src/node/directory-lock.ts';
+import { DirectoryLock } from '../../src/node/disk/directory-lock.ts';
 import { BrokerProcess, lastReason } from './broker-process.ts';
 import { ClusterFiles, parseId, parseNodes, parseProperties } from './cluster-files.ts';
 import { readable } from './logs.ts';

@@ -6,7 +6,7 @@ import { type ConnectionOptions, withClient } from '../../src/cli/connection-opt
 import { brokers, capital, confirm, print, progress, seconds, style } from '../../src/cli/terminal.ts';
 import { askDoctor } from '../../src/client/examine-cluster.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
-import type { DirectoryLock } from '../../src/node/directory-lock.ts';
+import type { DirectoryLock } from '../../src/node/disk/directory-lock.ts';
 import { BrokerProcess, type BrokerStatus } from './broker-process.ts';
 import { isInPackage, moveOutOfPackage } from './cluster-directory.ts';
 import { ClusterError } from './cluster-error.ts';

@@ -2,9 +2,9 @@
 import { parseLines } from 'dot-properties';
 import { CLIENT_MECHANISMS, type Credentials } from '../client/log-in.ts';
 import { parseJaasConfig } from '../kafka-protocol/sasl/jaas-config.ts';
-import type { CheckedTls } from '../node/client-tls.ts';
-import { clientTlsOf } from '../node/client-tls-properties.ts';
-import { readTextFile } from '../node/read-text-file.ts';
+import { readTextFile } from '../node/disk/read-text-file.ts';
+import type { CheckedTls } from '../node/tls/client-tls.ts';
+import { clientTlsOf } from '../node/tls/client-tls-properties.ts';
 import { Secret } from '../std/secret.ts';
 
 export interface ClientSecurity {

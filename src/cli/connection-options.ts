@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLOSED } from '../client/connection.ts';
 import { addressOf, type Endpoint, KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts';
 import { localClusterPorts } from '../node/local-cluster.ts';
-import { connectSocket } from '../node/node-network.ts';
+import { connectSocket } from '../node/net/node-network.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import { type ClientSecurity, readBootstrapServers, readClientProperties } from './client-properties.ts';

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FakeRestCatalog } from '../../test/fakes/fake-rest-catalog.ts';
 import { MapObjectStore } from '../../test/fakes/map-object-store.ts';
 import { refusal } from '../../test/fakes/rest-catalog-tables.ts';
-import { NodeHttpClient } from '../node/node-http-client.ts';
+import { NodeHttpClient } from '../node/http/node-http-client.ts';
 import { SeededRandom } from '../std/seeded-random.ts';
 import type { NewTable } from './catalog.ts';
 import { type CatalogTable, openExportTable } from './catalog-table.ts';

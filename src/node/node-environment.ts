@@ -1,6 +1,6 @@
 /** The machine as the broker sees it. */
 import type { Environment } from '../std/environment.ts';
-import { NodeDisk } from './node-disk.ts';
+import { NodeDisk } from './disk/node-disk.ts';
 import { nodeRandom } from './node-random.ts';
 import { nodeClock, nodeTimers } from './node-time.ts';
 

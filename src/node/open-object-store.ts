@@ -1,7 +1,7 @@
 /** Finds the store that an address means, as Iceberg's users write addresses and settings. */
 import { type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
 import { unservedStore } from '../std/unserved-store.ts';
-import { FolderObjectStore } from './folder-object-store.ts';
+import { FolderObjectStore } from './disk/folder-object-store.ts';
 import { type EncryptionSettings, encryptionHeaders } from './s3/encryption-headers.ts';
 import { type AwsSettings, type AwsSurroundings, findAwsAccess } from './s3/find-aws-access.ts';
 import { S3ObjectStore } from './s3/s3-object-store.ts';

@@ -1,4 +1,4 @@
-/** Requests to HTTP servers of others. On Node: `src/node/node-http-client.ts`. */
+/** Requests to HTTP servers of others. On Node: `src/node/http/node-http-client.ts`. */
 export interface HttpClientRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
   /** `http:` or `https:`. */

@@ -1,4 +1,4 @@
-/** The little of HTTP that a broker serves: a few paths. On Node: `src/node/node-http.ts`. */
+/** The little of HTTP that a broker serves: a few paths. On Node: `src/node/http/node-http.ts`. */
 import type { Listener, ListenerAddress } from './network.ts';
 
 export interface HttpRequest {

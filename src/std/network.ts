@@ -1,5 +1,5 @@
 /**
- * Byte streams of clients, as the broker sees them. On Node: `src/node/node-network.ts`; in the simulator: virtual connections.
+ * Byte streams of clients, as the broker sees them. On Node: `src/node/net/node-network.ts`; in the simulator: virtual connections.
  *
  * Promises: `data` chunks arrive in order and are the receiver's to keep; after `closed` no other call comes. Every `written` callback of {@link Socket.write} is called exactly once, also
  * when the connection ends before the bytes left.

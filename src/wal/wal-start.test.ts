@@ -1,7 +1,7 @@
 /** Starts that meet shortened files or a full disk, or that are interrupted. */
 import { describe, expect, it } from 'vitest';
 import { makeEntries, R1, R2, STORE_ID, WalFixture } from '../../test/simulation/wal-fixture.ts';
-import { PatientDisk } from '../broker/patient-disk.ts';
+import { PatientDisk } from '../broker/replicas/patient-disk.ts';
 import { logIndex, term } from '../std/brands.ts';
 import { SILENT_LOG } from '../std/log.ts';
 import { Wal } from './wal.ts';

@@ -3,7 +3,7 @@ import kafkajs, { type AclEntry } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KafkaClient } from '../../src/client/kafka-client.ts';
 import { alterClientQuotasApi } from '../../src/kafka-protocol/messages/alter-client-quotas.ts';
-import { connectSocket } from '../../src/node/node-network.ts';
+import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { TestCluster, until } from './test-cluster.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import kafkajs, { type Admin, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FolderCatalog } from '../../src/iceberg/folder-catalog.ts';
-import { FolderObjectStore } from '../../src/node/folder-object-store.ts';
+import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock } from '../../src/node/node-time.ts';
 import { ownFiles } from '../support/own-files.ts';

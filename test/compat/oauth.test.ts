@@ -11,7 +11,7 @@ import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { issueCertificate } from '../../scripts/cluster/issue-certificate.ts';
-import { readKeySet } from '../../src/node/read-key-set.ts';
+import { readKeySet } from '../../src/node/http/read-key-set.ts';
 import { TestCluster } from './test-cluster.ts';
 
 let directory: string;

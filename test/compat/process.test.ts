@@ -18,11 +18,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import kafkajs from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { makePrivate } from '../../src/node/private-files.ts';
+import { makePrivate } from '../../src/node/disk/private-files.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { until } from './test-cluster.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../src/bin/main.ts', import.meta.url));
 
 let directory: string;
 let ports: number[];

@@ -7,7 +7,7 @@ import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Issued, issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
 import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
-import { checkKeys } from '../../src/check-keys.ts';
+import { checkKeys } from '../../src/server/node/check-keys.ts';
 import { TestCluster, until } from './test-cluster.ts';
 
 const DAY_MS = 86_400_000;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import kafkajs, { type Producer } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { FolderCatalog } from '../../src/iceberg/folder-catalog.ts';
-import { FolderObjectStore } from '../../src/node/folder-object-store.ts';
+import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock } from '../../src/node/node-time.ts';
 import type { RaftGroup } from '../../src/raft/raft-group.ts';

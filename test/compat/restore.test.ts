@@ -6,7 +6,7 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
 import { encodeMoveLogStart } from '../../src/broker/partition/partition-command.ts';
-import { FolderObjectStore } from '../../src/node/folder-object-store.ts';
+import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';
 import { METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { readEachOnce } from '../support/read-each-once.ts';

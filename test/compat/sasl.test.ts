@@ -14,7 +14,7 @@ import kafkajs, { type SASLOptions } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Connection } from '../../src/client/connection.ts';
 import { logIn } from '../../src/client/log-in.ts';
-import { connectSocket } from '../../src/node/node-network.ts';
+import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeTimers } from '../../src/node/node-time.ts';
 import { Secret } from '../../src/std/secret.ts';

@@ -15,7 +15,7 @@ import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { describeProducersApi } from '../../src/kafka-protocol/messages/describe-producers.ts';
 import { describeTransactionsApi } from '../../src/kafka-protocol/messages/describe-transactions.ts';
 import { listTransactionsApi } from '../../src/kafka-protocol/messages/list-transactions.ts';
-import { connectSocket } from '../../src/node/node-network.ts';
+import { connectSocket } from '../../src/node/net/node-network.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { readEachOnce } from '../support/read-each-once.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';

@@ -1,9 +1,10 @@
 /** The group coordinator of a {@link FakeBroker} that leads `__consumer_offsets`, whose commands are applied one turn later. */
-import { decodeGroupCommand } from '../../src/broker/groups/group-command.ts';
-import { GroupCoordinator } from '../../src/broker/groups/group-coordinator.ts';
-import { GroupShard } from '../../src/broker/groups/group-shard.ts';
-import { GroupState } from '../../src/broker/groups/group-state.ts';
+
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
+import { decodeGroupCommand } from '../../src/modules/groups/group-command.ts';
+import { GroupCoordinator } from '../../src/modules/groups/group-coordinator.ts';
+import { GroupShard } from '../../src/modules/groups/group-shard.ts';
+import { GroupState } from '../../src/modules/groups/group-state.ts';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';
 import { logIndex, term } from '../../src/std/brands.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';

@@ -1,11 +1,11 @@
 /** The transaction coordinator of a fake broker, whose commands are applied one turn later and whose partitions confirm every end. */
 
 import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
-import { ConnectionOrder } from '../../src/broker/transactions/connection-order.ts';
-import { decodeTransactionCommand } from '../../src/broker/transactions/transaction-command.ts';
-import type { TransactionCoordinator } from '../../src/broker/transactions/transaction-coordinator.ts';
-import { TransactionShard } from '../../src/broker/transactions/transaction-shard.ts';
-import { TransactionState } from '../../src/broker/transactions/transaction-state.ts';
+import { ConnectionOrder } from '../../src/modules/transactions/connection-order.ts';
+import { decodeTransactionCommand } from '../../src/modules/transactions/transaction-command.ts';
+import type { TransactionCoordinator } from '../../src/modules/transactions/transaction-coordinator.ts';
+import { TransactionShard } from '../../src/modules/transactions/transaction-shard.ts';
+import { TransactionState } from '../../src/modules/transactions/transaction-state.ts';
 import { logIndex, term } from '../../src/std/brands.ts';
 
 const CONFIG = { timeoutMaxMs: 2 ** 31 - 1, settleWaitMs: 10, idExpirationMs: 1_000_000 };

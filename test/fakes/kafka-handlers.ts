@@ -1,7 +1,7 @@
-import { groupHandlers } from '../../src/broker/handlers/group-handlers.ts';
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
-import { transactionHandlers } from '../../src/broker/handlers/transaction-handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
+import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
+import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
 import { FakeBroker } from './fake-broker.ts';
 import { fakeCoordinator } from './fake-coordinator.ts';
 

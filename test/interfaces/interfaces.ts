@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { metricsOf } from '../../scripts/metrics-page.ts';
+import { parseCommandLine, USAGE } from '../../src/bin/command-line.ts';
 import { BROKER_PROPERTIES } from '../../src/broker/config/broker-properties.ts';
 import { TOPIC_CONFIGS } from '../../src/broker/config/topic-config.ts';
 import { METRIC_GROUPS } from '../../src/broker/metrics/broker-metrics.ts';
 import { createProgram } from '../../src/cli/program.ts';
 import { recordToJson } from '../../src/cli/record-json.ts';
-import { parseCommandLine, USAGE } from '../../src/command-line.ts';
 import { clusterProgram, commandsOf, wordsOf } from './command-line.ts';
 import { JsonKeys } from './json-keys.ts';
 import { matchesIn, valuesOfField } from './source-files.ts';
@@ -20,11 +20,16 @@ const TOOLS = {
 };
 /** Where the results of Flotilla's own requests are made. */
 const RESULTS = {
-  backup: ['src/backup/backup.ts'],
-  restore: ['src/restore'],
-  lake: ['src/lake/lake-commands.ts', 'src/topic-exports.ts'],
+  backup: ['src/modules/remote/backup/backup.ts'],
+  restore: ['src/modules/restore'],
+  lake: ['src/modules/lake/export/lake-commands.ts', 'src/modules/lake/topic-exports.ts'],
 };
-const FINDINGS = ['src/broker/findings', 'src/client', 'src/console/watch'];
+const FINDINGS = [
+  'src/broker/findings',
+  'src/modules/transactions/transaction-findings.ts',
+  'src/client',
+  'src/console/watch',
+];
 
 export type Interfaces = Readonly<Record<string, readonly string[]>>;
 
@@ -51,11 +56,11 @@ export async function listInterfaces(): Promise<Interfaces> {
       metrics: Object.keys(METRIC_GROUPS).flatMap((group) =>
         metricsOf(group).map(({ name, type }) => `${name} ${type}`),
       ),
-      'names of labels': matchesIn(['src/broker/metrics'], /labels: \{ ([^}]+) \}/g).flatMap((fields) =>
+      'names of labels': matchesIn(['src/broker/metrics', 'src/modules'], /labels: \{ ([^}]+) \}/g).flatMap((fields) =>
         fields.split(', ').flatMap((field) => /^\w+/.exec(field) ?? []),
       ),
-      'HTTP routes': matchesIn(['src/broker/admin-http.ts'], /case '(\/[^']*)'/g),
-      'fields of /status': json.ofResults('src/broker/admin-http.ts'),
+      'HTTP routes': matchesIn(['src/broker/http/admin-http.ts'], /case '(\/[^']*)'/g),
+      'fields of /status': json.ofResults('src/broker/http/admin-http.ts'),
       'pages of the console': matchesIn(['src/console/web/pages/pages.ts'], /^ {2}(\w+): \{ title/gm),
       'finding codes': valuesOfField(FINDINGS, 'code'),
       'log events': valuesOfField(['src'], 'event'),

@@ -15,7 +15,7 @@ import {
   type NewManifest,
   writeSnapshot,
 } from '../../src/iceberg/snapshot-writer.ts';
-import { pageCompression } from '../../src/lake/encoding/page-codec.ts';
+import { pageCompression } from '../../src/modules/lake/export/encoding/page-codec.ts';
 import { ParquetWriter } from '../../src/parquet/parquet-writer.ts';
 import { assert } from '../../src/std/assert.ts';
 import type { Environment } from '../../src/std/environment.ts';

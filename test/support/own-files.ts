@@ -1,6 +1,6 @@
 import type { Catalog, TableIdentifier } from '../../src/iceberg/catalog.ts';
-import { decompressPage } from '../../src/lake/encoding/page-codec.ts';
-import { liveFiles } from '../../src/lake/live-files.ts';
+import { decompressPage } from '../../src/modules/lake/export/encoding/page-codec.ts';
+import { liveFiles } from '../../src/modules/lake/export/live-files.ts';
 import { ParquetReader } from '../../src/parquet/parquet-reader.ts';
 
 /** Nothing here keeps others waiting. */

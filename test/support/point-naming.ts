@@ -1,4 +1,4 @@
-import { encodePoint, type Point } from '../../src/backup/point.ts';
+import { encodePoint, type Point } from '../../src/modules/remote/backup/point.ts';
 
 /** A point that names some data, without saying whose they are. */
 export function pointNaming(number: number, keys: readonly string[]): Point {

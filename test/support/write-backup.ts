@@ -1,11 +1,12 @@
 /** Writes a point of a backup from brokers that run in this process, without any of the code that keeps backups. */
-import { BackupFolder } from '../../src/backup/backup-folder.ts';
-import { logKey, packKey, pointKey } from '../../src/backup/backup-keys.ts';
-import { encodePoint, type Place, type PointRow } from '../../src/backup/point.ts';
+
 import { encodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
 import { decodeCatchUpPiece, encodeCatchUpPosition } from '../../src/broker/partition/catch-up-codec.ts';
 import { decodePartitionState } from '../../src/broker/partition/partition-checkpoint.ts';
+import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
+import { logKey, packKey, pointKey } from '../../src/modules/remote/backup/backup-keys.ts';
+import { encodePoint, type Place, type PointRow } from '../../src/modules/remote/backup/point.ts';
 import type { RaftDriver } from '../../src/raft/driver/raft-driver.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';

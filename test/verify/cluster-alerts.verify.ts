@@ -348,7 +348,7 @@ test('the bucket of the backup is away', async () => {
 test('a broker runs another version', async () => {
   await cluster('stop', '3');
   const properties = join(clusterFolder, 'broker-3', 'broker.properties');
-  const other = spawn(process.execPath, ['--import', 'tsx', join(ROOT, 'src/main.ts'), properties], {
+  const other = spawn(process.execPath, ['--import', 'tsx', join(ROOT, 'src/bin/main.ts'), properties], {
     stdio: 'ignore',
   });
   const ended = new Promise((resolve) => other.once('exit', resolve));

@@ -1,9 +1,9 @@
 /** The process that reads for cold-scan.ts: all of a source, again and again for some time. Answers in MB/s. */
 import { readAll } from '../../scripts/bench/consume-throughput.ts';
 import type { TopicLeaders } from '../../scripts/bench/raw-client.ts';
-import { tuneGarbageCollector } from '../../src/node/garbage-collector.ts';
 import { staticCredentials } from '../../src/node/s3/credentials.ts';
 import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';
+import { tuneGarbageCollector } from '../../src/node/tuning/garbage-collector.ts';
 import { VERSITYGW_KEYS } from './versitygw.ts';
 
 export interface ScanOrder {

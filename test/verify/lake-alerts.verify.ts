@@ -14,7 +14,7 @@ import { CatalogMaintenance } from '../../src/iceberg/catalog-maintenance.ts';
 import { FolderCatalog } from '../../src/iceberg/folder-catalog.ts';
 import type { Update } from '../../src/iceberg/table-change.ts';
 import { refIdOf, snapshotById, type TableMetadata } from '../../src/iceberg/table-metadata.ts';
-import { liveFiles } from '../../src/lake/live-files.ts';
+import { liveFiles } from '../../src/modules/lake/export/live-files.ts';
 import { nodeRandom } from '../../src/node/node-random.ts';
 import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { staticCredentials } from '../../src/node/s3/credentials.ts';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Deadline } from '../../src/node/deadline.ts';
+import { Deadline } from '../../src/node/http/deadline.ts';
 import { staticCredentials } from '../../src/node/s3/credentials.ts';
 import { S3Client, type S3Limits } from '../../src/node/s3/s3-client.ts';
 import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';

@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
-import { NodeDisk } from '../../../src/node/node-disk.ts';
+import { NodeDisk } from '../../../src/node/disk/node-disk.ts';
 import { FLOOR_OPTIONS, STREAM_PATH } from '../floor-receiver.ts';
 import type { Cell, Context, Figure, Outcome, Workload } from '../workload.ts';
 

@@ -1,4 +1,4 @@
-/** What the metadata group knows of clusters that took over from each other, see `src/backup/ownership.ts`. */
+/** What the metadata group knows of clusters that took over from each other, see `src/modules/remote/backup/ownership.ts`. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { readList, writeList } from './list-codec.ts';

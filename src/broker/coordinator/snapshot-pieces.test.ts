@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { encodeGroupSnapshot, groupSnapshotPieces } from '../groups/group-command.ts';
-import { encodeTransactionalIds, transactionalIdPieces } from '../transactions/transactional-id.ts';
+import { encodeGroupSnapshot, groupSnapshotPieces } from '../../modules/groups/group-command.ts';
+import { encodeTransactionalIds, transactionalIdPieces } from '../../modules/transactions/transactional-id.ts';
 
 const OFFSET = {
   topic: 'orders',

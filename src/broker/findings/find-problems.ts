@@ -1,3 +1,4 @@
+import { transactionFindings } from '../../modules/transactions/transaction-findings.ts';
 import { activityFindings } from './activity-findings.ts';
 import { brokerFindings } from './broker-findings.ts';
 import { clusterFindings } from './cluster-findings.ts';
@@ -5,7 +6,6 @@ import { bySeverity, type Finding } from './finding.ts';
 import { placementFindings } from './placement-findings.ts';
 import { producerFindings } from './producer-findings.ts';
 import { storageFindings } from './storage-findings.ts';
-import { transactionFindings } from './transaction-findings.ts';
 
 export type ProblemSources = Parameters<typeof brokerFindings>[0] &
   Parameters<typeof clusterFindings>[0] &

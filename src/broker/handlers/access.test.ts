@@ -9,16 +9,16 @@ import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protoc
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
+import { lakeHandler } from '../../modules/lake/lake-handler.ts';
+import type { TransactionPartition } from '../../modules/transactions/transaction-command.ts';
+import type { TransactionShard } from '../../modules/transactions/transaction-shard.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
 import type { HandlerTable } from '../network/dispatch.ts';
 import { type Acl, aclKey } from '../security/acl.ts';
 import { AclAuthorizer, type ClientRights } from '../security/authorizer.ts';
 import type { Right } from '../security/rights.ts';
-import type { TransactionPartition } from '../transactions/transaction-command.ts';
-import type { TransactionShard } from '../transactions/transaction-shard.ts';
 import { backupHandler, placementHandler, restoreHandler } from './controller-commands.ts';
 import { doctorHandler } from './doctor.ts';
-import { lakeHandler } from './lake.ts';
 
 const REQUESTS_PER_VERSION = 12;
 /** Of our own, which have one version and many commands. */

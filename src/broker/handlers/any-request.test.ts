@@ -11,10 +11,10 @@ import { decodeRequest, decodeResponse, encodeResponse } from '../../kafka-proto
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
+import { groupHandlers } from '../../modules/groups/handlers/group-handlers.ts';
+import { transactionHandlers } from '../../modules/transactions/handlers/transaction-handlers.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { groupHandlers } from './group-handlers.ts';
 import { createHandlers } from './handlers.ts';
-import { transactionHandlers } from './transaction-handlers.ts';
 
 const REQUESTS_PER_VERSION = 12;
 const LONG = 'é'.repeat(16_383);

@@ -8,11 +8,11 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
-import type { GroupCoordinator } from '../groups/group-coordinator.ts';
+import type { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
+import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { GROUP, TRANSACTIONAL_ID } from '../security/rights.ts';
-import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 
 const KEY_TYPE_GROUP = 0;
 const KEY_TYPE_TRANSACTION = 1;

@@ -1,5 +1,6 @@
 /** What handlers work with. One object per broker, made by main.ts. */
 
+import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Histogram } from '../../std/histogram.ts';
@@ -9,7 +10,6 @@ import type { PreferredLeaders } from '../cluster/preferred-leaders.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MemoryBudget } from '../network/memory-budget.ts';
 import type { AuditLog } from '../security/audit-log.ts';
-import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 
 /** For metrics. */
 export interface RecordCounters {

@@ -1,4 +1,6 @@
 /** All handlers but those of consumer groups, as one table. What is in the table is what ApiVersions names. */
+
+import { initProducerIdHandler } from '../../modules/transactions/handlers/init-producer-id.ts';
 import { type AnyHandler, HandlerTable } from '../network/dispatch.ts';
 import { alterClientQuotasHandler } from './alter-client-quotas.ts';
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from './alter-configs.ts';
@@ -21,7 +23,6 @@ import { describeUserScramCredentialsHandler } from './describe-user-scram-crede
 import { electLeadersHandler } from './elect-leaders.ts';
 import { fetchHandler } from './fetch.ts';
 import type { HandlerServices } from './handler-services.ts';
-import { initProducerIdHandler } from './init-producer-id.ts';
 import { listOffsetsHandler } from './list-offsets.ts';
 import { listPartitionReassignmentsHandler } from './list-partition-reassignments.ts';
 import { metadataHandler } from './metadata.ts';

@@ -1,21 +1,21 @@
 /** Every metric of a broker, in a registry of its own, by name, meaning and source. */
 import { Registry } from 'prom-client';
 import { errorName } from '../../kafka-protocol/error-codes.ts';
+import { registerLakeMetrics } from '../../modules/lake/register-lake-metrics.ts';
+import { registerBackupMetrics } from '../../modules/remote/register-backup-metrics.ts';
+import { registerTierMetrics } from '../../modules/remote/register-tier-metrics.ts';
+import { registerTransactionMetrics } from '../../modules/transactions/register-transaction-metrics.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import { registerCounter, registerGauge, registerHistogram, type Sample } from './collected-metric.ts';
 import type { MetricSources, ProcessSources } from './metric-sources.ts';
-import { registerBackupMetrics } from './register-backup-metrics.ts';
 import { registerClusterMetrics } from './register-cluster-metrics.ts';
 import { registerCompactionMetrics } from './register-compaction-metrics.ts';
 import { registerGatewayMetrics } from './register-gateway-metrics.ts';
-import { registerLakeMetrics } from './register-lake-metrics.ts';
 import { registerListenerMetrics } from './register-listener-metrics.ts';
 import { registerPartitionMetrics } from './register-partition-metrics.ts';
 import { registerProblemMetrics } from './register-problem-metrics.ts';
 import { registerProcessMetrics } from './register-process-metrics.ts';
 import { registerSecurityMetrics } from './register-security-metrics.ts';
-import { registerTierMetrics } from './register-tier-metrics.ts';
-import { registerTransactionMetrics } from './register-transaction-metrics.ts';
 import { sumOf } from './sum-of.ts';
 
 const SECONDS_PER_MS = 0.001;

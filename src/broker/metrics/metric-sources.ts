@@ -1,4 +1,7 @@
 /** Where metrics are read from: plain counters that the parts of the broker keep anyway. */
+
+import type { MissingObject } from '../../modules/remote/tier/tier-repairs.ts';
+import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
@@ -12,10 +15,8 @@ import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ProducerBudget } from '../partition/producer-budget.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
-import type { MissingObject } from '../partition/tier/tier-repairs.ts';
 import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
-import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts';
 import type { DenialMetrics } from './denial-metrics.ts';
 import type { LoginMetrics } from './login-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';

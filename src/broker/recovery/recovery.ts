@@ -9,6 +9,8 @@
 
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../../kafka-protocol/messages/recovery.ts';
+import type { OrphanedTransactions } from '../../modules/transactions/orphaned-transactions.ts';
+import { encodeTransactionCommand } from '../../modules/transactions/transaction-command.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
@@ -24,8 +26,6 @@ import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.t
 import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
 import { originOf } from '../cluster/restored-topic.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
-import { encodeTransactionCommand } from '../transactions/transaction-command.ts';
-import type { OrphanedTransactions } from './orphaned-transactions.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
 import { ReplicaSurvey, type Survey } from './replica-survey.ts';
 

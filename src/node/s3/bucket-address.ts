@@ -1,5 +1,5 @@
 import { ObjectStoreError } from '../../std/object-store.ts';
-import { type HttpOrigin, parseEndpoint } from '../http-exchange.ts';
+import { type HttpOrigin, parseEndpoint } from '../http/http-exchange.ts';
 
 export interface BucketLocation {
   readonly bucket: string;

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls';
 import { ObjectStoreError } from '../../std/object-store.ts';
-import { NodeHttpClient } from '../node-http-client.ts';
+import { NodeHttpClient } from '../http/node-http-client.ts';
 import { type AwsProfile, readAwsProfile } from './aws-profile.ts';
 import { type CredentialsSource, renewedCredentials, staticCredentials, toCredentials } from './credentials.ts';
 import { fetchSdkCredentials } from './sdk-credentials.ts';

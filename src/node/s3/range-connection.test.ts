@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { Deadline } from '../deadline.ts';
+import { Deadline } from '../http/deadline.ts';
 import { RangeConnection } from './range-connection.ts';
 
 const head = (length: number | string, more = '') => `HTTP/1.1 206 OK\r\nContent-Length: ${length}\r\n${more}\r\n`;

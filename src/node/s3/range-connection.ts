@@ -8,8 +8,8 @@
 import { validateHeaderValue } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
-import type { HttpAnswer, HttpOrigin, HttpRequest } from '../http-exchange.ts';
-import { explained } from '../untrusted-server-error.ts';
+import type { HttpAnswer, HttpOrigin, HttpRequest } from '../http/http-exchange.ts';
+import { explained } from '../tls/untrusted-server-error.ts';
 
 export type RangeRequest = Pick<HttpRequest, 'path' | 'headers' | 'idleMs' | 'deadline'>;
 

@@ -4,12 +4,12 @@
  */
 import type { SecureContext } from 'node:tls';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
-import type { Deadline } from '../deadline.ts';
-import { exchange, type HttpAnswer, type HttpRequest } from '../http-exchange.ts';
-import { HttpRoutes } from '../http-routes.ts';
+import type { Deadline } from '../http/deadline.ts';
+import { exchange, type HttpAnswer, type HttpRequest } from '../http/http-exchange.ts';
+import { HttpRoutes } from '../http/http-routes.ts';
 import { nodeRandom } from '../node-random.ts';
 import { nodeClock } from '../node-time.ts';
-import { UntrustedServerError } from '../untrusted-server-error.ts';
+import { UntrustedServerError } from '../tls/untrusted-server-error.ts';
 import { type BucketAddress, type BucketLocation, bucketAddress } from './bucket-address.ts';
 import { type Credentials, type CredentialsSource, withoutSecrets } from './credentials.ts';
 import type { EncryptionHeaders } from './encryption-headers.ts';

@@ -3,7 +3,7 @@ import { itKeepsTheObjectStoreContract } from '../../../test/contracts/object-st
 import { FAKE_BUCKET, FAKE_KEYS, FakeS3, type FakeS3Fault, type FakeS3Request } from '../../../test/fakes/fake-s3.ts';
 import { probeObjectStore } from '../../std/probe-object-store.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { Deadline } from '../deadline.ts';
+import { Deadline } from '../http/deadline.ts';
 import { type Credentials, staticCredentials } from './credentials.ts';
 import type { S3Limits } from './s3-client.ts';
 import { S3ObjectStore } from './s3-object-store.ts';

@@ -15,8 +15,8 @@ import {
   ObjectStoreError,
   type StoredObject,
 } from '../../std/object-store.ts';
-import { Deadline } from '../deadline.ts';
-import type { HttpAnswer } from '../http-exchange.ts';
+import { Deadline } from '../http/deadline.ts';
+import type { HttpAnswer } from '../http/http-exchange.ts';
 import { nodeRandom } from '../node-random.ts';
 import { S3Client, S3Error, type S3Settings } from './s3-client.ts';
 import { type ChecksumKind, checksumHeaders, isWrittenBy, type Upload, uploadInParts, WRITE_ID } from './upload.ts';

@@ -1,7 +1,7 @@
 /** What uploads have in common, and the upload of a large object in parts: all of them, or none. */
 import { crc32cShifted } from '../../std/crc32c-combine.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
-import { Deadline } from '../deadline.ts';
+import { Deadline } from '../http/deadline.ts';
 import type { S3Client } from './s3-client.ts';
 import { toBase64, UploadBody } from './upload-body.ts';
 import { escapeXml, textOf } from './xml.ts';

@@ -14,7 +14,7 @@ import {
   type TLSSocket,
   connect as tlsConnect,
 } from 'node:tls';
-import { readInto } from '../../node/read-into.ts';
+import { readInto } from '../../node/tuning/read-into.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { HostPort } from '../transport.ts';
 import { Strangers } from './strangers.ts';

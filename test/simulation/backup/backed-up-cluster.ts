@@ -2,15 +2,15 @@
  * A cluster that has only what its backup looks at, in virtual time: logs whose records are their offsets, a coordinator that commits
  * offsets, leaders and keepers that change. It remembers what each partition was at each index.
  */
-import { Backup, type BackupOptions } from '../../../src/backup/backup.ts';
-import { BackupFolder } from '../../../src/backup/backup-folder.ts';
-import type { PartitionId } from '../../../src/backup/backup-keys.ts';
-import type { ClusterSource } from '../../../src/backup/cluster-source.ts';
-import { OwnedStore } from '../../../src/backup/owned-store.ts';
-import { OwnerWatch } from '../../../src/backup/owner-watch.ts';
-import type { Owner } from '../../../src/backup/ownership.ts';
-import type { PartitionSource } from '../../../src/backup/partition-source.ts';
-import { tieredRecords } from '../../../src/broker/partition/tier/tiered-records.ts';
+import { Backup, type BackupOptions } from '../../../src/modules/remote/backup/backup.ts';
+import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
+import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
+import type { ClusterSource } from '../../../src/modules/remote/backup/cluster-source.ts';
+import { OwnedStore } from '../../../src/modules/remote/backup/owned-store.ts';
+import { OwnerWatch } from '../../../src/modules/remote/backup/owner-watch.ts';
+import type { Owner } from '../../../src/modules/remote/backup/ownership.ts';
+import type { PartitionSource } from '../../../src/modules/remote/backup/partition-source.ts';
+import { tieredRecords } from '../../../src/modules/remote/tier/tiered-records.ts';
 import type { Log } from '../../../src/std/log.ts';
 import { Pace } from '../../../src/std/pace.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';

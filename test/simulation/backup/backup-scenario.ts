@@ -1,11 +1,11 @@
 /** A backup in which everything changes and dies, in virtual time: quick, as its cluster is a model. Every point that appears is restored and compared with what was. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { BackupFolder } from '../../../src/backup/backup-folder.ts';
-import { DATA, dataNumberOf, TIER } from '../../../src/backup/backup-keys.ts';
-import { firstOffset, type Point, type PointRow, restoredExtents } from '../../../src/backup/point.ts';
-import { findPointOfTopic } from '../../../src/backup/restorable-point.ts';
-import { newestTiered } from '../../../src/backup/tiered-extents.ts';
 import { tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
+import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
+import { DATA, dataNumberOf, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { firstOffset, type Point, type PointRow, restoredExtents } from '../../../src/modules/remote/backup/point.ts';
+import { findPointOfTopic } from '../../../src/modules/remote/backup/restorable-point.ts';
+import { newestTiered } from '../../../src/modules/remote/backup/tiered-extents.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { DirectStore } from '../cluster/direct-store.ts';
 import { SimulatedTime } from '../simulated-clock.ts';

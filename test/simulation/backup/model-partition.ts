@@ -1,6 +1,7 @@
 /** A partition of the model: its records are their offsets, and it remembers what it was at each index. */
-import type { PartitionId } from '../../../src/backup/backup-keys.ts';
+
 import type { DroppedExtent, TieredExtent } from '../../../src/broker/partition/tier/tiered-extent.ts';
+import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { type Compaction, compacted, NOT_COMPACTED } from './compacted-records.ts';
 
 export const CLUSTER_ID = 'Zm9yIGEgdGVzdCBvbmx5IQ';

@@ -1,11 +1,12 @@
 /** The records that partitions of the model have in the bucket themselves. What removes them is real: the rules of topics, and what the backup needs. */
-import { BackupFolder } from '../../../src/backup/backup-folder.ts';
-import { TierNeeds } from '../../../src/backup/tier-needs.ts';
-import { BucketProblems } from '../../../src/broker/partition/tier/bucket-problems.ts';
-import { DeletedTopics } from '../../../src/broker/partition/tier/deleted-topics.ts';
-import { TierRemovals } from '../../../src/broker/partition/tier/tier-removals.ts';
+
 import type { TierablePartition } from '../../../src/broker/partition/tier/tierable-partition.ts';
 import { type TieredExtent, tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
+import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
+import { TierNeeds } from '../../../src/modules/remote/backup/tier-needs.ts';
+import { BucketProblems } from '../../../src/modules/remote/tier/bucket-problems.ts';
+import { DeletedTopics } from '../../../src/modules/remote/tier/deleted-topics.ts';
+import { TierRemovals } from '../../../src/modules/remote/tier/tier-removals.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { toHex } from '../../../src/std/hex.ts';
 import { SILENT_LOG } from '../../../src/std/log.ts';

@@ -3,8 +3,8 @@
  * perhaps while the other one is removing.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { BackupFolder } from '../../../src/backup/backup-folder.ts';
-import { becomeOwner, TakenOverError } from '../../../src/backup/ownership.ts';
+import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
+import { becomeOwner, TakenOverError } from '../../../src/modules/remote/backup/ownership.ts';
 import { HEALTHY_BUCKET, LATE_MS } from '../simulated-object-store.ts';
 import { BackedUpCluster } from './backed-up-cluster.ts';
 import { Scenario, SETTINGS } from './backup-scenario.ts';

@@ -2,7 +2,23 @@
  * Knows what must be in the backup of a simulated cluster. Every point is restored, as far as it can be without another cluster: its logs
  * are what was committed, and offsets of groups are not beyond them.
  */
-import { HOLDS, isPack, isTiered, type PartitionId, pointKey, pointNumberOf } from '../../../src/backup/backup-keys.ts';
+
+import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
+import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
+import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
+import type { RestoredTopic } from '../../../src/broker/cluster/restored-topic.ts';
+import { isInBackup } from '../../../src/broker/config/topic-config.ts';
+import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
+import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
+import {
+  HOLDS,
+  isPack,
+  isTiered,
+  type PartitionId,
+  pointKey,
+  pointNumberOf,
+} from '../../../src/modules/remote/backup/backup-keys.ts';
 import {
   decodePoint,
   firstOffset,
@@ -10,15 +26,7 @@ import {
   type Point,
   type PointRow,
   restoredExtents,
-} from '../../../src/backup/point.ts';
-import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
-import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
-import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
-import type { RestoredTopic } from '../../../src/broker/cluster/restored-topic.ts';
-import { isInBackup } from '../../../src/broker/config/topic-config.ts';
-import { ConsumerOffsetsExtension } from '../../../src/broker/groups/consumer-offsets-extension.ts';
-import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
-import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
+} from '../../../src/modules/remote/backup/point.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { AppliedBatches } from './applied-batches.ts';

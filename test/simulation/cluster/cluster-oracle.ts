@@ -3,7 +3,6 @@
  * vote per replica and term, nothing applied that a majority of disks does not hold, generations of a consumer group that go forward. Clients ask it whether what they are told is true.
  */
 
-import { decodeGroupCommand, type GroupCommand } from '../../../src/broker/groups/group-command.ts';
 import {
   readInt32,
   storedHasLogAppendTime,
@@ -15,6 +14,7 @@ import { decodePartitionCommand } from '../../../src/broker/partition/partition-
 import { type BatchResult, PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
+import { decodeGroupCommand, type GroupCommand } from '../../../src/modules/groups/group-command.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { AppliedEntry, StateMachine } from '../../../src/raft/state-machine.ts';
 import type { Channel } from '../../../src/raft/transport.ts';

@@ -3,9 +3,10 @@
  * disk and is started again whenever it ends. It must never become part of the cluster, above all not while the right
  * broker restarts, and it must end once that one runs.
  */
-import { BrokerInstance } from '../../../src/broker-instance.ts';
+
 import { StoreRefusedError } from '../../../src/raft/identity/store-claim.ts';
 import type { PeerNetwork } from '../../../src/raft/peer-network.ts';
+import { BrokerInstance } from '../../../src/server/broker-instance.ts';
 import type { Log } from '../../../src/std/log.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';

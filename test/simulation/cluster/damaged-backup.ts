@@ -1,6 +1,6 @@
 /** What happens to buckets over the years: objects vanish, and bits flip. */
-import { DATA, HOLDS, TIER } from '../../../src/backup/backup-keys.ts';
-import { decodePoint, isPoint } from '../../../src/backup/point.ts';
+import { DATA, HOLDS, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { decodePoint, isPoint } from '../../../src/modules/remote/backup/point.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 const DAMAGED_MAX = 3;

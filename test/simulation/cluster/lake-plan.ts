@@ -1,7 +1,7 @@
 /** What a seed decides about the lake of its cluster, if it has one: where tables are, which topics go there and how, and what happens to the bucket. */
 import type { TableIdentifier } from '../../../src/iceberg/catalog.ts';
-import type { TableMode } from '../../../src/lake/encoder.ts';
-import { WATERMARK_PREFIX } from '../../../src/lake/export-watermark.ts';
+import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
+import { WATERMARK_PREFIX } from '../../../src/modules/lake/export/export-watermark.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 /** Of the bucket, and of people who maintain its tables. */

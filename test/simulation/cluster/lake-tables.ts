@@ -1,7 +1,7 @@
 /** Who keeps the tables of a simulated lake: a catalog, or nobody but the files in its bucket. */
 import type { Catalog } from '../../../src/iceberg/catalog.ts';
 import type { TableMetadata } from '../../../src/iceberg/table-metadata.ts';
-import type { TablePlace } from '../../../src/topic-exports.ts';
+import type { TablePlace } from '../../../src/modules/lake/topic-exports.ts';
 import type { SimulatedMachineTime } from '../simulated-clock.ts';
 import type { Coverage } from './coverage.ts';
 

@@ -1,5 +1,5 @@
 /** What the records of a simulated topic say: a number, as text, or in topics that become tables with a column for each field mostly as an object. */
-import type { TableMode } from '../../../src/lake/encoder.ts';
+import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { decodeValue, encodeValue } from '../../chaos/clients/keys.ts';
 

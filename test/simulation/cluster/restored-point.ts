@@ -1,5 +1,12 @@
 /** Restores the backup of a simulated cluster, as it was at some moment, into another cluster, and compares that record by record. */
-import { HOLDS, type PartitionId, pointKey } from '../../../src/backup/backup-keys.ts';
+
+import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
+import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
+import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
+import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
+import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
+import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
+import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/remote/backup/backup-keys.ts';
 import {
   decodePoint,
   firstOffset,
@@ -7,14 +14,8 @@ import {
   type Point,
   type PointRow,
   restoredExtents,
-} from '../../../src/backup/point.ts';
-import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
-import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
-import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
-import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
-import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
-import { topicHold } from '../../../src/restore/hold-names.ts';
+} from '../../../src/modules/remote/backup/point.ts';
+import { topicHold } from '../../../src/modules/restore/hold-names.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';

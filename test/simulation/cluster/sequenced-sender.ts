@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
-import type { TableMode } from '../../../src/lake/encoder.ts';
+import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
 import { CheckedError } from '../../chaos/checker/check-answers.ts';
 import { isWorthAnotherTry, nameOfCode, outcomeOfCode } from '../../chaos/clients/outcome.ts';
 import type { EventType, SendMop } from '../../chaos/history/history.ts';

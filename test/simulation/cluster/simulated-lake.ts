@@ -1,10 +1,10 @@
 /** The lake of a simulated cluster: a bucket that outlives the brokers, perhaps with a catalog beside it, and their exporters on them. */
 import type { Field } from '../../../src/iceberg/table-schema.ts';
-import { initialColumns } from '../../../src/lake/encoding/initial-columns.ts';
-import { InlineEncoder } from '../../../src/lake/encoding/inline-encoder.ts';
-import type { Lake } from '../../../src/lake/lake.ts';
+import { initialColumns } from '../../../src/modules/lake/export/encoding/initial-columns.ts';
+import { InlineEncoder } from '../../../src/modules/lake/export/encoding/inline-encoder.ts';
+import type { Lake } from '../../../src/modules/lake/export/lake.ts';
+import { createTopicExports, type TopicExportsOptions } from '../../../src/modules/lake/topic-exports.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
-import { createTopicExports, type TopicExportsOptions } from '../../../src/topic-exports.ts';
 import { SimulatedCatalog } from '../simulated-catalog.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import { SimulatedBucket } from '../simulated-object-store.ts';

@@ -1,9 +1,9 @@
 /** One machine of a simulated cluster: a disk and clocks that outlive its processes, and at most one process: the production {@link BrokerInstance}. */
 import { type BrokerConfig, parseBrokerConfig } from '../../../src/broker/config/broker-config.ts';
-import { BrokerInstance } from '../../../src/broker-instance.ts';
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../../src/raft/state-machine.ts';
+import { BrokerInstance } from '../../../src/server/broker-instance.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { HttpServer } from '../../../src/std/http.ts';
 import type { Log } from '../../../src/std/log.ts';

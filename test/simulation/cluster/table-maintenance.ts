@@ -3,7 +3,7 @@ import type { Catalog } from '../../../src/iceberg/catalog.ts';
 import { CatalogMaintenance } from '../../../src/iceberg/catalog-maintenance.ts';
 import type { FinishedRewrite } from '../../../src/iceberg/rewrite-files.ts';
 import { currentSchema } from '../../../src/iceberg/table-metadata.ts';
-import { InlineEncoder } from '../../../src/lake/encoding/inline-encoder.ts';
+import { InlineEncoder } from '../../../src/modules/lake/export/encoding/inline-encoder.ts';
 import { toHex } from '../../../src/std/hex.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedTime } from '../simulated-clock.ts';

@@ -1,8 +1,8 @@
 /** Whether a row of a table is a record of the topic. */
 
 import type { LogRecord } from '../../../src/kafka-protocol/records.ts';
-import type { TableMode } from '../../../src/lake/encoder.ts';
-import { columnPrefix } from '../../../src/lake/encoding/initial-columns.ts';
+import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
+import { columnPrefix } from '../../../src/modules/lake/export/encoding/initial-columns.ts';
 import type { Value } from '../../../src/parquet/column-reader.ts';
 import type { Row } from '../../../src/parquet/parquet-reader.ts';
 import { FORMER_MIXED_FIELD } from './lake-operator.ts';

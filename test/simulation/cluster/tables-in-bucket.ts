@@ -2,9 +2,9 @@
 import { parseJson } from '../../../src/iceberg/exact-json.ts';
 import { FolderCatalog } from '../../../src/iceberg/folder-catalog.ts';
 import type { TableMetadata } from '../../../src/iceberg/table-metadata.ts';
+import type { TablePlace } from '../../../src/modules/lake/topic-exports.ts';
 import type { ObjectStore } from '../../../src/std/object-store.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
-import type { TablePlace } from '../../../src/topic-exports.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';
 import { DirectStore } from './direct-store.ts';

@@ -5,10 +5,10 @@ import {
   type RestAuthentication,
 } from '../../../src/iceberg/rest-authentication.ts';
 import { RestCatalog } from '../../../src/iceberg/rest-catalog.ts';
+import type { TablePlace } from '../../../src/modules/lake/topic-exports.ts';
 import type { Clock } from '../../../src/std/environment.ts';
 import type { HttpClient } from '../../../src/std/http-client.ts';
 import type { ObjectStore } from '../../../src/std/object-store.ts';
-import type { TablePlace } from '../../../src/topic-exports.ts';
 import type { SimulatedCatalog } from '../simulated-catalog.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';

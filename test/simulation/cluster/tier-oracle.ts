@@ -2,7 +2,7 @@
  * Knows what the partitions of a simulated cluster count on in the bucket. From the moment that an extent is named until the last replica may forget it, its object is there and has the batches of the log; and
  * in the end there is nothing else that no point of the backup needs.
  */
-import { tieredTopicOf } from '../../../src/backup/backup-keys.ts';
+
 import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { TierState } from '../../../src/broker/partition/tier/tier-state.ts';
@@ -13,6 +13,7 @@ import {
   tieredFolder,
   tieredKey,
 } from '../../../src/broker/partition/tier/tiered-extent.ts';
+import { tieredTopicOf } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { SimulatedBucket } from '../simulated-object-store.ts';

@@ -2,7 +2,7 @@
 import { descends } from '../../../src/iceberg/lineage.ts';
 import { MAIN, refIdOf, snapshotOf, type TableMetadata } from '../../../src/iceberg/table-metadata.ts';
 import { positionOf } from '../../../src/iceberg/watermark.ts';
-import { decodeWatermark, type ExportWatermark } from '../../../src/lake/export-watermark.ts';
+import { decodeWatermark, type ExportWatermark } from '../../../src/modules/lake/export/export-watermark.ts';
 import { Violation } from '../raft-oracle.ts';
 import { WATERMARK_PLACE } from './lake-plan.ts';
 

@@ -1,7 +1,7 @@
 /** The stage of stories about a cluster that backs itself up and restores its own topics. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
-import type { TopicWish } from '../../../src/restore/topic-restore.ts';
+import type { TopicWish } from '../../../src/modules/restore/topic-restore.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';

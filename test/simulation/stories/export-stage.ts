@@ -1,5 +1,5 @@
 /** A backup bucket and a lake, for stories whose clusters export a topic. */
-import type { TableMode } from '../../../src/lake/encoder.ts';
+import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { WAREHOUSE } from '../cluster/lake-plan.ts';
 import type { TableChanged } from '../cluster/lake-tables.ts';

@@ -1,8 +1,8 @@
 /** Requests of transactional producers that arrive when their transaction, or their connection, is a thing of the past. */
 
-import { JOIN_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
+import { JOIN_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { AGED } from '../cluster/transactions/aged-ids.ts';
 import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
 import { playScenes, type TransactionScene } from './transaction-scene.ts';

@@ -1,12 +1,12 @@
 /** Offsets that a group commits in transactions, and what may come between them and their end. */
 
-import { JOIN_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { joinGroupApi } from '../../../src/kafka-protocol/messages/join-group.ts';
 import { leaveGroupApi } from '../../../src/kafka-protocol/messages/leave-group.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';
 import { syncGroupApi } from '../../../src/kafka-protocol/messages/sync-group.ts';
+import { JOIN_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { playScenes, type TransactionScene } from './transaction-scene.ts';
 
 export function pendingPositions(seed: number): Promise<void> {

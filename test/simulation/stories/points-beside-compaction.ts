@@ -1,7 +1,8 @@
 /** A topic is compacted all the time while a slow bucket takes its records. Every partition has a leader, so every point must be consistent. */
-import { pointNumberOf } from '../../../src/backup/backup-keys.ts';
-import { decodePoint, isConsistent } from '../../../src/backup/point.ts';
+
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
+import { pointNumberOf } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { decodePoint, isConsistent } from '../../../src/modules/remote/backup/point.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
 

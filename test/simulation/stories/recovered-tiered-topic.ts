@@ -2,8 +2,8 @@
  * The only replica of a tiered topic is lost, and a recovery starts it empty. Its new state names none of its objects,
  * but earlier recovery points do. They are the only copy of the lost records, so they have to stay.
  */
-import { isTiered } from '../../../src/backup/backup-keys.ts';
-import { decodePoint } from '../../../src/backup/point.ts';
+import { isTiered } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
 import { recover } from '../cluster/recovery-operator.ts';
 import { Violation } from '../raft-oracle.ts';
 import { LATE_MS, type SimulatedBucket } from '../simulated-object-store.ts';

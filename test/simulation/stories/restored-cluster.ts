@@ -2,13 +2,14 @@
  * A cluster is backed up while a group commits beyond what the point has of its topic, and is lost. Some time later another one takes the backup over, whose brokers die and whose bucket is away meanwhile.
  * It must have every record at its offset, old ones too, take new ones, and give the group a place that exists. A consumer reads all of it and does not wait until brokers have copied it.
  */
-import { ConsumerOffsetsExtension } from '../../../src/broker/groups/consumer-offsets-extension.ts';
+
 import { storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
 import { decodePartitionState, type PartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
+import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
 import { MapObjectStore } from '../../fakes/map-object-store.ts';
 import { contentOf, type PartitionContent, writeBackup } from '../../support/write-backup.ts';
 import { imageOf } from '../cluster/node-image.ts';

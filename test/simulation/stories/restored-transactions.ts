@@ -4,12 +4,12 @@
  * from it each transaction is whole or not there, and groups are where their output ends.
  */
 
-import { decodePoint, encodePoint } from '../../../src/backup/point.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
-import { END_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
+import { decodePoint, encodePoint } from '../../../src/modules/remote/backup/point.ts';
+import { END_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { OFTEN_COMPACTED, TRANSACTIONAL } from '../cluster/transactions/transactional-topic.ts';
 import { Violation } from '../raft-oracle.ts';

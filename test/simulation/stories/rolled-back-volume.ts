@@ -2,8 +2,9 @@
  * Two brokers acknowledge records while the third is cut off. One of the two dies, and the other is restored from a
  * snapshot that was taken while it ran. If the third accepted it, they would elect a leader that lacks the records.
  */
-import { StoreError } from '../../../src/broker-instance.ts';
+
 import { IdentityError } from '../../../src/raft/identity/identity-error.ts';
+import { StoreError } from '../../../src/server/broker-instance.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';

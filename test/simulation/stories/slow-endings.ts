@@ -1,8 +1,8 @@
 /** What happens between the decision of a transaction and its markers, when these take long. */
 
-import { END_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
+import { END_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { playScenes, type TransactionScene } from './transaction-scene.ts';
 import { intercept } from './transaction-stage.ts';
 

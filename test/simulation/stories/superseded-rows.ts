@@ -4,7 +4,7 @@
  */
 
 import { positionOf } from '../../../src/iceberg/watermark.ts';
-import { decodeWatermark } from '../../../src/lake/export-watermark.ts';
+import { decodeWatermark } from '../../../src/modules/lake/export/export-watermark.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { ownFiles } from '../../support/own-files.ts';
 import { identifierOf, WATERMARK_PLACE } from '../cluster/lake-plan.ts';

@@ -1,9 +1,10 @@
 /** The stage of stories about a topic whose older records are only in the bucket. */
-import { POINTS } from '../../../src/backup/backup-keys.ts';
-import { decodePoint } from '../../../src/backup/point.ts';
+
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
+import { POINTS } from '../../../src/modules/remote/backup/backup-keys.ts';
+import { decodePoint } from '../../../src/modules/remote/backup/point.ts';
 import { splitBatches } from '../../support/partition-fixture.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import type { SimulatedBackup } from '../cluster/simulated-backup.ts';

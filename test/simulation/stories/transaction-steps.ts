@@ -3,7 +3,7 @@
  * of, the broker that applied it first dies, is cut off or gives its leadership away, or all brokers lose power. All the
  * while, what brokers tell each other about transactions comes late and twice.
  */
-import { END_SERVICE, JOIN_SERVICE } from '../../../src/broker/transactions/transaction-messages.ts';
+import { END_SERVICE, JOIN_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { brokerId, groupId } from '../../../src/std/brands.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { STEPS } from '../cluster/transactions/transaction-oracle.ts';

@@ -2,7 +2,7 @@
  * Retention meets the backup. Odd seeds: it overtakes a backup whose bucket is away, and leaves more than one round can
  * upload. Even seeds: it moves the log start into a backup object that then goes missing.
  */
-import { decodePoint, type Point, type PointRow } from '../../../src/backup/point.ts';
+import { decodePoint, type Point, type PointRow } from '../../../src/modules/remote/backup/point.ts';
 import type { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';

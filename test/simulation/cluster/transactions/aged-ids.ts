@@ -1,6 +1,6 @@
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
-import { TransactionExtension } from '../../../../src/broker/transactions/transaction-extension.ts';
-import { LAST_EPOCH } from '../../../../src/broker/transactions/transaction-state.ts';
+import { TransactionExtension } from '../../../../src/modules/transactions/transaction-extension.ts';
+import { LAST_EPOCH } from '../../../../src/modules/transactions/transaction-state.ts';
 
 /** Transactional ids that begin like this run out of epochs soon. */
 export const AGED = 'aged-';

@@ -11,14 +11,14 @@ import type {
   TransactionalResult,
 } from '../../../../src/broker/partition/partition-state-machine.ts';
 import type { TransactionEnd } from '../../../../src/broker/partition/transaction.ts';
+import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import {
   decodeTransactionCommand,
   type ProducerIdentity,
   type TransactionCommand,
-} from '../../../../src/broker/transactions/transaction-command.ts';
-import { TransactionExtension } from '../../../../src/broker/transactions/transaction-extension.ts';
-import type { TransactionOutcome } from '../../../../src/broker/transactions/transaction-state.ts';
-import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
+} from '../../../../src/modules/transactions/transaction-command.ts';
+import { TransactionExtension } from '../../../../src/modules/transactions/transaction-extension.ts';
+import type { TransactionOutcome } from '../../../../src/modules/transactions/transaction-state.ts';
 
 /** The entries that a transaction consists of. */
 export const STEPS = ['init', 'join', 'batch', 'offsets', 'end', 'marker', 'settled'] as const;

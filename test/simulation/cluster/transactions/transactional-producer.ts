@@ -1,5 +1,5 @@
 /** The requests of a transactional producer, in either protocol. Each is repeated until its answer is a final one. */
-import type { ProducerIdentity } from '../../../../src/broker/transactions/transaction-command.ts';
+
 import type { Connection } from '../../../../src/client/connection.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { addOffsetsToTxnApi } from '../../../../src/kafka-protocol/messages/add-offsets-to-txn.ts';
@@ -9,6 +9,7 @@ import { initProducerIdApi } from '../../../../src/kafka-protocol/messages/init-
 import { produceApi } from '../../../../src/kafka-protocol/messages/produce.ts';
 import { txnOffsetCommitApi } from '../../../../src/kafka-protocol/messages/txn-offset-commit.ts';
 import { type BatchOptions, encodeRecordBatch } from '../../../../src/kafka-protocol/records.ts';
+import type { ProducerIdentity } from '../../../../src/modules/transactions/transaction-command.ts';
 import { isWorthAnotherTry } from '../../../chaos/clients/outcome.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
 

@@ -1,0 +1,288 @@
+/**
+ * The broker's process, which the command `flotilla-broker FILE.properties` (flotilla-broker.ts) starts. Reads the properties, locks the data directory, runs one broker, and decides how the process ends.
+ *
+ * Exit codes: 0 after a graceful stop, 1 if something broke while running, 2 if the broker must not start as it is configured. The last line says why.
+ */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { type Logger, pino } from 'pino';
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import { BrokerConfigError, parseBrokerConfig } from '../broker/config/broker-config.ts';
+import { hasLake } from '../broker/config/lake-properties.ts';
+import { remoteStoreSettings } from '../broker/config/store-settings.ts';
+import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
+import { DataDirectoryError, dataDirectory } from '../node/disk/data-directory.ts';
+import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock.ts';
+import { NodeDisk } from '../node/disk/node-disk.ts';
+import { makePrivate } from '../node/disk/private-files.ts';
+import { THREAD_POOL_SIZE, threadPoolSize } from '../node/disk/thread-pool-gate.ts';
+import { NodeHttpServer } from '../node/http/node-http.ts';
+import { readKeySet } from '../node/http/read-key-set.ts';
+import { LogFile } from '../node/log-file.ts';
+import { LogOutput } from '../node/log-output.ts';
+import { NodeNetwork } from '../node/net/node-network.ts';
+import { openNodeEnvironment } from '../node/node-environment.ts';
+import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
+import type { TlsFiles } from '../node/tls/tls-files.ts';
+import { TlsFilesError } from '../node/tls/tls-material.ts';
+import { GrpcPeerNetwork } from '../raft/grpc/grpc-peer-network.ts';
+import { IdentityError } from '../raft/identity/identity-error.ts';
+import { Store } from '../raft/identity/store.ts';
+import { BrokerInstance, StoreError } from '../server/broker-instance.ts';
+import { checkKeys } from '../server/node/check-keys.ts';
+import { openPeerSecurity } from '../server/node/open-peer-security.ts';
+import { brokerId } from '../std/brands.ts';
+import { VERSION } from '../std/version.ts';
+import { parseCommandLine, USAGE } from './command-line.ts';
+
+const EXIT = { stopped: 0, failed: 1, refused: 2 } as const;
+/** Two for the WAL, the rest for everything else. */
+const THREADS_MIN = 4;
+const STOP_TIMEOUT_MS = 30_000;
+const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT'] as const;
+
+class RefusedStartError extends Error {
+  override name = 'RefusedStartError';
+}
+
+async function main(): Promise<void> {
+  const command = parseCommandLine(process.argv.slice(2));
+  switch (command.kind) {
+    case 'help':
+      process.stdout.write(USAGE);
+      return;
+    case 'version':
+      process.stdout.write(`${VERSION}\n`);
+      return;
+    case 'refused':
+      throw new RefusedStartError(`${command.reason}. ${USAGE.split('\n', 1)[0]}`);
+    case 'check':
+      await check(command.path);
+      return;
+    case 'run':
+      await run(command.path);
+  }
+}
+
+async function check(path: string): Promise<void> {
+  const { config, warnings } = readConfig(path);
+  warnings.push(...(await checkKeys(config, path)));
+  const directory = dataDirectory(config['log.dirs']);
+  await checkDirectory(directory, config).catch((error: unknown) => {
+    if (error instanceof IdentityError) throw error;
+    // Who checks a file need not be the user that the broker runs as.
+    warnings.push(`The data directory ${directory} was not checked: ${messageOf(error)}`);
+  });
+  for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
+  process.stdout.write(`${path} is correct: broker ${config['node.id']} with its data in ${directory}\n`);
+}
+
+/** Before anything in it is locked or made private: it may be somebody's project or home. */
+async function checkDirectory(directory: string, config: BrokerConfig): Promise<void> {
+  if (existsSync(directory)) await Store.check(await NodeDisk.open(directory), brokerId(config['node.id']));
+}
+
+async function run(path: string): Promise<void> {
+  const { config, warnings } = readConfig(path);
+  const output = LogOutput.open();
+  const lines = { base: { node: config['node.id'] }, timestamp: pino.stdTimeFunctions.isoTime };
+  const log = pino({ ...lines, level: config['log.level'] }, output);
+  for (const warning of warnings) log.warn(warning);
+  const network = new NodeNetwork(log);
+  let peerFiles: TlsFiles | undefined;
+  let http: NodeHttpServer | undefined;
+  const auditFile = openAuditFile(config);
+  const auditLog = auditFile && pino({ ...lines, level: auditLevelOf(config) }, auditFile);
+  let reloadUsers: ((config: BrokerConfig) => void) | undefined;
+  heedSignals(log, path, (changed) => {
+    void Promise.all([network.checkCertificates(), http?.checkCertificate(), peerFiles?.check()]);
+    if (changed !== undefined) reloadUsers?.(changed);
+    if (changed !== undefined && auditLog !== undefined) auditLog.level = auditLevelOf(changed);
+    try {
+      auditFile?.reopen();
+    } catch (error) {
+      log.error(`The audit log goes on in its old file: ${messageOf(error)}`);
+    }
+  });
+  for (const warning of await checkKeys(config, path)) log.warn(warning);
+  if (threadPoolSize() < THREADS_MIN) {
+    throw new RefusedStartError(
+      `UV_THREADPOOL_SIZE=${threadPoolSize()} is too small: flushes of the WAL would wait behind other disk operations. Allowed: at least ${THREADS_MIN}`,
+    );
+  }
+  if (process.env.UV_THREADPOOL_SIZE === undefined) {
+    log.warn(
+      `Node has ${threadPoolSize()} threads for files and names, so flushes may wait for a name server. Start the command flotilla-broker, or set UV_THREADPOOL_SIZE=${THREAD_POOL_SIZE}`,
+    );
+  }
+  const descriptorLimit = descriptorsMax();
+  const descriptors = readDescriptorShares(descriptorLimit, config, log);
+  const directory = dataDirectory(config['log.dirs']);
+  await checkDirectory(directory, config);
+  const lock = await DirectoryLock.acquire(directory);
+  log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Flotilla ${VERSION} starts`);
+  if (lock.warning !== undefined) log.warn(lock.warning);
+  let isEnding = false;
+  const end = (code: number, fields: object, message: string): void => {
+    if (isEnding) return;
+    isEnding = true;
+    if (code === EXIT.stopped) log.info(fields, message);
+    else log.error(fields, message);
+    auditFile?.end();
+    output.end();
+    process.exit(code);
+  };
+  const fail = (error: unknown): void =>
+    end(exitCodeOf(error), factsOf(error), `The broker stops: ${messageOf(error)}`);
+  process.on('uncaughtException', fail);
+  process.on('unhandledRejection', fail);
+
+  const environment = await openNodeEnvironment(directory);
+  const open = await makePrivate(directory);
+  if (open.length > 0) log.warn({ paths: open.slice(0, 10) }, 'Others on this machine may have access to the data');
+  const peers = await openPeerSecurity(config, log, environment);
+  peerFiles = peers.files;
+  const lake = hasLake(config) ? await import('../server/node/open-lake.ts') : undefined;
+  const remote =
+    config['remote.storage.url'] === undefined ? undefined : await import('../server/node/open-remote-storage.ts');
+  http = new NodeHttpServer(descriptors.httpConnections, log);
+  const broker = new BrokerInstance(
+    config,
+    {
+      ...environment,
+      ...(lake === undefined ? {} : { createExports: await lake.openLake(config) }),
+      async openStore(address) {
+        // Loaded by nobody who restores nothing.
+        const { openObjectStore, THIS_MACHINE } = await import('../node/open-object-store.ts');
+        return openObjectStore(address, remoteStoreSettings(config), THIS_MACHINE);
+      },
+      readKeySet,
+      ...(remote === undefined ? {} : { createRemoteStorage: await remote.openRemoteStorage(config) }),
+      network,
+      peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),
+      http,
+      descriptors,
+      log,
+      auditLog,
+      processFacts: () => ({
+        ...nodeProcessFacts(),
+        descriptorsMax: descriptorLimit,
+        isLogBlocked: output.isBlocked,
+        logLinesDropped: output.dropped + (auditFile?.dropped ?? 0),
+      }),
+    },
+    fail,
+  );
+  reloadUsers = (changed) => broker.reloadUsers(changed);
+  let isStopping = false;
+  const stop = (signal: string): void => {
+    if (isStopping) return;
+    isStopping = true;
+    log.info({ signal }, 'Stopping: leaderships move away first');
+    setTimeout(() => fail(new Error(`It did not stop within ${STOP_TIMEOUT_MS} ms`)), STOP_TIMEOUT_MS).unref();
+    broker
+      .stop()
+      .then(() => lock.release())
+      .then(() => end(EXIT.stopped, {}, 'Stopped'), fail);
+  };
+  for (const signal of STOP_SIGNALS) process.on(signal, stop);
+  await broker.start();
+  const { advertised } = config;
+  log.info(
+    { listener: `${advertised[0]!.host}:${broker.kafkaPort}`, tookMs: Math.round(performance.now()) },
+    'Serving clients',
+  );
+}
+
+/** Undefined: it is a part of the log. */
+function openAuditFile(config: BrokerConfig): LogFile | undefined {
+  const path = config['audit.log.file'];
+  try {
+    return path === undefined ? undefined : new LogFile(path);
+  } catch (error) {
+    throw new RefusedStartError(`Property audit.log.file=${path} can not be written: ${messageOf(error)}`);
+  }
+}
+
+/** A log that is to be short still has everything in its audit file. */
+function auditLevelOf(config: BrokerConfig): string {
+  return config['log.level'] === 'debug' ? 'debug' : 'info';
+}
+
+/** The signals that would end the process without a word, or open Node's debugger to everybody on the machine. */
+function heedSignals(log: Logger, path: string, reload: (config: BrokerConfig | undefined) => void): void {
+  process.on('SIGHUP', () => {
+    let config: BrokerConfig | undefined;
+    try {
+      ({ config } = readConfig(path));
+      log.level = config['log.level'];
+      log.info(
+        { 'log.level': log.level },
+        'SIGHUP: log.level, users of PLAIN and changed certificates are read again; all else in the file holds from the next start on',
+      );
+    } catch (error) {
+      log.warn(`SIGHUP: nothing changes but certificates. ${messageOf(error)}`);
+    }
+    reload(config);
+  });
+  for (const signal of ['SIGUSR1', 'SIGUSR2'])
+    process.on(signal, () => log.warn(`${signal} means nothing to a broker`));
+}
+
+function readConfig(path: string): { config: BrokerConfig; warnings: string[] } {
+  let file: Uint8Array;
+  try {
+    file = readFileSync(path);
+  } catch (error) {
+    throw new RefusedStartError(`The properties file can not be read: ${messageOf(error)}`);
+  }
+  return parseBrokerConfig(file, { readFile: (name) => readFileSync(name, 'utf8'), environment: process.env });
+}
+
+function readDescriptorShares(limit: number, config: BrokerConfig, log: Logger): DescriptorShares {
+  const shares = shareDescriptors(limit, config);
+  if (shares === undefined) {
+    throw new RefusedStartError(
+      `The process may have ${limit} files and connections open, too few for its WAL and its clients. Raise the limit (ulimit -n), best to 65536 or more`,
+    );
+  }
+  const wanted = config['max.connections'];
+  if (shares.clientConnections < wanted) {
+    log.warn(
+      `max.connections=${wanted} is more than there is room for: ${shares.clientConnections} clients may connect, because the process may have ${limit} files and connections open (ulimit -n)`,
+    );
+  }
+  return shares;
+}
+
+function exitCodeOf(error: unknown): number {
+  const isRefusal =
+    error instanceof BrokerConfigError ||
+    error instanceof RefusedStartError ||
+    error instanceof DataDirectoryError ||
+    error instanceof DirectoryLockedError ||
+    error instanceof IdentityError ||
+    error instanceof StoreError ||
+    error instanceof TlsFilesError;
+  return isRefusal ? EXIT.refused : EXIT.failed;
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** A stack is for what nobody expected. */
+function factsOf(error: unknown): object {
+  return exitCodeOf(error) === EXIT.refused || !(error instanceof Error)
+    ? {}
+    : { error: error.name, stack: error.stack };
+}
+
+// Lock, reports and whatever else is written: nobody else's business.
+process.umask(0o077);
+main().catch((error: unknown) => {
+  const output = LogOutput.open(2);
+  output.write(`${messageOf(error)}\n`);
+  output.end();
+  process.exit(exitCodeOf(error));
+});

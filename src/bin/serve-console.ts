@@ -1,0 +1,62 @@
+/** The console on a real machine. */
+
+import { fileURLToPath } from 'node:url';
+import { isLoopback } from '../broker/config/endpoint.ts';
+import { readListenerSecurity } from '../cli/client-properties.ts';
+import { createClient } from '../cli/connection-options.ts';
+import type { ConsoleOptions, RunningConsole } from '../cli/console.ts';
+import { print } from '../cli/terminal.ts';
+import { createApp } from '../console/server/create-app.ts';
+import { Sessions } from '../console/server/sessions.ts';
+import { readSite, serveSite } from '../node/http/serve-site.ts';
+import { nodeRandom } from '../node/node-random.ts';
+import { nodeClock, nodeTimers } from '../node/node-time.ts';
+
+export async function serveConsole(options: ConsoleOptions): Promise<RunningConsole> {
+  const { commandConfig, host, readOnly, url: urls = [] } = options;
+  const { mechanism, tls } = commandConfig ? readListenerSecurity(commandConfig) : {};
+  const sessions = new Sessions({
+    needsLogin: mechanism !== undefined,
+    connect: (login, timeoutMs) =>
+      createClient(
+        { ...options, timeout: timeoutMs / 1000 },
+        { tls, credentials: login && { ...login, mechanism: mechanism! } },
+      ),
+    timeoutMs: options.timeout * 1000,
+    stuckAfterMs: options.stuckAfter * 1000,
+    timers: nodeTimers,
+    random: nodeRandom,
+  });
+  const bootstrapServer = addressOf(options.bootstrapServer[0]!);
+  const app = createApp({
+    settings: { name: options.name ?? bootstrapServer, bootstrapServer, isReadOnly: readOnly },
+    sessions,
+    timers: nodeTimers,
+    urls,
+    files: readSite(fileURLToPath(new URL('console-site', import.meta.url))),
+    log: (entry) => print(JSON.stringify({ time: new Date(nodeClock.wallMs()), ...entry })),
+  });
+  const server = await serveSite(app.fetch, options).catch(({ code }: NodeJS.ErrnoException) => {
+    const problem =
+      code === 'EADDRINUSE'
+        ? 'is taken: give another --port'
+        : `cannot be listened on (${code}): check --host and --port`;
+    throw new Error(`${addressOf(options)} ${problem}`);
+  });
+  const risk =
+    mechanism === undefined
+      ? `It has no login: whoever reaches it can read${readOnly ? '' : ' and delete'} records`
+      : 'Passwords reach it unencrypted, unless a proxy with TLS is the only way to it';
+  return {
+    url: urls[0]?.origin ?? `http://${addressOf({ host, port: server.port })}`,
+    warning: isLoopback(host) ? undefined : risk,
+    close() {
+      server.close();
+      sessions.close();
+    },
+  };
+}
+
+function addressOf({ host, port }: { readonly host: string; readonly port: number }): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}

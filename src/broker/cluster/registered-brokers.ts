@@ -1,0 +1,27 @@
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import { METADATA_GROUP_ID } from '../../std/brands.ts';
+import type { Cluster } from './cluster.ts';
+
+export interface RegisteredBroker {
+  readonly id: number;
+  /** Of its first listener. */
+  readonly host: string;
+  readonly port: number;
+  /** It holds replicas or votes on the metadata, so its absence costs something. */
+  readonly isNeeded: boolean;
+}
+
+/** All that the cluster knows, also those that are away. */
+export function registeredBrokers(cluster: Cluster, groups: RaftGroups): RegisteredBroker[] {
+  const { brokers, topics } = cluster.image;
+  const needed = new Set<number>(groups.get(METADATA_GROUP_ID)?.membership.voters.map((voter) => voter.brokerId));
+  for (const { partitions } of topics.values()) {
+    for (const { replicas } of partitions) for (const replica of replicas) needed.add(replica.brokerId);
+  }
+  return [...brokers.values()].map(({ brokerId, host, port }) => ({
+    id: brokerId,
+    host,
+    port,
+    isNeeded: needed.has(brokerId),
+  }));
+}

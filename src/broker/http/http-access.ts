@@ -1,0 +1,39 @@
+/** Who sees more on the HTTP port than whether the broker is well: where there is a token or certificates are asked for, only those who show one. */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { HttpReply, HttpRequest } from '../../std/http.ts';
+import type { ListenerAddress } from '../../std/network.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { HTTP_LISTENER } from '../config/listener.ts';
+import { tlsSettingsOf } from '../config/listener-tls.ts';
+import { httpClientAuth } from '../config/open-listeners.ts';
+
+/** For load balancers and whatever starts brokers, which have neither. */
+const FREE: ReadonlySet<string> = new Set(['/healthz', '/readyz']);
+
+export function httpAddress(config: BrokerConfig): ListenerAddress {
+  const address = config['http.listener'];
+  return config['http.security.protocol'] === 'SSL'
+    ? { ...address, tls: tlsSettingsOf(config, HTTP_LISTENER) }
+    : address;
+}
+
+/** Undefined if the request may be answered. */
+export function refuseStranger(
+  { path, authorization, hasCertificate }: HttpRequest,
+  config: BrokerConfig,
+): HttpReply | undefined {
+  const token = config['http.token'];
+  const takesCertificates = httpClientAuth(config) !== 'none';
+  if (FREE.has(path) || (token === undefined && !takesCertificates)) return undefined;
+  if (takesCertificates && hasCertificate) return undefined;
+  const [, shown] = /^Bearer +(\S+)$/i.exec(authorization ?? '') ?? [];
+  if (token !== undefined && shown !== undefined && isEqual(shown, token.reveal())) return undefined;
+  const what = [token === undefined ? [] : ['the token of http.token'], takesCertificates ? ['a certificate'] : []];
+  return { status: 401, contentType: 'text/plain', body: `${path} needs ${what.flat().join(' or ')}\n` };
+}
+
+/** Takes as long for a guess that is nearly right as for any other. */
+function isEqual(left: string, right: string): boolean {
+  const [first, second] = [left, right].map((text) => createHash('sha256').update(text).digest());
+  return timingSafeEqual(first!, second!);
+}

@@ -1,0 +1,419 @@
+/**
+ * The partitions of one broker as objects: makes their state machines and logs, keeps their settings up to date, and runs
+ * their housekeeping. A table says on which topics coordinators live.
+ */
+
+import type { RestoredReplica } from '../../modules/restore/record-copies.ts';
+import type { RestoredPartition } from '../../modules/restore/restore-source.ts';
+import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
+import type { RaftGroup } from '../../raft/raft-group.ts';
+import type { StateMachine } from '../../raft/state-machine.ts';
+import { assert } from '../../std/assert.ts';
+import { brokerId, type GroupId, type ReplicaId } from '../../std/brands.ts';
+import type { Environment, TimerHandle } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import type { ClusterTime } from '../cluster/cluster-time.ts';
+import { DeletionTime } from '../cluster/deletion-time.ts';
+import type { MetadataImage, TopicImage } from '../cluster/metadata-image.ts';
+import { decodeReplicaDescriptor } from '../cluster/replica-descriptor.ts';
+import { originOf } from '../cluster/restored-topic.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { cleanerRate } from '../config/cleaner-properties.ts';
+import { throttledRate } from '../config/own-configs.ts';
+import { leavesDisks } from '../config/remote-storage-rules.ts';
+import { resolveTopicSettings } from '../config/topic-config.ts';
+import type { TopicSettings } from '../config/topic-settings.ts';
+import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
+import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
+import type { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
+import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
+import { Partition } from '../partition/partition.ts';
+import type { PartitionExtension } from '../partition/partition-extension.ts';
+import type { PartitionLog } from '../partition/partition-log.ts';
+import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
+import { ProducerBudget } from '../partition/producer-budget.ts';
+import type { RetentionHold } from '../partition/retention-hold.ts';
+import type { ScrubTarget } from '../partition/scrub/partition-repair.ts';
+import { Scrubber } from '../partition/scrub/scrubber.ts';
+import type { BackupRecords } from '../partition/tier/backup-records.ts';
+import type { ColdReader } from '../partition/tier/cold-reader.ts';
+import type { ConfirmExtents, TierablePartition } from '../partition/tier/tierable-partition.ts';
+import { TieredLog } from '../partition/tier/tiered-log.ts';
+import type { AskTransaction } from '../partition/transaction.ts';
+
+export interface PartitionsOptions {
+  readonly machine: Environment & { readonly log: Log };
+  readonly config: BrokerConfig;
+  /** Undefined: there is no lake. */
+  readonly hold: RetentionHold | undefined;
+  /** Undefined: topics can not be tiered. */
+  readonly cold: ColdReader | undefined;
+  readonly confirmTiered: ConfirmExtents | undefined;
+  /** Undefined: this broker reads no backups. */
+  readonly backups: BackupRecords | undefined;
+  /** The disk is full. */
+  readonly isSpaceShort: () => boolean;
+  /** Open files at a time. */
+  readonly filesMax: number | undefined;
+  image(): MetadataImage & { topicById(topicId: string): TopicImage | undefined };
+  /** Resolves with true once the image has everything that was committed before the call. */
+  refresh(): Promise<boolean>;
+  onFailure(error: unknown): void;
+  /** Records of a partition, by its name, that are not on this broker are damaged or gone where they should be. */
+  onRemoteDamage(partition: string, damage: PartitionDamageError): void;
+}
+
+/** An internal topic on whose partitions a coordinator lives. */
+export interface CoordinatedTopic {
+  readonly name: string;
+  /** Before the replica's state is restored, which needs the extension. */
+  createPartition(): CoordinatedPartition;
+  closed(partition: number): void;
+}
+
+export interface CoordinatedPartition {
+  readonly extension: PartitionExtension;
+  opened(log: Partition): void;
+}
+
+interface LocalPartition {
+  readonly groupId: GroupId;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly machine: PartitionStateMachine;
+  /** For consumers and for the repair of files. */
+  readonly records: TieredLog;
+  readonly coordinated: CoordinatedPartition | undefined;
+  settings: TopicSettings;
+}
+
+/** After a start others have more urgent things to do. */
+const TIDY_AFTER_MS = 10_000;
+
+const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
+
+export class Partitions {
+  readonly #options: PartitionsOptions;
+  readonly #resources: PartitionResources;
+  readonly #byStateMachine = new Map<StateMachine, LocalPartition>();
+  readonly #open = new Set<Partition>();
+  readonly #targets = new Map<GroupId, ScrubTarget>();
+  #time: ClusterTime | undefined;
+  #scrubber: Scrubber | undefined;
+  #cleaner: LogCleaner | undefined;
+  #producerBudget: ProducerBudget | undefined;
+  #coordinatedTopics: readonly CoordinatedTopic[] = [];
+  #askTransaction: AskTransaction | undefined;
+  #timer: TimerHandle | undefined;
+  #tidyTimer: TimerHandle | undefined;
+  /** Shared by the partitions that ask in one turn. */
+  #refresh: Promise<boolean> | undefined;
+  /** By a topic's own configs, which its partitions share; they hold for these configs of all brokers. */
+  #resolved = new WeakMap<ReadonlyMap<string, string>, TopicSettings>();
+  #resolvedWith: MetadataImage['brokerConfigs'] | undefined;
+
+  constructor(options: PartitionsOptions) {
+    this.#options = options;
+    const { machine, config } = options;
+    this.#resources = createPartitionResources({
+      disk: machine.disk,
+      clock: machine.clock,
+      timers: machine.timers,
+      stampMs: () => this.#requireTime().stampMs(),
+      tailBytesMax: config['log.tail.cache.bytes'],
+      ...(options.filesMax === undefined ? {} : { filesMax: options.filesMax }),
+      catchUpFreeBytesMin: config['disk.free.min.bytes'] / 2,
+      catchUpBytesPerSecond: () => throttledRate(options.image().brokerConfigs.get(`${config['node.id']}`)),
+      onFailure: (error) => options.onFailure(error),
+      onDamage: (error, directory) => {
+        const target = [...this.#targets.values()].find(({ log }) => log.directory === directory);
+        if (target === undefined) return;
+        if (error.path.startsWith(`${directory}/`)) this.#scrubber?.damageMet(target, error);
+        else options.onRemoteDamage(target.name, error);
+      },
+    });
+  }
+
+  /** Undefined before {@link useDriver}. */
+  get cleaner(): LogCleaner | undefined {
+    return this.#cleaner;
+  }
+
+  /** Undefined before {@link useDriver}. */
+  get producerBudget(): ProducerBudget | undefined {
+    return this.#producerBudget;
+  }
+
+  /** Looks for damage in the files and sees to its repair; undefined before {@link useDriver}. */
+  get scrubber(): Scrubber | undefined {
+    return this.#scrubber;
+  }
+
+  /** Memory of the newest records, of all partitions. */
+  get tail(): { readonly usedBytes: number; readonly budgetBytes: number } {
+    return this.#resources.tail;
+  }
+
+  /** Set once, before the driver starts. */
+  useDriver(driver: RaftDriver, time: ClusterTime): void {
+    const { machine, config, onFailure } = this.#options;
+    this.#time = time;
+    this.#scrubber = new Scrubber({
+      brokerId: brokerId(config['node.id']),
+      groups: driver,
+      resources: this.#resources,
+      clock: machine.clock,
+      timers: machine.timers,
+      log: machine.log,
+      bytesPerSecond: config['scrub.bytes.per.second'],
+      intervalMs: config['scrub.interval.ms'],
+      targets: () => this.#targets.values(),
+      targetOf: (group) => this.#targets.get(group),
+      checkpointAgain: (group) => driver.checkpointAgain(group),
+      fail: onFailure,
+    });
+    this.#cleaner = this.#createCleaner(driver);
+    this.#producerBudget = new ProducerBudget({
+      groups: driver,
+      clock: machine.clock,
+      timers: machine.timers,
+      limit: config['max.producer.states'],
+      partitions: () => this.#open,
+    });
+  }
+
+  /** After {@link useDriver}, as it needs the time. */
+  #createCleaner(groups: RaftDriver): LogCleaner {
+    const { machine, config, isSpaceShort, onFailure } = this.#options;
+    const time = this.#newDeletionTime();
+    return new LogCleaner({
+      brokerId: brokerId(config['node.id']),
+      groups,
+      environment: machine,
+      log: machine.log,
+      intervalMs: config['log.cleaner.backoff.ms'],
+      tableBytes: config['log.cleaner.dedupe.buffer.size'],
+      entriesApplied: () => groups.metrics.entriesApplied,
+      bytesPerSecond: () => cleanerRate(this.#options.image().brokerConfigs.get(''), config),
+      partitions: () => this.#open,
+      replicas: () => Array.from(this.#byStateMachine.values(), ({ groupId, machine }) => [groupId, machine] as const),
+      replicaOf: (group) => [...this.#byStateMachine.values()].find(({ groupId }) => groupId === group)?.machine,
+      nextTimeMs: () => time.next(),
+      freeMinBytes: config['disk.free.min.bytes'],
+      isSpaceShort,
+      nameOf: (group) => this.#targets.get(group)?.name ?? `${group}`,
+      checkpoint: (group) => groups.checkpointAgain(group),
+      onDamage: (error, log) => this.#resources.onDamage(error, log.directory),
+      fail: onFailure,
+    });
+  }
+
+  /** Set once, before the driver starts. */
+  useCoordinators(topics: readonly CoordinatedTopic[]): void {
+    this.#coordinatedTopics = topics;
+  }
+
+  /** Set once, before the driver starts. */
+  useTransactions(ask: AskTransaction): void {
+    this.#askTransaction = ask;
+  }
+
+  /** The driver's factory. */
+  createStateMachine(group: RaftGroup, descriptor: Uint8Array, metadata: StateMachine): StateMachine {
+    const decoded = decodeReplicaDescriptor(descriptor);
+    if (decoded.kind === 'metadata') return metadata;
+    const { topic, topicId, partition } = decoded;
+    const coordinated = this.#coordinatedTopics.find(({ name }) => name === topic)?.createPartition();
+    const configs = this.#options.image().topicById(topicId)?.configs ?? NO_CONFIGS;
+    const stateMachine = new PartitionStateMachine({
+      resources: this.#resources,
+      topic,
+      partition,
+      replicaId: group.replicaId,
+      settings: () => local.settings,
+      ...(coordinated === undefined ? {} : { extension: coordinated.extension }),
+    });
+    const { log } = stateMachine;
+    const { cold, backups } = this.#options;
+    const records = new TieredLog(stateMachine, { topicId, partition, cold, backups });
+    const target: ScrubTarget = {
+      group,
+      name: `${topic}-${partition}`,
+      log,
+      stateFlaw: () => stateMachine.stateFlaw(),
+      compactedTo: () => stateMachine.compactedTo,
+      readTiered: (offset, maxBytes) => records.readTiered(offset, maxBytes),
+    };
+    const local: LocalPartition = {
+      groupId: group.groupId,
+      topicId,
+      partition,
+      machine: stateMachine,
+      records,
+      coordinated,
+      settings: this.#settingsOf(configs, coordinated !== undefined),
+    };
+    this.#byStateMachine.set(stateMachine, local);
+    this.#targets.set(group.groupId, target);
+    return stateMachine;
+  }
+
+  /** All replicas here. */
+  *replicas(): Generator<RestoredReplica> {
+    const { image } = this.#options;
+    for (const { topicId, partition, groupId, machine } of this.#byStateMachine.values()) {
+      const topic = image().topicById(topicId);
+      yield { topicId, partition, groupId, machine, isLeftInBucket: topic !== undefined && this.staysInBucket(topic) };
+    }
+  }
+
+  /** The restored records of such a topic are not copied to the disks. */
+  staysInBucket({ configs }: TopicImage): boolean {
+    return this.#options.cold !== undefined && leavesDisks(this.#resolve(configs));
+  }
+
+  /** What a group's replica here is, for whoever gives it its first state. */
+  find(group: RaftGroup): RestoredPartition {
+    const local = this.#byStateMachine.get(group.stateMachine);
+    assert(local !== undefined, `Group ${group.groupId} is a partition made here`);
+    return { topicId: local.topicId, partition: local.partition, extension: local.coordinated?.extension };
+  }
+
+  open(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog {
+    const local = this.#byStateMachine.get(group.stateMachine);
+    assert(local !== undefined, `Group ${group.groupId} is a partition made here`);
+    const origin = originOf(this.#options.image(), topic.topicId, { groupId: group.groupId, partition });
+    const log = new Partition({
+      group,
+      machine: local.machine,
+      resources: this.#resources,
+      topic: topic.name,
+      topicId: topic.topicId,
+      partition,
+      settings: () => local.settings,
+      confirmSettings: (done) => void this.#confirmSettings(group, local).then(done).catch(this.#options.onFailure),
+      producerIdExpirationMs: this.#options.config['producer.id.expiration.ms'],
+      featureLevel: () => this.#options.image().featureLevel,
+      ...(this.#options.hold === undefined ? {} : { hold: this.#options.hold }),
+      records: local.records,
+      confirmTiered: this.#options.confirmTiered,
+      isSpaceShort: this.#options.isSpaceShort,
+      restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
+      askTransaction: this.#askTransaction,
+    });
+    this.#open.add(log);
+    local.coordinated?.opened(log);
+    return log;
+  }
+
+  async #confirmSettings(group: RaftGroup, { topicId, settings, coordinated }: LocalPartition): Promise<boolean> {
+    const { currentTerm } = group;
+    this.#refresh ??= Promise.resolve().then(() => {
+      this.#refresh = undefined;
+      return this.#options.refresh();
+    });
+    if (!(await this.#refresh) || group.currentTerm !== currentTerm || !group.isReady) return false;
+    const topic = this.#options.image().topicById(topicId);
+    const current = topic && this.#settingsOf(topic.configs, coordinated !== undefined);
+    return JSON.stringify(current) === JSON.stringify(settings);
+  }
+
+  /** Resolves the topic's settings anew. */
+  configure(log: PartitionLog, topic: TopicImage): void {
+    const local = this.#byStateMachine.get(log.group.stateMachine);
+    if (local !== undefined) local.settings = this.#settingsOf(topic.configs, local.coordinated !== undefined);
+  }
+
+  close(log: PartitionLog): void {
+    this.#open.delete(log as Partition);
+    const local = this.#byStateMachine.get(log.group.stateMachine);
+    const { groupId } = log.group;
+    // A new replica of the group may have taken the place already.
+    if (this.#targets.get(groupId)?.log === local?.machine.log) this.#targets.delete(groupId);
+    this.#byStateMachine.delete(log.group.stateMachine);
+    this.#coordinatedTopics.find(({ name }) => name === log.topic)?.closed(log.partition);
+  }
+
+  /** All replicas, as who copies their records to the bucket sees them. */
+  *tierable(): Generator<TierablePartition> {
+    for (const { tier } of this.#open) yield tier;
+  }
+
+  /** The disk is full: what is in the bucket can leave it. */
+  makeRoom(): void {
+    for (const { tier } of this.#open) tier.makeRoom();
+  }
+
+  /** Retention and the expiry of producers, at intervals, and the search for damage. */
+  start(): void {
+    this.#maintain(this.#newDeletionTime());
+    this.#scrubber?.start();
+    this.#cleaner?.start();
+    this.#producerBudget?.start();
+    const isUrgent = this.#options.isSpaceShort();
+    this.#tidyTimer = this.#options.machine.timers.after(isUrgent ? 0 : TIDY_AFTER_MS, () => {
+      this.#tidy().catch(this.#options.onFailure);
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#tidyTimer?.cancel();
+    this.#scrubber?.stop();
+    this.#cleaner?.stop();
+    this.#producerBudget?.stop();
+  }
+
+  #maintain(time: DeletionTime): void {
+    this.#timer = this.#options.machine.timers.after(this.#options.config['log.retention.check.interval.ms'], () => {
+      const nowMs = time.next();
+      for (const log of this.#open) log.maintain(nowMs);
+      this.#maintain(time);
+    });
+  }
+
+  /** A partition also tidies before its first write. On a full disk that write may wait for the leftovers of another partition, so none waits for its turn. */
+  async #tidy(): Promise<void> {
+    const logs = Array.from(this.#byStateMachine.values(), ({ machine }) => machine.log);
+    if (this.#options.isSpaceShort()) await Promise.all(logs.map((log) => log.tidy()));
+    else for (const log of logs) await log.tidy();
+  }
+
+  /** Files of a replica whose removal was cut short by a crash. */
+  async destroyRemains(removed: ReplicaId): Promise<void> {
+    const { disk } = this.#options.machine;
+    for (const name of await disk.list(PARTITIONS_DIRECTORY)) {
+      if (name.endsWith(`.${removed}`)) await disk.removeDirectory(`${PARTITIONS_DIRECTORY}/${name}`);
+    }
+  }
+
+  #newDeletionTime(): DeletionTime {
+    const time = this.#requireTime();
+    return new DeletionTime(() => time.agreedMs(), this.#options.machine.clock);
+  }
+
+  #requireTime(): ClusterTime {
+    assert(this.#time !== undefined, 'Nothing is written before there is a driver');
+    return this.#time;
+  }
+
+  /** A coordinator trims its own log, which a compacted partition would refuse. */
+  #settingsOf(configs: ReadonlyMap<string, string>, isCoordinated: boolean): TopicSettings {
+    const settings = this.#resolve(configs);
+    return isCoordinated ? { ...settings, cleanupPolicy: 'delete' } : settings;
+  }
+
+  #resolve(configs: ReadonlyMap<string, string>): TopicSettings {
+    const { brokerConfigs } = this.#options.image();
+    if (brokerConfigs !== this.#resolvedWith) {
+      this.#resolvedWith = brokerConfigs;
+      this.#resolved = new WeakMap();
+    }
+    let settings = this.#resolved.get(configs);
+    if (settings === undefined) {
+      settings = resolveTopicSettings(configs, brokerConfigs, this.#options.config);
+      this.#resolved.set(configs, settings);
+    }
+    return settings;
+  }
+}

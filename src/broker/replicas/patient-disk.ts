@@ -1,0 +1,160 @@
+/**
+ * {@link Disk} that waits while there is no room for what has to be written, or no descriptor for what has to be opened,
+ * instead of failing: neither is a broken disk, and the next attempt replaces whatever a refused write left. Meanwhile
+ * flushes stand still, so the broker counts as one with a stalled disk. An fsync that fails is final, here as everywhere.
+ *
+ * Copy-on-write file systems may refuse to overwrite what was set aside, and a disk can fill up faster than anybody looks
+ * at its free space.
+ */
+import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
+import type { TimerHandle, Timers } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+
+const RETRY_MS = 200;
+
+const NO_SPACE: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
+/** Of the process or the machine. */
+const NO_DESCRIPTOR: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
+const NO_ROOM: ReadonlySet<string> = new Set([...NO_SPACE, ...NO_DESCRIPTOR]);
+
+export class PatientDisk implements Disk {
+  readonly #disk: Disk;
+  readonly #timers: Timers;
+  readonly #log: Log;
+  /** Ends the pause of each operation that waits. */
+  readonly #waiting = new Set<() => void>();
+  #isPatient = true;
+
+  constructor(disk: Disk, timers: Timers, log: Log) {
+    this.#disk = disk;
+    this.#timers = timers;
+    this.#log = log;
+  }
+
+  /** Something waits to be written, whatever the file system says about its free space. */
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** The broker stops: what finds no room from now on fails. */
+  giveUp(): void {
+    this.#isPatient = false;
+    for (const wake of this.#waiting) wake();
+  }
+
+  async openFile(path: string, options: OpenOptions = {}): Promise<DiskFile> {
+    const { failsWithoutSpace = false } = options;
+    const file = await this.#retry(failsWithoutSpace ? NO_DESCRIPTOR : NO_ROOM, () =>
+      this.#disk.openFile(path, options),
+    );
+    return failsWithoutSpace ? file : new PatientFile(file, (write) => this.#retry(NO_SPACE, write));
+  }
+
+  makeDirectory(path: string, { failsWithoutSpace = false }: OpenOptions = {}): Promise<void> {
+    return this.#retry(failsWithoutSpace ? NO_DESCRIPTOR : NO_ROOM, () => this.#disk.makeDirectory(path));
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#retry(NO_SPACE, () => this.#disk.rename(from, to));
+  }
+
+  list(directory: string): Promise<string[]> {
+    return this.#retry(NO_DESCRIPTOR, () => this.#disk.list(directory));
+  }
+
+  removeFile(path: string): Promise<void> {
+    return this.#disk.removeFile(path);
+  }
+
+  removeDirectory(path: string): Promise<void> {
+    return this.#retry(NO_DESCRIPTOR, () => this.#disk.removeDirectory(path));
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    // Without a descriptor nothing was synced yet.
+    return this.#retry(NO_DESCRIPTOR, () => this.#disk.syncDirectory(path));
+  }
+
+  sizeOf(path: string): Promise<number | undefined> {
+    return this.#disk.sizeOf(path);
+  }
+
+  space(): Promise<{ freeBytes: number; totalBytes: number }> {
+    return this.#disk.space();
+  }
+
+  allocateAligned(length: number): Uint8Array {
+    return this.#disk.allocateAligned(length);
+  }
+
+  async #retry<Result>(codes: ReadonlySet<string>, operation: () => Promise<Result>): Promise<Result> {
+    for (let attempts = 0; ; attempts++) {
+      try {
+        return await operation();
+      } catch (error) {
+        if (!this.#isPatient || !(error instanceof DiskError) || !codes.has(error.code)) throw error;
+        if (attempts === 0 && !this.isWaiting) this.#log.warn({ error: error.message }, sentenceOf(error.code));
+        await this.#pause();
+      }
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      let timer: TimerHandle | undefined;
+      const wake = (): void => {
+        timer?.cancel();
+        this.#waiting.delete(wake);
+        resolve();
+      };
+      this.#waiting.add(wake);
+      timer = this.#timers.after(RETRY_MS, wake);
+    });
+  }
+}
+
+function sentenceOf(code: string): string {
+  return NO_SPACE.has(code)
+    ? 'The disk has no room: writing waits for it'
+    : 'Too many files and connections are open: opening another file waits';
+}
+
+class PatientFile implements DiskFile {
+  readonly path: string;
+  readonly #file: DiskFile;
+  readonly #whenRoom: (write: () => Promise<void>) => Promise<void>;
+
+  constructor(file: DiskFile, whenRoom: (write: () => Promise<void>) => Promise<void>) {
+    this.path = file.path;
+    this.#file = file;
+    this.#whenRoom = whenRoom;
+  }
+
+  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    return this.#whenRoom(() => this.#file.write(position, buffers));
+  }
+
+  read(position: number, length: number): Promise<Uint8Array> {
+    return this.#file.read(position, length);
+  }
+
+  readInto(position: number, bytes: Uint8Array): Promise<number> {
+    return this.#file.readInto(position, bytes);
+  }
+
+  sync(): Promise<void> {
+    return this.#file.sync();
+  }
+
+  truncate(size: number): Promise<void> {
+    return this.#file.truncate(size);
+  }
+
+  size(): Promise<number> {
+    return this.#file.size();
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}

@@ -1,5 +1,0 @@
-/** The program of the thread that makes a table's files; a file of its own in the package too. */
-import { answerEncoder } from './lake/encoding/thread-encoder.ts';
-import { serveThread } from './node/serve-thread.ts';
-
-serveThread(answerEncoder);

@@ -1,0 +1,73 @@
+/**
+ * The group coordinator's state on a `__consumer_offsets` partition: its commands are entries of that partition, its state part of that partition's checkpoints and catch-ups.
+ *
+ * Each change is also appended to the log as records that Kafka's tools read. As nothing is ever rebuilt from them, the log keeps the latest {@link KEPT_RECORDS} only and stays bounded without compaction.
+ */
+
+import type {
+  ExtensionContext,
+  ExtensionEffects,
+  PartitionExtension,
+} from '../../broker/partition/partition-extension.ts';
+import type { RestoredLogs } from '../../broker/partition/restored-partition.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot, groupSnapshotPieces } from './group-command.ts';
+import { encodeGroupRecords, storableRecords } from './group-records.ts';
+import { type GroupApplyResult, GroupState } from './group-state.ts';
+import { restoredGroups } from './restored-groups.ts';
+
+const KEPT_RECORDS = 10_000;
+
+export class ConsumerOffsetsExtension implements PartitionExtension {
+  readonly state = new GroupState();
+  /** Told after every change of leadership or readiness; set by whoever runs the shard. */
+  onLeadershipChanged: () => void = () => undefined;
+
+  apply(command: Uint8Array, context: ExtensionContext): ExtensionEffects {
+    const { index, transaction } = context;
+    const applied = this.state.apply(decodeGroupCommand(command), { index, producerId: transaction?.producerId });
+    const effects = effectsOf(applied, context);
+    return applied.errorCode === ErrorCode.NONE ? effects : { ...effects, isRefused: true };
+  }
+
+  endTransaction(producerId: number, isCommitted: boolean, context: ExtensionContext): ExtensionEffects {
+    return effectsOf(this.state.endTransaction(producerId, isCommitted), context);
+  }
+
+  encodeState(): Uint8Array {
+    return encodeGroupSnapshot(this.state.snapshot());
+  }
+
+  freezeState(): Iterable<Uint8Array> {
+    return groupSnapshotPieces(this.state.snapshot());
+  }
+
+  restoreState(bytes: Uint8Array): void {
+    this.state.restore(bytes.length === 0 ? [] : decodeGroupSnapshot(bytes));
+  }
+
+  restoredState(captured: Uint8Array, logs: RestoredLogs, committers: ReadonlySet<number>): Uint8Array {
+    if (captured.length === 0) return captured;
+    const state = new GroupState();
+    state.restore(decodeGroupSnapshot(captured));
+    for (const producerId of committers) state.endTransaction(producerId, true);
+    return encodeGroupSnapshot(restoredGroups(state.snapshot(), logs));
+  }
+
+  leadershipChanged(): void {
+    this.onLeadershipChanged();
+  }
+}
+
+function effectsOf(
+  { errorCode, records: changes }: GroupApplyResult,
+  { nextOffset, logStartOffset, timeMs }: ExtensionContext,
+): ExtensionEffects {
+  const records = storableRecords(changes);
+  if (records.length === 0) return { result: errorCode };
+  const batches = [encodeGroupRecords(records, Math.max(0, timeMs))];
+  const endOffset = nextOffset + records.length;
+  // In steps, so that not every command moves the start.
+  if (endOffset - logStartOffset <= 2 * KEPT_RECORDS) return { result: errorCode, batches };
+  return { result: errorCode, batches, moveLogStartTo: endOffset - KEPT_RECORDS };
+}

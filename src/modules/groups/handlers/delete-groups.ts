@@ -1,0 +1,35 @@
+/** DeleteGroups (42): removes groups without members, with their offsets; answered when that is durable. */
+
+import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
+import type { AuditLog } from '../../../broker/security/audit-log.ts';
+import { GROUP } from '../../../broker/security/rights.ts';
+import { shortened } from '../../../broker/security/shortened.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { deleteGroupsApi } from '../../../kafka-protocol/messages/delete-groups.ts';
+import type { GroupCoordinator } from '../group-coordinator.ts';
+
+export function deleteGroupsHandler(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler {
+  const deleteGroup = (groupId: string) =>
+    new Promise<{ groupId: string; errorCode: ErrorCode }>((resolve) => {
+      const shard = coordinator.shardOf(groupId);
+      if (typeof shard === 'number') return resolve({ groupId, errorCode: shard });
+      shard.deleteGroup(groupId, (errorCode) => resolve({ groupId, errorCode }));
+    });
+  return defineHandler({
+    api: deleteGroupsApi,
+    access: [GROUP.delete],
+    async handle({ groupsNames }, context) {
+      const answers = [...new Set(groupsNames)].map((groupId) =>
+        context.isAllowed(GROUP.delete, groupId)
+          ? deleteGroup(groupId)
+          : { groupId, errorCode: GROUP.delete.errorCode },
+      );
+      const results = await Promise.all(answers);
+      const deleted = results
+        .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+        .map(({ groupId }) => shortened(groupId));
+      if (deleted.length > 0) audit.changed(context, 'groups', { deleted });
+      return { throttleTimeMs: 0, results };
+    },
+  });
+}

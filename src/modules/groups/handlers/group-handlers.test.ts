@@ -1,0 +1,123 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { FakeBroker } from '../../../../test/fakes/fake-broker.ts';
+import { fakeCoordinator } from '../../../../test/fakes/fake-coordinator.ts';
+import { HandlerTable } from '../../../broker/network/dispatch.ts';
+import { consumerProtocolSubscription, encodeVersioned } from '../../../kafka-protocol/coordinator-records.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../../kafka-protocol/internal-topics.ts';
+import { groupHandlers } from './group-handlers.ts';
+
+let broker: FakeBroker;
+let handlers: HandlerTable;
+beforeEach(() => {
+  broker = new FakeBroker();
+  broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
+  broker.addTopic('t', [1, 1]);
+  broker.addTopic('u', [1]);
+  handlers = new HandlerTable(
+    groupHandlers(fakeCoordinator(broker), broker.services.transactions, broker.services.audit),
+  );
+});
+
+// biome-ignore lint/suspicious/noExplicitAny: answers of all APIs go through one function here
+function ask(apiKey: number, apiVersion: number, request: object): Promise<any> {
+  const handler = handlers.find(apiKey, apiVersion)!;
+  return broker.time.settle(Promise.resolve(handler.handle(request, broker.context(apiVersion))));
+}
+
+async function commit(groupId: string, committedMetadata: string | null = null, topic = 't'): Promise<ErrorCode> {
+  const partitions = [{ partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1, committedMetadata }];
+  const alone = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 };
+  const answer = await ask(8, 7, { ...alone, groupId, topics: [{ name: topic, partitions }] });
+  return answer.topics[0].partitions[0].errorCode;
+}
+
+/** A member whose metadata is what the client made of it. */
+async function join(groupId: string, metadata: Uint8Array): Promise<void> {
+  const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 };
+  const identity = { groupId, memberId: '', groupInstanceId: null };
+  const joined = await ask(11, 2, {
+    ...identity,
+    ...timeouts,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata }],
+  });
+  expect(joined.errorCode).toBe(ErrorCode.NONE);
+}
+
+describe('OffsetCommit', () => {
+  test('counts the characters of the metadata, not their bytes', async () => {
+    expect(await commit('g', 'é€'.repeat(2_048))).toBe(ErrorCode.NONE);
+    expect(await commit('g', 'e'.repeat(4_097))).toBe(ErrorCode.OFFSET_METADATA_TOO_LARGE);
+  });
+});
+
+describe('FindCoordinator', () => {
+  test('names one for the empty group id, which may store offsets', async () => {
+    expect(await ask(10, 2, { key: '', keyType: 0 })).toMatchObject({ errorCode: ErrorCode.NONE, nodeId: 1 });
+    expect(await commit('')).toBe(ErrorCode.NONE);
+  });
+});
+
+describe('DescribeGroups', () => {
+  const describeGroup = async (apiVersion: number, includeAuthorizedOperations = false) =>
+    (await ask(15, apiVersion, { groups: ['g'], includeAuthorizedOperations })).groups[0];
+
+  test('says in version 6 that a group is unknown, and that it is dead before', async () => {
+    expect(await describeGroup(6)).toMatchObject({
+      errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
+      errorMessage: 'Group g does not exist',
+      groupState: 'Dead',
+    });
+    expect(await describeGroup(5)).toMatchObject({ errorCode: ErrorCode.NONE, groupState: 'Dead' });
+    await commit('g');
+    expect(await describeGroup(6)).toMatchObject({ errorCode: ErrorCode.NONE, groupState: 'Empty' });
+  });
+
+  test('does not know a group of which only the id of a member was given out', async () => {
+    const request = { groupId: 'g', memberId: '', groupInstanceId: null, sessionTimeoutMs: 10, rebalanceTimeoutMs: 10 };
+    const protocols = [{ name: 'range', metadata: new Uint8Array(0) }];
+    const { errorCode } = await ask(11, 4, { ...request, protocolType: 'consumer', protocols });
+    expect(errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED);
+    await broker.time.runFor(20);
+    expect(await describeGroup(6)).toMatchObject({ errorCode: ErrorCode.GROUP_ID_NOT_FOUND });
+  });
+
+  test('names the operations that are allowed, if it is asked', async () => {
+    await commit('g');
+    expect(await describeGroup(5, true)).toMatchObject({ authorizedOperations: 328 });
+    expect(await describeGroup(5)).not.toHaveProperty('authorizedOperations');
+  });
+});
+
+describe('OffsetDelete', () => {
+  const remove = async (...topics: string[]): Promise<ErrorCode[]> => {
+    const partitions = [{ partitionIndex: 0 }];
+    const answer = await ask(47, 0, { groupId: 'g', topics: topics.map((name) => ({ name, partitions })) });
+    expect(answer.errorCode).toBe(ErrorCode.NONE);
+    return answer.topics.map((topic: { partitions: { errorCode: ErrorCode }[] }) => topic.partitions[0]!.errorCode);
+  };
+  const committed = async (topic: string): Promise<number> => {
+    const answer = await ask(9, 5, { groupId: 'g', topics: [{ name: topic, partitionIndexes: [0] }] });
+    return answer.topics[0].partitions[0].committedOffset;
+  };
+
+  test('refuses what does not exist, after a second look', async () => {
+    await commit('g');
+    broker.onRefresh = () => broker.addTopic('new', [1]);
+    expect(await remove('t', 'missing', 'new')).toEqual([0, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0]);
+    expect(broker.refreshes).toBe(1);
+    expect(await committed('t')).toBe(-1);
+  });
+
+  test('understands a subscription that ends after its topics, whatever version it names', async () => {
+    await commit('g', null, 'u');
+    await commit('g');
+    const whole = encodeVersioned(consumerProtocolSubscription, { topics: ['t'] }, 0);
+    const short = Buffer.from(whole.subarray(0, -4));
+    short.writeInt16BE(1, 0);
+    await join('g', short);
+    expect(await remove('t', 'u')).toEqual([ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE]);
+    expect([await committed('t'), await committed('u')]).toEqual([5, -1]);
+  });
+});

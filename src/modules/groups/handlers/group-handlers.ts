@@ -1,0 +1,37 @@
+/** The group APIs, for the table of served APIs. */
+
+import { findCoordinatorHandler } from '../../../broker/handlers/find-coordinator.ts';
+import type { AnyHandler } from '../../../broker/network/dispatch.ts';
+import type { AuditLog } from '../../../broker/security/audit-log.ts';
+import type { TransactionCoordinator } from '../../transactions/transaction-coordinator.ts';
+import type { GroupCoordinator } from '../group-coordinator.ts';
+import { deleteGroupsHandler } from './delete-groups.ts';
+import { describeGroupsHandler } from './describe-groups.ts';
+import { heartbeatHandler } from './heartbeat.ts';
+import { joinGroupHandler } from './join-group.ts';
+import { leaveGroupHandler } from './leave-group.ts';
+import { listGroupsHandler } from './list-groups.ts';
+import { offsetCommitHandler } from './offset-commit.ts';
+import { offsetDeleteHandler } from './offset-delete.ts';
+import { offsetFetchHandler } from './offset-fetch.ts';
+import { syncGroupHandler } from './sync-group.ts';
+
+export function groupHandlers(
+  coordinator: GroupCoordinator,
+  transactions: TransactionCoordinator,
+  audit: AuditLog,
+): AnyHandler[] {
+  const ofGroups = [
+    joinGroupHandler,
+    syncGroupHandler,
+    heartbeatHandler,
+    leaveGroupHandler,
+    offsetCommitHandler,
+    offsetFetchHandler,
+    listGroupsHandler,
+    describeGroupsHandler,
+    deleteGroupsHandler,
+    offsetDeleteHandler,
+  ].map((make) => make(coordinator, audit));
+  return [findCoordinatorHandler(coordinator, transactions), ...ofGroups];
+}

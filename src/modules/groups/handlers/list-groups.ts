@@ -1,0 +1,43 @@
+/**
+ * ListGroups (16): the groups that this broker coordinates; a tool asks every broker and joins the answers.
+ *
+ * Version notes: 4+ states, and a filter by them; 5+ types (all are classic), and a filter by them. Filters do not care about case, as Kafka's do not.
+ */
+
+import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
+import { CLUSTER, GROUP } from '../../../broker/security/rights.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { listGroupsApi } from '../../../kafka-protocol/messages/list-groups.ts';
+import type { GroupCoordinator } from '../group-coordinator.ts';
+
+const GROUP_TYPE = 'classic';
+
+export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
+  return defineHandler({
+    api: listGroupsApi,
+    access: [CLUSTER.describe, GROUP.describe],
+    handle({ statesFilter, typesFilter }, { rights }) {
+      const maySeeAll = rights.has(CLUSTER.describe);
+      const [hasState, hasType] = [matcher(statesFilter), matcher(typesFilter)];
+      const groups = [];
+      let errorCode: ErrorCode = ErrorCode.NONE;
+      for (const shard of coordinator.shards()) {
+        const availability = shard.availability();
+        // A shard that is still loading would make the list incomplete without a sign of it.
+        if (availability === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) errorCode = availability;
+        if (availability !== ErrorCode.NONE) continue;
+        for (const { groupId, protocolType, state } of shard.list()) {
+          if (!hasState(state) || !hasType(GROUP_TYPE)) continue;
+          if (!maySeeAll && !rights.has(GROUP.describe, groupId)) continue;
+          groups.push({ groupId, protocolType, groupState: state, groupType: GROUP_TYPE });
+        }
+      }
+      return { errorCode, groups };
+    },
+  });
+}
+
+function matcher(filter: readonly string[]): (value: string) => boolean {
+  const wanted = new Set(filter.map((each) => each.toLowerCase()));
+  return (value) => wanted.size === 0 || wanted.has(value.toLowerCase());
+}

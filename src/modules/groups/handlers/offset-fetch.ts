@@ -1,0 +1,128 @@
+/**
+ * OffsetFetch (9): the committed positions of groups, linearizable.
+ *
+ * Behaviour: nothing committed (also an unknown group or partition) is offset −1 with error 0, as every consumer expects. A coordinator that is not ready says so per group and, below version 2,
+ * per partition: never −1, which would reset a consumer.
+ *
+ * Version notes: 2+ null topics mean all, and a request-level error; 5+ leader epochs; 7+ requireStable: UNSTABLE_OFFSET_COMMIT for what an open transaction is about to replace; 8+ several groups.
+ */
+
+import { distinctBy, distinctPartitions } from '../../../broker/handlers/distinct.ts';
+import { type AnyHandler, defineHandler, type RequestContext } from '../../../broker/network/dispatch.ts';
+import { GROUP, TOPIC } from '../../../broker/security/rights.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { type OffsetFetchResponse, offsetFetchApi } from '../../../kafka-protocol/messages/offset-fetch.ts';
+import type { GroupCoordinator } from '../group-coordinator.ts';
+import type { OffsetAnswer } from '../group-shard.ts';
+
+type WantedTopics = readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null;
+interface WantedGroup {
+  readonly groupId: string;
+  readonly topics: WantedTopics;
+  readonly requireStable: boolean;
+}
+
+type GroupAnswer = NonNullable<OffsetFetchResponse['groups']>[number];
+
+export function offsetFetchHandler(coordinator: GroupCoordinator): AnyHandler {
+  return defineHandler({
+    api: offsetFetchApi,
+    access: [GROUP.describe, TOPIC.describe],
+    async handle(request, context) {
+      const { requireStable } = request;
+      if (context.apiVersion >= 8) {
+        const groups = await Promise.all(
+          distinctBy(request.groups, (group) => (group.topics === null ? group.groupId : group)).map((group) =>
+            fetchGroup(coordinator, { ...group, requireStable }, context),
+          ),
+        );
+        return { topics: [], groups };
+      }
+      const { topics, errorCode } = await fetchGroup(coordinator, request, context);
+      return { topics, errorCode, groups: [] };
+    },
+  });
+}
+
+/** Topics that the client may not describe are refused, or left out if it asks for all. */
+async function fetchGroup(
+  coordinator: GroupCoordinator,
+  wantedGroup: WantedGroup,
+  context: RequestContext,
+): Promise<GroupAnswer> {
+  const { groupId } = wantedGroup;
+  const wanted = wantedGroup.topics && distinctPartitions(wantedGroup.topics);
+  if (!context.isAllowed(GROUP.describe, groupId)) {
+    const { errorCode } = GROUP.describe;
+    return { groupId, errorCode, topics: withoutOffsets(errorCode, wanted ?? []) };
+  }
+  if (wanted === null) {
+    const { rights } = context;
+    const answer = await fetchOffsets(coordinator, wantedGroup);
+    return { ...answer, topics: answer.topics.filter(({ name }) => rights.has(TOPIC.describe, name)) };
+  }
+  const forbidden = new Set(wanted.filter(({ name }) => !context.isAllowed(TOPIC.describe, name)));
+  const allowed = forbidden.size === 0 ? wanted : wanted.filter((topic) => !forbidden.has(topic));
+  const answer = await fetchOffsets(coordinator, { ...wantedGroup, topics: allowed });
+  if (forbidden.size === 0) return answer;
+  return { ...answer, topics: [...answer.topics, ...withoutOffsets(TOPIC.describe.errorCode, [...forbidden])] };
+}
+
+function fetchOffsets(
+  coordinator: GroupCoordinator,
+  { groupId, topics, requireStable }: WantedGroup,
+): Promise<GroupAnswer> {
+  const wanted = topics?.flatMap(({ name, partitionIndexes }) =>
+    partitionIndexes.map((partition) => ({ topic: name, partition })),
+  );
+  return new Promise((resolve) => {
+    const answer = (errorCode: ErrorCode, offsets: readonly OffsetAnswer[]): void =>
+      resolve({ groupId, errorCode, topics: byTopic(errorCode, requireStable ? offsets : offsets.map(asStable)) });
+    const failed = (errorCode: ErrorCode): void =>
+      answer(
+        errorCode,
+        (wanted ?? []).map((key) => ({ ...key, value: undefined, isUnstable: false })),
+      );
+    const shard = coordinator.shardOf(groupId);
+    if (typeof shard === 'number') return failed(shard);
+    shard.fetchOffsets(groupId, wanted, (errorCode, offsets) => {
+      if (errorCode !== ErrorCode.NONE) failed(errorCode);
+      else answer(errorCode, offsets);
+    });
+  });
+}
+
+function withoutOffsets(errorCode: ErrorCode, topics: NonNullable<WantedTopics>): GroupAnswer['topics'] {
+  return byTopic(
+    errorCode,
+    topics.flatMap(({ name, partitionIndexes }) =>
+      partitionIndexes.map((partition) => ({ topic: name, partition, value: undefined, isUnstable: false })),
+    ),
+  );
+}
+
+function asStable(offset: OffsetAnswer): OffsetAnswer {
+  return { ...offset, isUnstable: false };
+}
+
+function byTopic(errorCode: ErrorCode, offsets: readonly OffsetAnswer[]): GroupAnswer['topics'] {
+  const topics = new Map<string, OffsetAnswer[]>();
+  for (const offset of offsets) {
+    const known = topics.get(offset.topic);
+    if (known === undefined) topics.set(offset.topic, [offset]);
+    else known.push(offset);
+  }
+  return [...topics].map(([name, partitions]) => ({
+    name,
+    partitions: partitions.map(({ partition, value, isUnstable }) => {
+      const known = isUnstable ? undefined : value;
+      return {
+        partitionIndex: partition,
+        committedOffset: known?.offset ?? -1,
+        committedLeaderEpoch: known?.leaderEpoch ?? -1,
+        metadata: known?.metadata ?? '',
+        errorCode: isUnstable ? ErrorCode.UNSTABLE_OFFSET_COMMIT : errorCode,
+      };
+    }),
+  }));
+}

@@ -1,0 +1,64 @@
+/** What OffsetCommit and TxnOffsetCommit have in common: which of the offsets can be committed, and one answer for all of them. */
+
+import type { RequestContext } from '../../../broker/network/dispatch.ts';
+import { TOPIC } from '../../../broker/security/rights.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { GroupCoordinator } from '../group-coordinator.ts';
+import type { OffsetToCommit } from '../group-requests.ts';
+
+type WantedTopics = readonly {
+  readonly name: string;
+  readonly partitions: readonly {
+    readonly partitionIndex: number;
+    readonly committedOffset: number;
+    readonly committedLeaderEpoch: number;
+    readonly committedMetadata: string | null;
+  }[];
+}[];
+
+/** The same code for all of them. */
+export function refuseCommit(topics: WantedTopics, errorCode: ErrorCode) {
+  return {
+    topics: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+    })),
+  };
+}
+
+export function offsetsToCommit(
+  topics: WantedTopics,
+  coordinator: Pick<GroupCoordinator, 'config' | 'topicIdOf'>,
+  context: Pick<RequestContext, 'isAllowed'>,
+) {
+  const offsets: OffsetToCommit[] = [];
+  const refusals = topics.map(({ name, partitions }) => {
+    if (!context.isAllowed(TOPIC.read, name)) return partitions.map(() => TOPIC.read.errorCode);
+    return partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
+      const metadata = committedMetadata ?? '';
+      const topicId = coordinator.topicIdOf(name, partitionIndex);
+      if (topicId === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+      if (metadata.length > coordinator.config.offsetMetadataLengthMax) return ErrorCode.OFFSET_METADATA_TOO_LARGE;
+      offsets.push({
+        topic: name,
+        topicId,
+        partition: partitionIndex,
+        offset: committedOffset,
+        leaderEpoch: committedLeaderEpoch,
+        metadata,
+      });
+      return ErrorCode.NONE;
+    });
+  });
+  /** `errorCode` for all offsets that could be committed. */
+  const respond = (errorCode: ErrorCode) => ({
+    topics: topics.map(({ name, partitions }, t) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }, p) => {
+        const refusal = refusals[t]![p]!;
+        return { partitionIndex, errorCode: refusal === ErrorCode.NONE ? errorCode : refusal };
+      }),
+    })),
+  });
+  return { offsets, respond };
+}

@@ -1,0 +1,170 @@
+/**
+ * Makes one file of several, or of some rows of one: row for row in their common order, column for column by field id, so that no more than one column is
+ * uncompressed at a time.
+ */
+import type { TableSchema } from '../../../../iceberg/table-schema.ts';
+import { assembleFile, type RowGroup } from '../../../../parquet/assemble-file.ts';
+import { ColumnWriter } from '../../../../parquet/column-writer.ts';
+import { type Column, leavesOf } from '../../../../parquet/columns.ts';
+import { ParquetReader } from '../../../../parquet/parquet-reader.ts';
+import { ROW_GROUP_BYTES_DEFAULT } from '../../../../parquet/parquet-writer.ts';
+import type { EncodedFile, PickedRows } from '../encoder.ts';
+import { decompressPage, pageCompression } from './page-codec.ts';
+import { columnOf } from './table-columns.ts';
+import { encodedFile, PARTITION_KEY } from './task-output.ts';
+
+/** Rows of one file that follow each other in the new one. */
+interface Run {
+  readonly file: number;
+  /** Rows before them that are in no other run. */
+  readonly skipped: number;
+  rowCount: number;
+}
+
+export function mergeFiles(schema: TableSchema, contents: readonly Uint8Array[]): EncodedFile {
+  const readers = contents.map((content) => new ParquetReader(content, decompressPage));
+  const [partition = '[]', ...others] = new Set(readers.map(({ metadata }) => metadata.get(PARTITION_KEY)));
+  if (others.length > 0)
+    throw new Error(`Files of partitions ${[partition, ...others].join(' and ')} can not be merged`);
+  return writeRuns({ schema, partition }, readers, runsOf(readers, readers[0]?.sortedBy ?? []));
+}
+
+export function pickRows(schema: TableSchema, content: Uint8Array, { runs, ids }: PickedRows): EncodedFile {
+  const reader = new ParquetReader(content, decompressPage);
+  const taken: Run[] = [];
+  for (let at = 0; at + 1 < runs.length; at += 2) {
+    taken.push({ file: 0, skipped: runs[at]!, rowCount: runs[at + 1]! });
+  }
+  if (ids === undefined) {
+    return writeRuns({ schema, partition: reader.metadata.get(PARTITION_KEY) ?? '[]' }, [reader], taken);
+  }
+  const sources = new Map(ids);
+  return writeRuns({ schema, partition: '[]', sourceOf: (id) => sources.get(id) ?? -1 }, [reader], taken);
+}
+
+interface Target {
+  readonly schema: TableSchema;
+  readonly partition: string;
+  /** What a leaf is in the files; those that it does not know are in none. */
+  readonly sourceOf?: (id: number) => number;
+}
+
+function writeRuns(
+  { schema, partition, sourceOf = (id) => id }: Target,
+  readers: readonly ParquetReader[],
+  runs: readonly Run[],
+): EncodedFile {
+  const inFiles = new Set(readers.flatMap((reader) => reader.leaves.map(({ id }) => id)));
+  const columns = schema.fields
+    .map(columnOf)
+    .filter((column): column is Column => column !== undefined)
+    .map((column) =>
+      column.type === 'list'
+        ? { ...column, fields: column.fields.filter(({ id }) => inFiles.has(sourceOf(id))) }
+        : column,
+    )
+    .filter((column) => (column.type === 'list' ? column.fields.length > 0 : inFiles.has(sourceOf(column.id))));
+  const leaves = leavesOf(columns);
+  const sortedBy = (readers[0]?.sortedBy ?? []).flatMap(
+    (source) => leaves.find(({ id }) => sourceOf(id) === source)?.id ?? [],
+  );
+  const groups = rowGroupsOf(runs, readers);
+
+  const chunks = leaves.map((leaf) => {
+    const writer = new ColumnWriter(leaf, pageCompression);
+    const values = readers.map((reader) => reader.leaf(sourceOf(leaf.id)));
+    return groups.map((runs) => {
+      let row = 0;
+      for (const { file, skipped, rowCount } of runs) {
+        row += rowCount;
+        const reader = values[file];
+        reader?.skipRows(skipped);
+        if (reader === undefined) writer.fillTo(row);
+        else reader.copyRows(writer, rowCount);
+      }
+      return writer.finish();
+    });
+  });
+  const rowGroups = groups.map((runs, index): RowGroup => {
+    const rowCount = runs.reduce((sum, run) => sum + run.rowCount, 0);
+    return { rowCount, chunks: chunks.map((ofLeaf) => ofLeaf[index]!) };
+  });
+  const metadata = new Map([[PARTITION_KEY, partition]]);
+  const merged = assembleFile(columns, rowGroups, { codec: pageCompression.codec, sortedBy, metadata });
+  return encodedFile(merged, JSON.parse(partition) as EncodedFile['partition']);
+}
+
+/** The order of the merged rows: files that are sorted by the same columns are merged by them, others follow each other. */
+function runsOf(readers: readonly ParquetReader[], sortedBy: readonly number[]): Run[] {
+  const isSorted = readers.every((reader) => String(reader.sortedBy) === String(sortedBy)) && sortedBy.length === 2;
+  if (!isSorted) return readers.map(({ rowCount }, file) => ({ file, skipped: 0, rowCount }));
+  const cursors = readers
+    .map((reader, file) => new SortCursor(reader, sortedBy, file))
+    .filter((cursor) => cursor.next());
+  const runs: Run[] = [];
+  while (cursors.length > 0) {
+    cursors.sort(compareCursors);
+    const [first, second] = cursors;
+    const run: Run = { file: first!.file, skipped: 0, rowCount: 0 };
+    runs.push(run);
+    let hasNext = true;
+    while (hasNext && (second === undefined || compareCursors(first!, second) <= 0)) {
+      run.rowCount++;
+      hasNext = first!.next();
+    }
+    if (!hasNext) cursors.shift();
+  }
+  return runs;
+}
+
+/** Where one file is in the order of partitions and offsets. */
+class SortCursor {
+  readonly file: number;
+  partition = 0;
+  offset = 0;
+  readonly #next: () => boolean;
+
+  constructor(reader: ParquetReader, [partitionId, offsetId]: readonly number[], file: number) {
+    this.file = file;
+    const partitions = reader.leaf(partitionId!)!;
+    const offsets = reader.leaf(offsetId!)!;
+    this.#next = () => {
+      if (!partitions.next() || !offsets.next()) return false;
+      this.partition = partitions.value as number;
+      this.offset = offsets.value as number;
+      return true;
+    };
+  }
+
+  next(): boolean {
+    return this.#next();
+  }
+}
+
+function compareCursors(a: SortCursor, b: SortCursor): number {
+  return a.partition - b.partition || a.offset - b.offset;
+}
+
+/** Cuts the rows into groups of the usual size, as if all rows were of one size. */
+function rowGroupsOf(runs: readonly Run[], readers: readonly ParquetReader[]): Run[][] {
+  const uncompressedBytes = readers.reduce((sum, reader) => sum + reader.uncompressedBytes, 0);
+  const rowCount = readers.reduce((sum, reader) => sum + reader.rowCount, 0);
+  const rowsMax = Math.ceil(rowCount / Math.max(1, Math.ceil(uncompressedBytes / ROW_GROUP_BYTES_DEFAULT)));
+  const groups: Run[][] = [];
+  let room = 0;
+  for (const run of runs) {
+    let { skipped } = run;
+    for (let left = run.rowCount; left > 0; ) {
+      if (room === 0) {
+        groups.push([]);
+        room = rowsMax;
+      }
+      const part = Math.min(left, room);
+      groups.at(-1)!.push({ file: run.file, skipped, rowCount: part });
+      skipped = 0;
+      left -= part;
+      room -= part;
+    }
+  }
+  return groups;
+}

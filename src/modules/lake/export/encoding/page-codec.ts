@@ -1,0 +1,43 @@
+/**
+ * Compression of Parquet's pages: zstd, which Node has from 22.15 on and an optional package brings before that. Without either it
+ * is gzip, which every reader knows too.
+ */
+import { createRequire } from 'node:module';
+import * as zlib from 'node:zlib';
+import { Codec, decompress } from '../../../../kafka-protocol/compression.ts';
+import type { PageCompression, PageDecompress } from '../../../../parquet/format.ts';
+
+/** Higher ones cost more than they save of these pages. */
+const ZSTD_LEVEL = 1;
+const GZIP_LEVEL = 1;
+
+interface ZstdOptions {
+  readonly params: Record<number, number>;
+  readonly pledgedSrcSize: number;
+}
+
+type ZstdCompressSync = (input: Uint8Array, options: ZstdOptions) => Uint8Array;
+
+export const pageCompression: PageCompression = loadZstd() ?? {
+  codec: 'gzip',
+  compress: (bytes) => zlib.gzipSync(bytes, { level: GZIP_LEVEL }),
+};
+
+export const decompressPage: PageDecompress = (codec, bytes, sizeBytes) => decompress(Codec[codec], bytes, sizeBytes);
+
+function loadZstd(): PageCompression | undefined {
+  const { zstdCompressSync, constants } = zlib as {
+    zstdCompressSync?: ZstdCompressSync;
+    constants: { ZSTD_c_compressionLevel?: number };
+  };
+  if (zstdCompressSync !== undefined) {
+    const params = { [constants.ZSTD_c_compressionLevel!]: ZSTD_LEVEL };
+    return { codec: 'zstd', compress: (bytes) => zstdCompressSync(bytes, { params, pledgedSrcSize: bytes.length }) };
+  }
+  try {
+    const module: typeof import('@cloudpss/zstd/napi') = createRequire(import.meta.url)('@cloudpss/zstd/napi');
+    return { codec: 'zstd', compress: (bytes) => module.compress(bytes, ZSTD_LEVEL) };
+  } catch {
+    return undefined;
+  }
+}

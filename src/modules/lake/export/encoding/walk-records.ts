@@ -1,0 +1,178 @@
+/**
+ * Goes through the records of a task, ordered by partition and offset, without an object per record.
+ *
+ * Every offset of the slices is accounted for: it is a record that is visited, one that was rejected before, one of a control batch,
+ * one that compaction removed, or part of a batch that nobody can read. Bytes that are damaged or missing are an error, so that they are read again
+ * instead of being left out.
+ */
+import { canDecompress, decompress } from '../../../../kafka-protocol/compression.ts';
+import { ProtocolError } from '../../../../kafka-protocol/protocol-error.ts';
+import { boundedTime, RECORD_BATCH_HEADER_BYTES, RecordBatch } from '../../../../kafka-protocol/record-batch.ts';
+import { RecordCursor } from '../../../../kafka-protocol/record-cursor.ts';
+import { BATCH_BYTES_MAX } from '../../../../std/size-limits.ts';
+import type { EncodeTask, OffsetRange, RecordSlice, Reject } from '../encoder.ts';
+import { rejectFingerprint } from '../reject-fingerprint.ts';
+import { boundedTableTime } from './time-unit.ts';
+
+/** The fields in front of a batch's own bytes. */
+const LENGTH_FIELD = 8;
+const LENGTH_OVERHEAD_BYTES = 12;
+
+/** A batch may be larger inside than one that came uncompressed. */
+const DECOMPRESSED_BYTES_MAX = 4 * BATCH_BYTES_MAX;
+/** Two bytes make a header, and a row with millions of them is more than some readers of the table can take. */
+export const HEADERS_MAX = 100_000;
+
+export interface RecordVisitor {
+  /** Key, value and headers are the cursor's, until the next call. */
+  visit(partition: number, offset: number, timestampMs: number, record: RecordCursor): void;
+  /** A batch that its producer wrote so that it can not be read, or a record that no table takes. */
+  reject(reject: Reject): void;
+  /** Comes behind the records of a batch, with their uncompressed size. */
+  endBatch(sizeBytes: number): void;
+}
+
+/** Gives the number of offsets that belong to control batches. */
+export function walkRecords(task: EncodeTask, visitor: RecordVisitor): number {
+  const slices = [...task.slices].sort((a, b) => a.partition - b.partition || a.from - b.from);
+  let controlOffsets = 0;
+  let previous: RecordSlice | undefined;
+  for (const slice of slices) {
+    if (previous?.partition === slice.partition && previous.to > slice.from) {
+      throw new Error(`Two slices of partition ${slice.partition} have offset ${slice.from}`);
+    }
+    previous = slice;
+    controlOffsets += walkSlice(slice, task.rejected, visitor);
+  }
+  return controlOffsets;
+}
+
+function walkSlice(slice: RecordSlice, rejected: EncodeTask['rejected'], visitor: RecordVisitor): number {
+  const { partition, from, to } = slice;
+  let controlOffsets = 0;
+  let next = from;
+  for (const batch of batchesOf(slice)) {
+    if (next >= to) break;
+    const end = batch.lastOffset + 1;
+    if (end <= next) continue;
+    if (batch.baseOffset > next) {
+      if (!slice.hasGaps) throw new Error(`Offset ${next} of partition ${partition} is missing in its slice`);
+      next = batch.baseOffset;
+      if (next >= to) break;
+    }
+    if (!batch.isCrcValid()) {
+      throw new Error(`The record batch at offset ${batch.baseOffset} of partition ${partition} is damaged`);
+    }
+    const range = { from: next, to: Math.min(end, to) };
+    next = range.to;
+    if (batch.isControl) controlOffsets += range.to - range.from;
+    else walkBatch(batch, { partition, range, rejected }, visitor);
+  }
+  if (next < to) throw new Error(`Offset ${next} of partition ${partition} is missing in its slice`);
+  return controlOffsets;
+}
+
+interface BatchPlace {
+  readonly partition: number;
+  /** Offsets of the batch that are asked for. */
+  readonly range: OffsetRange;
+  readonly rejected: EncodeTask['rejected'];
+}
+
+function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlace, visitor: RecordVisitor): void {
+  // Not the producer's fault: another broker, or this one in another environment, can read it.
+  if (!canDecompress(batch.codec)) throw new Error(`Compression codec ${batch.codec} is not available on this machine`);
+  let records: Uint8Array;
+  try {
+    records = decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX);
+    checkRecords(batch, records);
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    const reject = {
+      partition,
+      offset: range.from,
+      timestampMs: boundedTableTime(batch.maxTimestamp),
+      reason: `The record batch of offsets ${range.from} to ${range.to - 1} can not be read: ${error.message}`,
+      key: null,
+      headers: null,
+      value: batch.bytes,
+    };
+    if (!rejected.has(rejectFingerprint(reject))) visitor.reject(reject);
+    return;
+  }
+  const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime } = batch;
+  const cursor = new RecordCursor(records, batch.recordCount);
+  while (cursor.next()) {
+    const offset = baseOffset + cursor.offsetDelta;
+    if (offset < range.from) continue;
+    if (offset >= range.to) break;
+    const timestamp = isLogAppendTime ? maxTimestamp : boundedTime(baseTimestamp + cursor.timestampDelta);
+    const timestampMs = boundedTableTime(timestamp);
+    if (rejected.size > 0) {
+      const fingerprint = rejectFingerprint(rejectOf(cursor, { partition, offset, timestampMs, reason: '' }));
+      if (rejected.has(fingerprint)) continue;
+    }
+    if (cursor.headerCount > HEADERS_MAX) {
+      const reason = `The record has ${cursor.headerCount} headers, and ${HEADERS_MAX} is the most that a table gets`;
+      visitor.reject(rejectOf(cursor, { partition, offset, timestampMs, reason }));
+    } else visitor.visit(partition, offset, timestampMs, cursor);
+  }
+  visitor.endBatch(records.length);
+}
+
+/** Views on the record. */
+export function rejectOf(
+  { key, headerBytes, value }: RecordCursor,
+  why: Omit<Reject, 'key' | 'headers' | 'value'>,
+): Reject {
+  return { ...why, key, headers: headerBytes, value };
+}
+
+/** Compressed batches are stored as they came. They are read to their end before the first record counts, so that a batch is taken whole or not at all. */
+function checkRecords(batch: RecordBatch, records: Uint8Array): void {
+  const cursor = new RecordCursor(records, batch.recordCount);
+  // Compaction leaves deltas out. Where it has not, these checks allow only 0, 1, 2, …
+  let previous = -1;
+  while (cursor.next()) {
+    if (cursor.offsetDelta <= previous || cursor.offsetDelta > batch.lastOffsetDelta) {
+      throw new ProtocolError(`Record ${cursor.index} has offset delta ${cursor.offsetDelta}`);
+    }
+    previous = cursor.offsetDelta;
+  }
+  if (batch.lastOffsetDelta !== previous) {
+    throw new ProtocolError(`${batch.recordCount} records with last offset delta ${batch.lastOffsetDelta}`);
+  }
+}
+
+/** Whole batches; those that go over several pieces are put together. */
+function* batchesOf({ partition, batches }: RecordSlice): Generator<RecordBatch, void, undefined> {
+  /** Pieces that begin with a batch which does not end in them, and how many bytes there must be to go on. */
+  let waiting: Uint8Array[] = [];
+  let waitingBytes = 0;
+  let neededBytes = 0;
+  for (const piece of batches) {
+    waiting.push(piece);
+    waitingBytes += piece.length;
+    if (waitingBytes < neededBytes) continue;
+    const bytes = waiting.length === 1 ? piece : Buffer.concat(waiting);
+    let position = 0;
+    for (let batch = batchAt(bytes, 0, partition); batch !== undefined; batch = batchAt(bytes, position, partition)) {
+      position += batch.sizeBytes;
+      yield batch;
+    }
+    const rest = bytes.subarray(position);
+    waiting = rest.length === 0 ? [] : [rest];
+    waitingBytes = rest.length;
+    neededBytes = RECORD_BATCH_HEADER_BYTES;
+    if (rest.length < neededBytes) continue;
+    neededBytes = LENGTH_OVERHEAD_BYTES + new DataView(rest.buffer, rest.byteOffset).getInt32(LENGTH_FIELD);
+  }
+}
+
+function batchAt(bytes: Uint8Array, position: number, partition: number): RecordBatch | undefined {
+  try {
+    return RecordBatch.at(bytes, position);
+  } catch (error) {
+    throw new Error(`The log of partition ${partition} is damaged`, { cause: error });
+  }
+}

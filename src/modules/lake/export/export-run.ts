@@ -1,0 +1,248 @@
+/**
+ * An export from the moment when it learned where the table stands, until somebody else goes on or it is told anything new. Files are
+ * written as records come, and appended together with the next watermark when it is time.
+ */
+import type { DataFile } from '../../../iceberg/data-file.ts';
+import type { AppendOutcome, AppendRequest } from '../../../iceberg/export-table.ts';
+import { assert } from '../../../std/assert.ts';
+import type { Clock } from '../../../std/environment.ts';
+import { eraOf } from '../../../std/term-era.ts';
+import type { RecordSlice } from './encoder.ts';
+import { ExportError } from './export-error.ts';
+import type { ExportCounters } from './export-status.ts';
+import type { NextOffset } from './export-watermark.ts';
+import { decodeWatermark, type ExporterIdentity, type ExportWatermark, encodeWatermark } from './export-watermark.ts';
+import { lostByRecovery } from './lost-by-recovery.ts';
+import type { RejectsTable } from './rejects-table.ts';
+import type { TableAppender } from './table-appender.ts';
+import type { TableWriter, WrittenFiles } from './table-writer.ts';
+import type { PartitionPosition, RecordSource, TopicCursor } from './topic-cursor.ts';
+
+/** Records are read and encoded in tasks of so much. */
+const TASK_BYTES = 16 * 1024 * 1024;
+/** During a backlog files are appended when they have so much, or when it is time. */
+const APPEND_BYTES = 128 * 1024 * 1024;
+
+export interface Moment {
+  readonly wallMs: number;
+  readonly monotonicMs: number;
+}
+
+/** What is in the table. */
+export interface Committed {
+  readonly next: ReadonlyMap<number, number>;
+  /** Everything that was acknowledged before is. */
+  readonly completeUntil: Moment;
+}
+
+export interface ExportRunOptions {
+  readonly source: RecordSource;
+  readonly appender: TableAppender;
+  readonly writer: TableWriter;
+  /** For records that do not fit. Undefined: another exporter is at it. */
+  readonly openRejects: (current: ExportWatermark) => Promise<RejectsTable | undefined>;
+  readonly identity: ExporterIdentity;
+  readonly clock: Clock;
+  readonly counters: ExportCounters;
+  readonly commitIntervalMs: () => number;
+}
+
+interface Append extends AppendRequest {
+  readonly committed: Committed;
+  readonly becomes: ExportWatermark;
+  /** The table was asked to take it. */
+  isGiven: boolean;
+}
+
+export class ExportRun {
+  readonly #options: ExportRunOptions;
+  /** Behind all {@link #files}. */
+  #cursor: TopicCursor;
+  #committed: Committed;
+  /** Of the table. */
+  #watermark: ExportWatermark;
+  /** Opened when it is needed. */
+  #rejects: RejectsTable | undefined;
+  /** Written, and not appended yet. */
+  #files: DataFile[] = [];
+  #completeUntil: Moment;
+  #appendedMs: number;
+  /** May have taken place: nothing else is done before that is known. */
+  #append: Append | undefined;
+
+  constructor(options: ExportRunOptions, cursor: TopicCursor, completeUntilMs: number) {
+    this.#options = options;
+    this.#cursor = cursor;
+    const { clock } = options;
+    const monotonicMs = clock.monotonicMs();
+    const behindMs = completeUntilMs === 0 ? 0 : Math.max(0, clock.wallMs() - completeUntilMs);
+    this.#appendedMs = monotonicMs;
+    this.#completeUntil = { wallMs: completeUntilMs, monotonicMs: monotonicMs - behindMs };
+    this.#committed = { next: cursor.offsets, completeUntil: this.#completeUntil };
+    this.#watermark = watermarkOf(options.identity, cursor, completeUntilMs);
+  }
+
+  get committed(): Committed {
+    return this.#committed;
+  }
+
+  /** The table may be complete without anything new. */
+  noteEnds(positions: readonly PartitionPosition[], askedAt: Moment): void {
+    const { next } = this.#committed;
+    const isComplete = positions.every(({ partition, endOffset }) => endOffset === (next.get(partition) ?? 0));
+    if (isComplete) this.#committed = { next, completeUntil: askedAt };
+  }
+
+  /**
+   * Does what there is to do, a task's worth of it. `completeAt`: when it was asked where the partitions end, if all of them answered.
+   * `overtaken`: somebody else moved the watermark, and this run is over.
+   */
+  async advance(
+    positions: readonly PartitionPosition[],
+    completeAt: Moment | undefined,
+  ): Promise<'more' | 'done' | 'overtaken' | 'recovered'> {
+    if (this.#append !== undefined && (await this.#settle(this.#append)) === 'overtaken') return 'overtaken';
+    const { source, clock, counters, commitIntervalMs } = this.#options;
+    const ends = new Map(positions.map(({ partition, endOffset }) => [partition, endOffset]));
+    if (await this.#isRecovered((partition, { offset }) => offset > (ends.get(partition) ?? offset)))
+      return 'recovered';
+    this.#checkEnds(positions, this.#cursor);
+    // Not of the copy: a cycle that fails after it would count them again.
+    counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.pending.certain);
+    const cursor = this.#cursor.copy();
+    const slices = await cursor.take(source, positions, TASK_BYTES);
+    const eraAfter = (partition: number): number => eraOf(cursor.next.get(partition)?.epoch ?? 0);
+    if (await this.#isRecovered((partition, { epoch }) => epoch >= 0 && eraAfter(partition) > eraOf(epoch))) {
+      return 'recovered';
+    }
+    if (slices.length > 0) {
+      const written = await this.#write(slices);
+      if (written === 'overtaken') return written;
+      this.#files.push(...written.files);
+      this.#rejects?.add(written.rejects);
+    }
+    this.#cursor = cursor;
+    const isBehind = cursor.lag(positions) > 0;
+    if (!isBehind && completeAt !== undefined) this.#completeUntil = completeAt;
+    const isDue = clock.monotonicMs() - this.#appendedMs >= commitIntervalMs();
+    const isMuch = this.#files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= APPEND_BYTES;
+    if (this.#hasMoved && (!isBehind || isDue || isMuch)) {
+      this.#append = this.#newAppend(cursor);
+      if ((await this.#settle(this.#append)) === 'overtaken') return 'overtaken';
+    }
+    return isBehind && slices.length > 0 ? 'more' : 'done';
+  }
+
+  /** Nothing goes on from here. What the table was not asked to take is removed, and nothing else: it may be in the table, or get there. */
+  end(): void {
+    const { writer, appender } = this.#options;
+    writer.discard([{ table: appender.table, files: this.#files }]);
+    if (this.#append?.isGiven === false) writer.discard([{ table: appender.table, files: this.#append.files }]);
+    if (this.#rejects !== undefined) {
+      writer.discard([{ table: this.#rejects.table, files: this.#rejects.takeFiles() }]);
+    }
+    this.#files = [];
+    this.#append = undefined;
+  }
+
+  async #write(slices: readonly RecordSlice[]): Promise<WrittenFiles | 'overtaken'> {
+    const { writer } = this.#options;
+    const written = await writer.write(slices, this.#rejects);
+    if (written !== 'needsRejects') return written;
+    if (!(await this.openRejects())) return 'overtaken';
+    const again = await writer.write(slices, this.#rejects);
+    assert(again !== 'needsRejects', 'There is a table for rejects');
+    return again;
+  }
+
+  /** False: another exporter is at it. */
+  async openRejects(): Promise<boolean> {
+    if ((await this.#begin()) === 'overtaken') return false;
+    this.#rejects = await this.#options.openRejects(this.#watermark);
+    return this.#rejects !== undefined;
+  }
+
+  /**
+   * The table says where the export begins before there are rejects: if this exporter ended behind them, and the topic then lost its oldest
+   * records, the next one would begin later, and no watermark would speak of them.
+   */
+  async #begin(): Promise<AppendOutcome> {
+    const { appender, identity } = this.#options;
+    const { watermark } = appender.table;
+    if (watermark !== undefined && decodeWatermark(watermark)?.topicId === identity.topicId) return 'appended';
+    return appender.append({ files: [], watermark: encodeWatermark(this.#watermark) });
+  }
+
+  /** Whether a recovery took records that the cursor has passed, or that are pending rejects. Only suspect partitions are asked. */
+  async #isRecovered(isSuspect: (partition: number, next: NextOffset) => boolean): Promise<boolean> {
+    const { next } = this.#cursor;
+    const pending = [...(this.#rejects?.pending.ends ?? [])].filter(
+      ([partition, { offset }]) => offset > (next.get(partition)?.offset ?? 0),
+    );
+    const suspects = new Map([...next, ...pending].filter(([partition, end]) => isSuspect(partition, end)));
+    return (await lostByRecovery(this.#options.source, suspects)).size > 0;
+  }
+
+  /** A partition that ends before what was exported of it is not the one that it was. */
+  #checkEnds(positions: readonly PartitionPosition[], { next }: TopicCursor): void {
+    for (const { partition, endOffset } of positions) {
+      const exported = next.get(partition)?.offset ?? 0;
+      if (exported <= endOffset) continue;
+      throw new ExportError(
+        'foreign',
+        `Partition ${partition} ends at offset ${endOffset}, but ${this.#options.appender.table.location} has its records up to ${exported}: the topic was restored from an older state`,
+      );
+    }
+  }
+
+  get #hasMoved(): boolean {
+    const { next } = this.#committed;
+    return [...this.#cursor.offsets].some(([partition, offset]) => next.get(partition) !== offset);
+  }
+
+  #newAppend(cursor: TopicCursor): Append {
+    const completeUntil = this.#completeUntil;
+    const watermark = watermarkOf(this.#options.identity, cursor, completeUntil.wallMs);
+    const files = this.#files;
+    this.#files = [];
+    return {
+      files,
+      watermark: encodeWatermark(watermark),
+      committed: { next: cursor.offsets, completeUntil },
+      becomes: watermark,
+      isGiven: false,
+    };
+  }
+
+  async #settle(append: Append): Promise<'appended' | 'overtaken'> {
+    const { appender, clock, counters, source } = this.#options;
+    const beganMs = clock.monotonicMs();
+    try {
+      // What is refused here must not be missing there.
+      if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
+      append.isGiven = true;
+      if ((await appender.append(append)) === 'overtaken') return 'overtaken';
+    } finally {
+      counters.commitSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
+    }
+    this.#append = undefined;
+    this.#appendedMs = clock.monotonicMs();
+    this.#committed = append.committed;
+    this.#watermark = append.becomes;
+    counters.commits++;
+    for (const { recordCount, sizeBytes } of append.files) {
+      counters.rows += recordCount;
+      counters.bytes += sizeBytes;
+    }
+    await source.noteExported(append.committed.next);
+    return 'appended';
+  }
+}
+
+function watermarkOf(
+  identity: ExporterIdentity,
+  { first, next, lost, withoutRows }: TopicCursor,
+  completeUntilMs: number,
+): ExportWatermark {
+  return { ...identity, first, next, lost, withoutRows, completeUntilMs };
+}

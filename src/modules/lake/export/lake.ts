@@ -1,0 +1,222 @@
+/**
+ * The exports of one broker: an exporter for each topic that this broker is to export, from when it is told so until it is told
+ * otherwise. Tables are in one warehouse.
+ */
+
+import type { Catalog, TableIdentifier } from '../../../iceberg/catalog.ts';
+import { CatalogMaintenance } from '../../../iceberg/catalog-maintenance.ts';
+import { openExportTable } from '../../../iceberg/catalog-table.ts';
+import type { ExportTable } from '../../../iceberg/export-table.ts';
+import { currentSchema } from '../../../iceberg/table-metadata.ts';
+import type { Field, TableSchema } from '../../../iceberg/table-schema.ts';
+import type { CommandAnswer } from '../../../std/command-answer.ts';
+import type { Environment, TimerHandle } from '../../../std/environment.ts';
+import type { Log } from '../../../std/log.ts';
+import { LongCommands } from '../../../std/long-commands.ts';
+import type { Encoder, PartitionSpec, TableMode } from './encoder.ts';
+import { columnPrefix, initialColumns, rejectsColumns } from './encoding/initial-columns.ts';
+import type { ExportCounters, ExportStatus } from './export-status.ts';
+import { WATERMARK_PREFIX } from './export-watermark.ts';
+import { describeExport, runLakeCommand } from './lake-commands.ts';
+import { countTableRows, liveFiles } from './live-files.ts';
+import { TableExporter } from './table-exporter.ts';
+import { TaskGate } from './task-gate.ts';
+import type { RecordSource } from './topic-cursor.ts';
+import type { ExportSettings, OpenedTable, TableKind, TableOwnership } from './topic-tables.ts';
+
+/** Each holds some tens of megabytes. */
+const TASKS_MAX = 2;
+const LOOK_MS = 500;
+const TABLE_TIMEOUT_MS = 30_000;
+const SNAPSHOT_AGE_MAX_MS = 24 * 3_600_000;
+/** Queries that read an expired snapshot may end. */
+const GRACE_MS = 3_600_000;
+const REJECTS_SUFFIX = '__rejects';
+const SUPERSEDED_SUFFIX = '__superseded';
+const WATERMARK = { prefix: WATERMARK_PREFIX, tag: 'flotilla' };
+
+export interface ExportedTopic {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partitionCount: number;
+  readonly settings: ExportSettings;
+}
+
+export interface LakeOptions {
+  readonly ownership: TableOwnership;
+  readonly namespace: readonly string[];
+  readonly catalog: Catalog;
+  readonly encoder: Encoder;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly log: Log;
+  /** What this broker is to export now. */
+  topics(): readonly ExportedTopic[];
+  source(topic: ExportedTopic): RecordSource;
+  /** Rejects if the warehouse is not one for all brokers. */
+  examineWarehouse(): Promise<void>;
+}
+
+type TableForm = Pick<ExportSettings, 'mode' | 'partitionSpec'>;
+
+interface RunningExport {
+  topic: ExportedTopic;
+  /** As the table was opened: configs that changed since do not make it another one. */
+  form?: TableForm;
+  readonly exporter: TableExporter;
+}
+
+export class Lake {
+  readonly #options: LakeOptions;
+  readonly #gate = new TaskGate(TASKS_MAX);
+  readonly #commands: LongCommands;
+  /** By topic id. */
+  readonly #exports = new Map<string, RunningExport>();
+  #timer: TimerHandle | undefined;
+
+  constructor(options: LakeOptions) {
+    this.#options = options;
+    this.#commands = new LongCommands(options.environment.timers);
+  }
+
+  start(): void {
+    this.#look();
+    this.#timer = this.#options.environment.timers.after(LOOK_MS, () => this.start());
+  }
+
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    for (const { exporter } of this.#exports.values()) exporter.stop();
+    this.#exports.clear();
+    await this.#options.encoder.close();
+  }
+
+  *exports(): Generator<{ readonly status: ExportStatus; readonly counters: ExportCounters }> {
+    for (const { exporter } of this.#exports.values()) yield exporter;
+  }
+
+  /** `topic` undefined: all that this broker exports. */
+  async command(name: string, topic: string | undefined, options: string): Promise<CommandAnswer> {
+    if (name === 'status') return { kind: 'done', result: { exports: [...this.exports()].map(describeExport) } };
+    const running = [...this.#exports.values()].find((each) => each.topic.topic === topic);
+    const execute = (): Promise<CommandAnswer> => runLakeCommand(name, options, running?.exporter);
+    // Older clients wait as long as it takes.
+    const asksAgain = running !== undefined && options.includes('asksAgain');
+    return asksAgain ? this.#commands.answer(`${name} ${topic} ${options}`, execute) : execute();
+  }
+
+  #look(): void {
+    const topics = new Map(this.#options.topics().map((topic) => [topic.topicId, topic]));
+    for (const [topicId, { exporter }] of this.#exports) {
+      if (topics.has(topicId)) continue;
+      exporter.stop();
+      this.#exports.delete(topicId);
+    }
+    for (const [topicId, topic] of topics) {
+      const running = this.#exports.get(topicId);
+      if (running === undefined) {
+        this.#begin(topic);
+        continue;
+      }
+      const { isPaused, commitIntervalMs } = running.topic.settings;
+      running.topic = topic;
+      const isChanged = topic.settings.isPaused !== isPaused || topic.settings.commitIntervalMs !== commitIntervalMs;
+      // It may be in the middle of an hour's wait.
+      if (isChanged) running.exporter.trigger();
+    }
+  }
+
+  #begin(topic: ExportedTopic): void {
+    const { ownership, source, encoder, environment, log, catalog } = this.#options;
+    const exporter = new TableExporter({
+      ...environment,
+      ownership,
+      source: source(topic),
+      partitionCount: () => running.topic.partitionCount,
+      settings: () => ({ ...running.topic.settings, ...running.form }),
+      openTable: (kind) => this.#openTable(running, kind),
+      readFiles: (kind) => liveFiles(catalog, this.#identifierOf(topic, kind), environment),
+      openSuperseded: (kind, columns) => this.#openSuperseded(this.#identifierOf(topic, kind), columns),
+      countRows: (kind) => countTableRows(catalog, this.#identifierOf(topic, kind)),
+      encoder,
+      gate: this.#gate,
+      log,
+    });
+    const running: RunningExport = { topic, exporter };
+    this.#exports.set(topic.topicId, running);
+    exporter.run().catch((error: unknown) => log.error({ error, topic: topic.topic }, 'An export ended'));
+  }
+
+  #identifierOf({ topic }: Pick<ExportedTopic, 'topic'>, kind: TableKind): TableIdentifier {
+    const { namespace } = this.#options;
+    return { namespace, name: kind === 'rejects' ? `${topic}${REJECTS_SUFFIX}` : topic };
+  }
+
+  /** A table keeps the mode that it was created with. */
+  async #formOf(topic: ExportedTopic): Promise<TableForm> {
+    const { catalog, log } = this.#options;
+    const { mode, partitionSpec } = topic.settings;
+    const table = await catalog.load(this.#identifierOf(topic, 'records'), 'refs');
+    const other = mode === 'raw' ? 'json' : 'raw';
+    if (table === undefined) return { mode, partitionSpec };
+    const schema = currentSchema(table.metadata);
+    if (hasColumnsOf(mode, schema) || !hasColumnsOf(other, schema)) return { mode, partitionSpec };
+    log.warn({ topic: topic.topic }, `iceberg.mode=${mode} does nothing: the table was created with ${other}`);
+    return { mode: other, partitionSpec };
+  }
+
+  async #openSuperseded({ namespace, name }: TableIdentifier, columns: readonly Field[]): Promise<ExportTable> {
+    const { catalog, environment } = this.#options;
+    const options = {
+      columns,
+      partitioning: undefined,
+      properties: {},
+      watermark: WATERMARK,
+      timeoutMs: TABLE_TIMEOUT_MS,
+    };
+    return openExportTable(catalog, { namespace, name: `${name}${SUPERSEDED_SUFFIX}`, ...options }, environment);
+  }
+
+  async #openTable(running: RunningExport, kind: TableKind): Promise<OpenedTable> {
+    const { catalog, environment, examineWarehouse } = this.#options;
+    await examineWarehouse();
+    const isRejects = kind === 'rejects';
+    const identifier = this.#identifierOf(running.topic, kind);
+    if (!isRejects) running.form = await this.#formOf(running.topic);
+    const { mode, partitionSpec } = running.form ?? running.topic.settings;
+    const watermark = WATERMARK;
+    const table = await openExportTable(
+      catalog,
+      {
+        ...identifier,
+        columns: isRejects ? rejectsColumns() : initialColumns(mode),
+        partitioning: isRejects ? undefined : partitioningOf(mode, partitionSpec),
+        properties: {},
+        watermark,
+        timeoutMs: TABLE_TIMEOUT_MS,
+      },
+      environment,
+    );
+    const maintenance = new CatalogMaintenance(
+      catalog,
+      {
+        ...identifier,
+        watermark,
+        snapshotAgeMaxMs: SNAPSHOT_AGE_MAX_MS,
+        graceMs: GRACE_MS,
+        timeoutMs: TABLE_TIMEOUT_MS,
+      },
+      environment,
+    );
+    return { table, maintenance };
+  }
+}
+
+function hasColumnsOf(mode: TableMode, { fields }: TableSchema): boolean {
+  const names = new Set(fields.map(({ name }) => name));
+  return initialColumns(mode).every(({ name }) => names.has(name));
+}
+
+function partitioningOf(mode: TableMode, transform: PartitionSpec) {
+  if (transform === 'none') return undefined;
+  return { transform, column: `${columnPrefix(mode)}timestamp` };
+}

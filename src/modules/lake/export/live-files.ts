@@ -1,0 +1,128 @@
+/** The data files that a table has now, one after the other; none if there is no such table. They are read when their rows are asked for. */
+import type { Catalog, LoadedTable, TableIdentifier } from '../../../iceberg/catalog.ts';
+import type { Long } from '../../../iceberg/exact-json.ts';
+import { DELETED, type ScanEntry, scanManifest } from '../../../iceberg/manifest.ts';
+import type { ManifestFile } from '../../../iceberg/manifest-list.ts';
+import { countRows, type RowCount } from '../../../iceberg/row-count.ts';
+import { exportedSchema } from '../../../iceberg/schema-changes.ts';
+import { manifestsOf } from '../../../iceberg/snapshot-writer.ts';
+import { MAIN, snapshotOf } from '../../../iceberg/table-metadata.ts';
+import type { Environment } from '../../../std/environment.ts';
+import { DeletedRows, type ScannedFile } from './deleted-rows.ts';
+import { initialColumns, rejectsColumns } from './encoding/initial-columns.ts';
+import { type ColumnValues, readColumns, replaced } from './read-columns.ts';
+
+export type { ColumnValues } from './read-columns.ts';
+
+export interface LiveRows {
+  /** The values of the columns that were asked for, row by row. */
+  readonly columns: readonly ColumnValues[];
+  /** Whether another engine deleted a row, although it is still in the file. */
+  readonly isDeleted: (row: number) => boolean;
+}
+
+export interface LiveFile {
+  readonly path: string;
+  /** Number of the snapshot that has it. */
+  readonly asOf: Long;
+  /** The smallest and the largest number in a column, by one of its names; undefined if the table does not tell. */
+  boundsOf(names: readonly string[]): readonly [smallest: number, largest: number] | undefined;
+  /** Some columns, a part of the rows at a time. Of several names, a column has the first that the table knows. */
+  rows(names: readonly (readonly string[])[]): AsyncGenerator<LiveRows>;
+}
+
+type Machine = Pick<Environment, 'timers'>;
+
+export async function* liveFiles(
+  catalog: Catalog,
+  identifier: TableIdentifier,
+  machine: Machine,
+): AsyncGenerator<LiveFile> {
+  const table = await catalog.load(identifier, 'refs');
+  if (table === undefined) return;
+  const manifests = await manifestsOf(table);
+  if (manifests === undefined) throw replaced(table);
+  const deleted = new DeletedRows(table, machine);
+  for (const manifest of manifests) {
+    if (manifest.content === 0) continue;
+    for await (const { file, data_file } of scan(table, manifest)) await deleted.add(file, data_file);
+  }
+  // A column that somebody renamed is the same one.
+  const names = [...initialColumns('json'), ...initialColumns('raw'), ...rejectsColumns()];
+  const { fields } = exportedSchema(table.metadata, names);
+  const fieldOf = (any: readonly string[]) =>
+    any.map((name) => fields.find((field) => field.name === name)).find((field) => field !== undefined);
+  const asOf = snapshotOf(table.metadata, MAIN)?.['sequence-number'] ?? 0;
+  for (const manifest of manifests) {
+    if (manifest.content !== 0) continue;
+    for await (const { file, data_file } of scan(table, manifest)) {
+      const { path } = file;
+      const { lower_bounds, upper_bounds } = data_file;
+      yield {
+        path,
+        asOf,
+        boundsOf(names) {
+          const id = fieldOf(names)?.id ?? -1;
+          const [smallest, largest] = [lower_bounds?.get(id), upper_bounds?.get(id)];
+          return smallest && largest && [integerIn(smallest), integerIn(largest)];
+        },
+        async *rows(names) {
+          const wanted = names.map(fieldOf);
+          const { columns, isDeleted } = deleted.of(file);
+          let from = 0;
+          for await (const values of readColumns(table, { path, columns: [...wanted, ...columns] }, machine)) {
+            const first = from;
+            const tested = values.slice(wanted.length);
+            from += values[0]?.length ?? 0;
+            yield {
+              columns: values.slice(0, wanted.length),
+              isDeleted: (row) => isDeleted(first + row, tested, row),
+            };
+          }
+        },
+      };
+    }
+  }
+}
+
+/** What its manifests say; cheap, however large the table is. */
+export async function countTableRows(catalog: Catalog, identifier: TableIdentifier): Promise<RowCount> {
+  const table = await catalog.load(identifier, 'refs');
+  if (table === undefined) return { rows: 0, removed: 0, hasDeletes: false };
+  const manifests = await manifestsOf(table);
+  if (manifests === undefined) throw replaced(table);
+  return countRows(table, manifests);
+}
+
+/** The files of a manifest that are not removed. */
+async function* scan(
+  table: LoadedTable,
+  manifest: ManifestFile,
+): AsyncGenerator<{ readonly file: ScannedFile; readonly data_file: ScanEntry['data_file'] }> {
+  const content = await table.files.read(manifest.manifest_path);
+  if (content === undefined) throw replaced(table);
+  const id = manifest.partition_spec_id;
+  const spec = table.metadata['partition-specs'].find((each) => each['spec-id'] === id) ?? {
+    'spec-id': id,
+    fields: [],
+  };
+  for (const entries of scanManifest(content, spec)) {
+    for (const { status, sequence_number, data_file } of entries) {
+      if (status === DELETED) continue;
+      const partition =
+        spec.fields.length === 0 ? undefined : `${id} ${JSON.stringify(data_file.partition, plainLong)}`;
+      const sequenceNumber = Number(sequence_number ?? manifest.sequence_number);
+      yield { file: { path: data_file.file_path, sequenceNumber, partition }, data_file };
+    }
+  }
+}
+
+/** In Iceberg's single-value form. */
+function integerIn(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return bytes.length === 4 ? view.getInt32(0, true) : Number(view.getBigInt64(0, true));
+}
+
+function plainLong(_: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? `${value}` : value;
+}

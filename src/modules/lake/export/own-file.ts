@@ -1,0 +1,13 @@
+import type { Random } from '../../../std/environment.ts';
+import { toHex } from '../../../std/hex.ts';
+
+const OWN_FILE = /\/data\/[0-9a-f]{32}\.parquet$/;
+
+/** A new name in a table. Files of other engines have other forms of names, and are theirs to merge. */
+export function newFilePath(location: string, random: Random): string {
+  return `${location}/data/${toHex(random.bytes(16))}.parquet`;
+}
+
+export function isOwnFile(path: string): boolean {
+  return OWN_FILE.test(path);
+}

@@ -1,0 +1,102 @@
+/** Reads columns of a data file, whoever wrote it, a part of its rows at a time. */
+import type { AsyncBuffer } from 'hyparquet';
+import { breathe } from '../../../iceberg/attempts.ts';
+import type { LoadedTable } from '../../../iceberg/catalog.ts';
+import { TableError } from '../../../iceberg/export-table.ts';
+import type { Value } from '../../../parquet/column-reader.ts';
+import { ParquetReader } from '../../../parquet/parquet-reader.ts';
+import type { Environment } from '../../../std/environment.ts';
+import { decompressPage } from './encoding/page-codec.ts';
+import { isOwnFile } from './own-file.ts';
+
+export type ColumnValues = readonly (Value | null)[];
+
+/** Files know columns by their ids; those that were written outside of Iceberg and taken in have names only. */
+export interface WantedColumn {
+  readonly id: number;
+  readonly name: string;
+}
+
+/** Few enough that nobody waits for them. */
+const ROWS_AT_ONCE = 4096;
+
+/** A column that the file does not have, or that is not wanted at all, is null in every row. */
+export async function* readColumns(
+  table: LoadedTable,
+  { path, columns }: { readonly path: string; readonly columns: readonly (WantedColumn | undefined)[] },
+  machine: Pick<Environment, 'timers'>,
+): AsyncGenerator<readonly ColumnValues[]> {
+  const read = isOwnFile(path) ? readOwn : readOther;
+  for await (const values of read(table, path, columns)) {
+    yield values;
+    await breathe(machine);
+  }
+}
+
+type Columns = readonly (WantedColumn | undefined)[];
+
+async function* readOwn(table: LoadedTable, path: string, columns: Columns): AsyncGenerator<readonly ColumnValues[]> {
+  const bytes = await table.files.read(path);
+  if (bytes === undefined) throw replaced(table);
+  const content = new ParquetReader(bytes, decompressPage);
+  const readers = columns.map((column) => column && content.leaf(column.id));
+  for (let from = 0; from < content.rowCount; from += ROWS_AT_ONCE) {
+    const rows = Math.min(ROWS_AT_ONCE, content.rowCount - from);
+    yield readers.map((reader) => {
+      const values = new Array<Value | null>(rows).fill(null);
+      if (reader === undefined) return values;
+      for (let row = 0; row < rows && reader.next(); row++) if (reader.hasValue) values[row] = reader.value;
+      return values;
+    });
+  }
+}
+
+/** They may be large, so only what is wanted is read, a group of rows at a time. */
+async function* readOther(table: LoadedTable, path: string, columns: Columns): AsyncGenerator<readonly ColumnValues[]> {
+  const { parquetMetadataAsync, parquetScan } = await import('hyparquet');
+  const { compressors } = await import('hyparquet-compressors');
+  const sizeBytes = await table.files.sizeOf(path);
+  if (sizeBytes === undefined) throw replaced(table);
+  const file: AsyncBuffer = {
+    byteLength: sizeBytes,
+    slice: async (from, to = sizeBytes) => {
+      const bytes = await table.files.read(path, { from, to });
+      if (bytes === undefined) throw replaced(table);
+      return new Uint8Array(bytes).buffer;
+    },
+  };
+  const metadata = await parquetMetadataAsync(file);
+  const hasIds = metadata.schema.some(({ field_id }) => field_id !== undefined);
+  const names = columns.map(
+    (column) =>
+      column &&
+      metadata.schema.find(({ field_id, name }) => (hasIds ? field_id === column.id : name === column.name))?.name,
+  );
+  const scan = await parquetScan({
+    file,
+    metadata,
+    compressors,
+    columns: names.filter((name) => name !== undefined),
+    utf8: false,
+    parsers: {
+      dateFromDays: (days) => days,
+      timestampFromMicroseconds: (micros) => micros,
+      stringFromBytes: (bytes) => bytes,
+    },
+  });
+  for (const range of scan.ranges) {
+    const values: ColumnValues[] = [];
+    for (const column of names) {
+      const rows = range.rowEnd - range.rowStart;
+      const read =
+        column === undefined ? new Array<null>(rows).fill(null) : await scan.readColumn({ ...range, column });
+      values.push([...(read as Iterable<Value | null>)]);
+    }
+    yield values;
+  }
+}
+
+/** Somebody maintains it at this moment; another look finds other files. */
+export function replaced({ metadata }: LoadedTable): TableError {
+  return new TableError('unavailable', `Files of ${metadata.location} were replaced while they were read`);
+}

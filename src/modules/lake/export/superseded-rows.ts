@@ -1,0 +1,209 @@
+/**
+ * Rows of records that the topic no longer has after a take-over or a recovery: it has others at their offsets. They go into a table
+ * beside, and then leave this one, in the commit that sets the watermark back. An exporter that ends between the two leaves a watermark in
+ * the other table that says which rows are there.
+ */
+import type { DataFile } from '../../../iceberg/data-file.ts';
+import type { AppendOutcome, ExportTable, NewColumn, ReducedFile } from '../../../iceberg/export-table.ts';
+import type { Field, TableSchema } from '../../../iceberg/table-schema.ts';
+import { type Column, leavesOf } from '../../../parquet/columns.ts';
+import type { Random } from '../../../std/environment.ts';
+import type { EncodedFile, Encoder, OffsetRange } from './encoder.ts';
+import { columnOf } from './encoding/table-columns.ts';
+import { ExportError } from './export-error.ts';
+import { decodeWatermark, encodeWatermark } from './export-watermark.ts';
+import { mayHaveOffsets, OFFSET, PARTITION } from './found-offsets.ts';
+import type { LiveFile } from './live-files.ts';
+import { isOwnFile, newFilePath } from './own-file.ts';
+import type { Succession } from './succeed.ts';
+import { TableAppender } from './table-appender.ts';
+
+export interface SupersededRowsOptions {
+  /** Looked at just now. */
+  readonly table: ExportTable;
+  readonly files: () => AsyncIterable<LiveFile>;
+  /** The table beside it; a new one gets these columns. */
+  readonly openAside: (columns: readonly Field[]) => Promise<ExportTable>;
+  readonly encoder: Encoder;
+  readonly random: Random;
+}
+
+/** Numbers of rows that are left out and taken, in turn. */
+class RowRuns {
+  readonly runs = [0];
+  taken = 0;
+
+  add(isTaken: boolean): void {
+    if (isTaken) this.taken++;
+    if ((this.runs.length % 2 === 0) !== isTaken) this.runs.push(0);
+    this.runs[this.runs.length - 1]!++;
+  }
+}
+
+interface SortedRows {
+  readonly staying: RowRuns;
+  readonly aside: RowRuns;
+  /** Also those that are in the other table already. */
+  readonly superseded: number;
+  readonly deleted: number;
+  /** By partition, the superseded ones with those of them that are deleted. */
+  readonly found: ReadonlyMap<number, number>;
+}
+
+const ADDABLE: ReadonlySet<unknown> = new Set<NewColumn['type']>(['boolean', 'long', 'double', 'string']);
+
+export class SupersededRows {
+  readonly #options: SupersededRowsOptions;
+
+  constructor(options: SupersededRowsOptions) {
+    this.#options = options;
+  }
+
+  /** `overtaken`: somebody else changed a table meanwhile; what is done already is not done again. */
+  async setAside(succession: Succession): Promise<AppendOutcome> {
+    const { table, files } = this.#options;
+    const appender = new TableAppender(table);
+    if (succession.superseded.size === 0)
+      return appender.append({ files: [], watermark: encodeWatermark(succession.after) });
+    const aside = await this.#openAside();
+    const asideAppender = new TableAppender(aside);
+    const known = knownIn(aside, succession);
+    const reduced: ReducedFile[] = [];
+    const copies: DataFile[] = [];
+    const found = new Map<number, number>();
+    for await (const file of files()) {
+      if (!mayHaveOffsets(file, succession.superseded)) continue;
+      const rows = await sortRows(file, succession.superseded, known);
+      for (const [partition, count] of rows.found) found.set(partition, (found.get(partition) ?? 0) + count);
+      if (rows.superseded === 0) continue;
+      const content = await this.#read(file, succession);
+      if (rows.aside.taken > 0) copies.push(await this.#copy(content, rows.aside, aside));
+      const by = rows.staying.taken === 0 ? undefined : await this.#copy(content, rows.staying);
+      reduced.push({ path: file.path, by, deleted: rows.deleted, asOf: file.asOf });
+    }
+    if (copies.length > 0) {
+      const copied = { files: copies, watermark: asideWatermark(succession) };
+      if ((await asideAppender.append(copied)) === 'overtaken') return 'overtaken';
+    }
+    const watermark = encodeWatermark({ ...succession.after, withoutRows: stillWithoutRows(succession, found) });
+    return appender.append({ files: [], watermark, reduced });
+  }
+
+  async #read({ path }: LiveFile, { before, superseded }: Succession): Promise<Uint8Array> {
+    const { table } = this.#options;
+    if (!isOwnFile(path)) {
+      const [[partition, { from }]] = [...superseded] as [[number, OffsetRange]];
+      throw new ExportError(
+        'unsupported',
+        `Another engine wrote ${path}, which has rows of cluster ${before.clusterId} that this cluster does not have, as from offset ${from} of partition ${partition} on: delete them with your engine`,
+      );
+    }
+    const content = await table.files.read(path);
+    if (content !== undefined) return content;
+    throw new ExportError('unavailable', `${path} was replaced while it was needed`);
+  }
+
+  /** `aside`: into that table instead of the same one. */
+  async #copy(content: Uint8Array, { runs }: RowRuns, aside?: ExportTable): Promise<DataFile> {
+    const { table, encoder, random } = this.#options;
+    const ids = aside && leafIds(aside.schema, table.schema);
+    const target = aside ?? table;
+    const picked = await encoder.pick(target.schema, content, { runs, ...(ids && { ids }) });
+    const { content: pieces, ...facts }: EncodedFile = picked;
+    const file = { ...facts, path: newFilePath(target.location, random) };
+    await target.files.create(file.path, pieces);
+    return file;
+  }
+
+  async #openAside(): Promise<ExportTable> {
+    const fields = this.#options.table.schema.fields.filter((field) => columnOf(field) !== undefined);
+    const aside = await this.#options.openAside(fields);
+    await aside.refresh();
+    const names = new Set(aside.schema.fields.map(({ name }) => name));
+    const missing = fields.filter(({ name }) => !names.has(name));
+    const [other] = missing.filter(({ type }) => !ADDABLE.has(type));
+    if (other !== undefined) {
+      throw new ExportError('unsupported', `${aside.location} has no column ${other.name}: rename that table`);
+    }
+    if (missing.length > 0) await aside.changeColumns(missing as readonly (Field & NewColumn)[]);
+    return aside;
+  }
+}
+
+/** By partition, up to where an earlier attempt came. */
+function knownIn({ watermark }: ExportTable, succession: Succession): ReadonlyMap<number, number> {
+  const found = watermark && decodeWatermark(watermark);
+  const { clusterId, topicId } = succession.before;
+  if (found?.clusterId !== clusterId || found.topicId !== topicId) return new Map();
+  const own = [...found.next].filter(([partition, { epoch }]) => epoch === markOf(succession, partition));
+  return new Map(own.map(([partition, { offset }]) => [partition, offset]));
+}
+
+/** A cluster is taken over once, but may be recovered many times: the epoch of the last lost row tells those apart. */
+function markOf({ before, after }: Succession, partition: number): number {
+  return before.clusterId === after.clusterId ? (before.next.get(partition)?.epoch ?? -1) : -1;
+}
+
+function asideWatermark(succession: Succession): ReadonlyMap<string, string> {
+  const { before, after, superseded } = succession;
+  return encodeWatermark({
+    ...before,
+    exporterId: after.exporterId,
+    first: new Map([...superseded].map(([partition, { from }]) => [partition, from])),
+    next: new Map(
+      [...superseded].map(([partition, { to }]) => [partition, { offset: to, epoch: markOf(succession, partition) }]),
+    ),
+    lost: [],
+    earlier: [],
+    earlierRejects: [],
+    replayed: undefined,
+  });
+}
+
+/** Superseded offsets for which no row was found were markers or aborted records, which count no more. */
+function stillWithoutRows({ before, superseded }: Succession, found: ReadonlyMap<number, number>): Map<number, number> {
+  return new Map(
+    Array.from(before.withoutRows ?? [], ([partition, count]) => {
+      const { from = 0, to = 0 } = superseded.get(partition) ?? {};
+      return [partition, Math.max(0, count - (to - from - (found.get(partition) ?? 0)))];
+    }),
+  );
+}
+
+async function sortRows(
+  file: LiveFile,
+  superseded: Succession['superseded'],
+  known: ReadonlyMap<number, number>,
+): Promise<SortedRows> {
+  const staying = new RowRuns();
+  const aside = new RowRuns();
+  const found = new Map<number, number>();
+  let [count, deleted] = [0, 0];
+  for await (const { columns, isDeleted } of file.rows([PARTITION, OFFSET])) {
+    const [partitions, offsets] = columns;
+    for (const [row, value] of partitions!.entries()) {
+      const partition = Number(value);
+      const offset = Number(offsets![row]);
+      const range = superseded.get(partition);
+      const isSuperseded = range !== undefined && offset >= range.from && offset < range.to;
+      if (isSuperseded) found.set(partition, (found.get(partition) ?? 0) + 1);
+      const isGone = isDeleted(row);
+      if (isGone) deleted++;
+      else if (isSuperseded) count++;
+      staying.add(!isGone && !isSuperseded);
+      aside.add(!isGone && isSuperseded && offset >= (known.get(partition) ?? 0));
+    }
+  }
+  return { staying, aside, superseded: count, deleted, found };
+}
+
+/** Of the leaves of one schema, and what those of the same name are in another one. */
+function leafIds(target: TableSchema, source: TableSchema): (readonly [number, number])[] {
+  const leaves = ({ fields }: TableSchema) =>
+    leavesOf(fields.map(columnOf).filter((column): column is Column => column !== undefined));
+  const sources = new Map(leaves(source).map(({ path, id }) => [path.join('\0'), id]));
+  return leaves(target).flatMap(({ path, id }) => {
+    const found = sources.get(path.join('\0'));
+    return found === undefined ? [] : [[id, found] as const];
+  });
+}

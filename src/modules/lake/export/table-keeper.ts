@@ -1,0 +1,78 @@
+/**
+ * Keeps a table as cheap to read as one that is written once a day: merges manifests and small files, and lets old snapshots expire. Each
+ * call does a small part of what is due, so that new records do not wait for it.
+ */
+import type { ExportTable, TableMaintenance } from '../../../iceberg/export-table.ts';
+import type { FileRewrite, RewriteLimits } from '../../../iceberg/rewrite-files.ts';
+import type { Clock, Random } from '../../../std/environment.ts';
+import type { Encoder } from './encoder.ts';
+import { isOwnFile, newFilePath } from './own-file.ts';
+import { UnusedFiles } from './unused-files.ts';
+
+const MAINTAIN_MS = 10 * 60_000;
+const REWRITE_MS = 60 * 60_000;
+/** Files are merged in memory. */
+const REWRITE_LIMITS: RewriteLimits = { targetBytes: 32 * 1024 * 1024, filesMin: 8, isReadable: isOwnFile };
+
+export interface TableKeeperOptions {
+  readonly table: ExportTable;
+  readonly maintenance: TableMaintenance;
+  readonly encoder: Encoder;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export class TableKeeper {
+  readonly #options: TableKeeperOptions;
+  #maintainedMs: number;
+  #plannedMs: number;
+  #rewrites: FileRewrite[] = [];
+  readonly #unused = new UnusedFiles();
+
+  constructor(options: TableKeeperOptions) {
+    this.#options = options;
+    this.#maintainedMs = options.clock.monotonicMs();
+    this.#plannedMs = this.#maintainedMs;
+  }
+
+  async keep(): Promise<void> {
+    const { maintenance, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const rewrite = this.#rewrites.shift();
+    if (rewrite !== undefined) await this.#rewrite(rewrite);
+    else if (nowMs - this.#maintainedMs >= MAINTAIN_MS) {
+      this.#maintainedMs = nowMs;
+      await maintenance.maintain();
+    } else if (nowMs - this.#plannedMs >= REWRITE_MS) {
+      this.#plannedMs = nowMs;
+      this.#rewrites = [...(await maintenance.planRewrites(REWRITE_LIMITS))];
+    }
+  }
+
+  /** Merges all small files at once, without waiting for their turn. */
+  async mergeFiles(): Promise<void> {
+    this.#rewrites = [];
+    for (const rewrite of await this.#options.maintenance.planRewrites(REWRITE_LIMITS)) await this.#rewrite(rewrite);
+  }
+
+  async #rewrite(rewrite: FileRewrite): Promise<void> {
+    const { table, maintenance, encoder, random } = this.#options;
+    const contents: Uint8Array[] = [];
+    for (const { path } of rewrite.files) {
+      const content = await table.files.read(path);
+      // Somebody else merged it.
+      if (content === undefined) return;
+      contents.push(content);
+    }
+    const { content, ...facts } = await encoder.merge(table.schema, contents);
+    const file = { ...facts, path: newFilePath(table.location, random) };
+    try {
+      await table.files.create(file.path, content);
+    } catch (error) {
+      this.#unused.add(table, [file]);
+      throw error;
+    }
+    // If that rejects, the file may be in the table.
+    if ((await maintenance.rewrite([{ rewrite, file }])) === 'outdated') this.#unused.add(table, [file]);
+  }
+}

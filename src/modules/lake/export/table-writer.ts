@@ -1,0 +1,121 @@
+/** Writes records as data files of a table, and gives it the columns that they need. */
+import type { DataFile } from '../../../iceberg/data-file.ts';
+import type { ExportTable } from '../../../iceberg/export-table.ts';
+import type { Random } from '../../../std/environment.ts';
+import type { EncodedFile, EncodeResult, Encoder, PartitionSpec, RecordSlice, TableMode } from './encoder.ts';
+import { ExportError } from './export-error.ts';
+import { newFilePath } from './own-file.ts';
+import type { RejectsTable } from './rejects-table.ts';
+import { UnusedFiles } from './unused-files.ts';
+
+/** A task that finds new columns every time has a table that does not take them. */
+const SCHEMA_ROUNDS_MAX = 5;
+
+export interface TableWriterOptions {
+  readonly table: ExportTable;
+  readonly mode: TableMode;
+  readonly partitionSpec: PartitionSpec;
+  readonly encoder: Encoder;
+  readonly random: Random;
+}
+
+/** None of them is in a table yet. */
+export interface WrittenFiles {
+  readonly files: readonly DataFile[];
+  readonly rejects: readonly DataFile[];
+}
+
+export interface CreatedFiles {
+  readonly table: ExportTable;
+  readonly files: readonly DataFile[];
+}
+
+type Rejects = Pick<RejectsTable, 'table' | 'fingerprintsIn'>;
+
+export class TableWriter {
+  readonly #options: TableWriterOptions;
+  readonly #unused = new UnusedFiles();
+
+  constructor(options: TableWriterOptions) {
+    this.#options = options;
+  }
+
+  /** `needsRejects`: nothing was written, as some records do not fit and there is no table for them. */
+  async write(slices: readonly RecordSlice[], rejects: Rejects | undefined): Promise<WrittenFiles | 'needsRejects'> {
+    this.#unused.remove();
+    const created: CreatedFiles[] = [];
+    let written: WrittenFiles | 'needsRejects' | undefined;
+    try {
+      written = await this.#write(slices, rejects, created);
+      return written;
+    } finally {
+      if (written === undefined || written === 'needsRejects') this.discard(created);
+    }
+  }
+
+  /** Files that no append was given, and none will be. */
+  discard(created: readonly CreatedFiles[]): void {
+    for (const { table, files } of created) this.#unused.add(table, files);
+  }
+
+  async #write(
+    slices: readonly RecordSlice[],
+    rejects: Rejects | undefined,
+    created: CreatedFiles[],
+  ): Promise<WrittenFiles | 'needsRejects'> {
+    const { table, encoder } = this.#options;
+    const result = await this.encode(slices, (await rejects?.fingerprintsIn(slices)) ?? new Set());
+    if (result.kind === 'files') {
+      if (result.rejects.length > 0 && rejects === undefined) return 'needsRejects';
+      const files = await this.#create(table, result.files, created);
+      if (result.rejects.length === 0 || rejects === undefined) return { files, rejects: [] };
+      const file = await encoder.encodeRejects(rejects.table.schema, result.rejects);
+      return { files, rejects: await this.#create(rejects.table, [file], created) };
+    }
+    const [first, second] = halves(slices);
+    const some = await this.#write(first, rejects, created);
+    const others = some === 'needsRejects' ? some : await this.#write(second, rejects, created);
+    if (some === 'needsRejects' || others === 'needsRejects') return 'needsRejects';
+    return { files: [...some.files, ...others.files], rejects: [...some.rejects, ...others.rejects] };
+  }
+
+  async #create(
+    table: ExportTable,
+    encoded: readonly EncodedFile[],
+    created: CreatedFiles[],
+  ): Promise<readonly DataFile[]> {
+    const contents = encoded.map(({ content }) => content);
+    const files = encoded.map(({ content: _, ...facts }): DataFile => {
+      return { ...facts, path: newFilePath(table.location, this.#options.random) };
+    });
+    created.push({ table, files });
+    const outcomes = await Promise.allSettled(
+      files.map(({ path }, index) => table.files.create(path, contents[index]!)),
+    );
+    // Only now: one that was still being written would come to be behind its removal.
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    return files;
+  }
+
+  async encode(
+    slices: readonly RecordSlice[],
+    rejected: ReadonlySet<string>,
+  ): Promise<Exclude<EncodeResult, { kind: 'schema' }>> {
+    const { encoder, table, mode, partitionSpec } = this.#options;
+    for (let round = 0; round < SCHEMA_ROUNDS_MAX; round++) {
+      const result = await encoder.encode({ mode, schema: table.schema, partitionSpec, slices, rejected });
+      if (result.kind !== 'schema') return result;
+      await table.changeColumns(result.changes);
+    }
+    throw new ExportError('unsupported', `${table.location} does not take the columns that its records need`);
+  }
+}
+
+/** Two tasks of one: of the partitions, or of the offsets of the only one. */
+function halves(slices: readonly RecordSlice[]): readonly [readonly RecordSlice[], readonly RecordSlice[]] {
+  const middle = Math.ceil(slices.length / 2);
+  if (slices.length > 1) return [slices.slice(0, middle), slices.slice(middle)];
+  const [slice] = slices;
+  const at = Math.floor((slice!.from + slice!.to) / 2);
+  return [[{ ...slice!, to: at }], [{ ...slice!, from: at }]];
+}

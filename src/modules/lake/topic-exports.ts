@@ -1,0 +1,133 @@
+/**
+ * Puts the export of topics into a broker. The broker that leads partition 0 of a topic exports it, so that exports are spread
+ * like leaderships; that two of them may think so for a while does no harm to the table.
+ */
+import type { Cluster } from '../../broker/cluster/cluster.ts';
+import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
+import type { Catalog } from '../../iceberg/catalog.ts';
+import { FolderCatalog } from '../../iceberg/folder-catalog.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { Environment } from '../../std/environment.ts';
+import { toHex } from '../../std/hex.ts';
+import type { Log } from '../../std/log.ts';
+import type { ObjectStore } from '../../std/object-store.ts';
+import { probeObjectStore } from '../../std/probe-object-store.ts';
+import type { Encoder } from './export/encoder.ts';
+import { ExportError } from './export/export-error.ts';
+import { type ExportedTopic, Lake, type LakeOptions } from './export/lake.ts';
+import { TopicSource } from './topic-source.ts';
+
+export interface Warehouse {
+  readonly store: ObjectStore;
+  /** In front of all keys: empty, or a folder without a slash at its ends. */
+  readonly folder: string;
+}
+
+/** A catalog that says where tables are, or a folder or bucket without one. */
+export type TablePlace = { readonly catalog: Catalog } | { readonly warehouse: Warehouse };
+
+/** Where tables go, and who makes their files. */
+export type LakeMachine = TablePlace & { readonly encoder: Encoder };
+
+/** What the broker has to do with it. */
+export interface TopicExportsOptions {
+  readonly cluster: Cluster;
+  readonly groups: RaftGroups;
+  readonly config: BrokerConfig;
+  readonly environment: Environment;
+  readonly log: Log;
+  /** Why this cluster takes no records any more; undefined: it does. */
+  recordRefusal(): string | undefined;
+}
+
+const SEES_SERVICE = 'export.sees';
+const SEES_TIMEOUT_MS = 10_000;
+
+export function createTopicExports(options: TopicExportsOptions, machine: LakeMachine): Lake {
+  const { cluster, groups, config, environment, log } = options;
+  return new Lake({
+    ownership: {
+      clusterId: cluster.image.clusterId,
+      refusal: () => options.recordRefusal(),
+      predecessor: () => predecessorOf(cluster.image),
+    },
+    namespace: config['iceberg.namespace'].split('.'),
+    ...('catalog' in machine
+      ? { catalog: machine.catalog, examineWarehouse: async () => {} }
+      : withoutCatalog(options, machine.warehouse)),
+    encoder: machine.encoder,
+    environment,
+    log,
+    topics: () => [...exportedTopics(options)],
+    source: ({ topic, topicId }) => new TopicSource({ cluster, groups, topic, topicId }),
+  });
+}
+
+function predecessorOf({ clusterId, restored, ownership }: MetadataImage) {
+  if (restored === undefined) return undefined;
+  const isTakenOver = ownership.takenOver.some(
+    (backup) => backup.clusterId === restored.clusterId && backup.owner.clusterId === clusterId,
+  );
+  return { clusterId: restored.clusterId, isTakenOver };
+}
+
+function withoutCatalog(
+  options: TopicExportsOptions,
+  warehouse: Warehouse,
+): Pick<LakeOptions, 'catalog' | 'examineWarehouse'> {
+  const { groups, environment } = options;
+  const { store, folder } = warehouse;
+  groups.serve(SEES_SERVICE, async (_, key) => {
+    const sizeBytes = await store.sizeOf(Buffer.from(key).toString());
+    return Uint8Array.of(sizeBytes === undefined ? 0 : 1);
+  });
+  let isSound = false;
+  return {
+    catalog: new FolderCatalog({ store, warehouse: folder, environment }),
+    async examineWarehouse() {
+      if (store.location.startsWith('file:')) return examineFolder(options, warehouse);
+      if (isSound) return;
+      await probeObjectStore(store, { prefix: folder === '' ? '' : `${folder}/`, random: environment.random });
+      isSound = true;
+    },
+  };
+}
+
+function* exportedTopics({ cluster, config }: TopicExportsOptions): Generator<ExportedTopic> {
+  const { topics, brokerConfigs } = cluster.image;
+  for (const { name, topicId, partitions, configs } of topics.values()) {
+    if (!configs.has('iceberg.enable') || cluster.partition(name, 0)?.isReady !== true) continue;
+    const { isExported, icebergExport } = resolveTopicSettings(configs, brokerConfigs, config);
+    if (isExported) yield { topic: name, topicId, partitionCount: partitions.length, settings: icebergExport };
+  }
+}
+
+/** A folder that only some brokers have would get a part of the records, and lose the rest with a machine. */
+async function examineFolder(
+  { cluster, groups, environment, config }: TopicExportsOptions,
+  { store, folder }: Warehouse,
+): Promise<void> {
+  const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
+  if (others.length === 0) return;
+  const name = `.flotilla-${toHex(environment.random.bytes(8))}`;
+  const key = folder === '' ? name : `${folder}/${name}`;
+  await store.create(key, [Buffer.from('Written by a broker to see whether the others find it\n')]);
+  try {
+    for (const broker of others) {
+      const answer = await groups
+        .request(broker, SEES_SERVICE, Buffer.from(key), SEES_TIMEOUT_MS)
+        .catch(() => undefined);
+      if (answer === undefined)
+        throw new ExportError('unavailable', `Broker ${broker} does not say whether it shares iceberg.warehouse`);
+      if (answer[0] === 1) continue;
+      throw new ExportError(
+        'unsupported',
+        `iceberg.warehouse=${config['iceberg.warehouse']} is a folder that broker ${broker} does not share: give all brokers one file system, or a bucket`,
+      );
+    }
+  } finally {
+    await store.remove([key]);
+  }
+}

@@ -1,0 +1,102 @@
+/** One replica for the backup of the cluster: its state as a leader gives it to a follower, and its records. */
+
+import { type BatchRun, readBatchRun } from '../../broker/partition/batch-run.ts';
+import type { CompactionState } from '../../broker/partition/compaction/compaction-state.ts';
+import type { PartitionLog } from '../../broker/partition/partition-log.ts';
+import {
+  type CompactionHold,
+  PartitionStateMachine,
+  type StateCapture,
+} from '../../broker/partition/partition-state-machine.ts';
+import { assert } from '../../std/assert.ts';
+import { type TieredRecords, tieredRecords } from './tier/tiered-records.ts';
+
+export interface BackupCapture extends StateCapture {
+  readonly knownTermEnd: number | undefined;
+  readonly compacted: CompactionState | undefined;
+  readonly tiered: TieredRecords | undefined;
+  readonly hold: CompactionHold;
+}
+
+/** Longer than the capture and upload of a round. It ends the hold of a round that was abandoned. */
+const HOLD_MS = 75_000;
+
+export class BackupReplica {
+  readonly #log: PartitionLog;
+  readonly #machine: PartitionStateMachine;
+
+  constructor(log: PartitionLog) {
+    const { stateMachine } = log.group;
+    assert(stateMachine instanceof PartitionStateMachine, 'A partition has the state machine of one');
+    this.#log = log;
+    this.#machine = stateMachine;
+  }
+
+  get topicId(): string {
+    return this.#log.topicId;
+  }
+
+  get partition(): number {
+    return this.#log.partition;
+  }
+
+  get logStartOffset(): number {
+    return this.#log.logStartOffset;
+  }
+
+  get index(): number {
+    return this.#machine.appliedIndex;
+  }
+
+  get compacted(): CompactionState | undefined {
+    const { compaction } = this.#machine;
+    return compaction.to === 0 ? undefined : compaction;
+  }
+
+  /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. */
+  async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
+    const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
+    if (!isConfirmed) return undefined;
+    const { appliedTerm, log } = this.#machine;
+    if (this.index === knownIndex && appliedTerm === (knownTerm ?? appliedTerm)) return 'same';
+    const tiered = tieredRecords(this, this.#machine.tier.extents);
+    return {
+      ...this.#machine.capture(),
+      knownTermEnd: knownTerm === undefined ? undefined : log.epochs.endOffset(knownTerm, log.endOffset).endOffset,
+      compacted: this.compacted,
+      tiered,
+      hold: this.#machine.holdCompaction(HOLD_MS),
+    };
+  }
+
+  /** See {@link readBatchRun}. */
+  read(from: number, to: number): Promise<BatchRun | undefined> {
+    return readBatchRun(this.#log, from, to);
+  }
+
+  /** The offset that has about so many bytes between it and `to`, or the log start. */
+  offsetBefore(to: number, sizeBytes: number): number {
+    let leftBytes = sizeBytes;
+    for (const { baseOffset, nextOffset, sizeBytes: segmentBytes } of this.#log.parts.toReversed()) {
+      if (baseOffset >= to) continue;
+      const end = Math.min(nextOffset, to);
+      const bytesPerOffset = segmentBytes / (nextOffset - baseOffset);
+      const segmentLeftBytes = (end - baseOffset) * bytesPerOffset;
+      if (segmentLeftBytes >= leftBytes) {
+        return Math.max(this.logStartOffset, Math.min(end - 1, Math.floor(end - leftBytes / bytesPerOffset)));
+      }
+      leftBytes -= segmentLeftBytes;
+    }
+    return this.logStartOffset;
+  }
+
+  /** About as many bytes are stored between two offsets. */
+  sizeBetween(from: number, to: number): number {
+    let sum = 0;
+    for (const { baseOffset, nextOffset, sizeBytes } of this.#log.parts) {
+      const count = Math.min(nextOffset, to) - Math.max(baseOffset, from);
+      if (count > 0) sum += (sizeBytes * count) / (nextOffset - baseOffset);
+    }
+    return sum;
+  }
+}

@@ -1,0 +1,440 @@
+/**
+ * One round of a backup: the keeper takes the state of the whole cluster, lets the leaders upload what is new, and makes the next point
+ * of it.
+ *
+ * The order makes a point consistent. First the coordinators are captured, whose states speak of records: committed offsets of groups.
+ * Then all logs, each with everything that was acknowledged before: so no offset is beyond the end of its log. At last the metadata.
+ * No transaction is committed in between, so each one is in all of its partitions or in none.
+ */
+
+import type { Environment } from '../../../std/environment.ts';
+import { toHex } from '../../../std/hex.ts';
+import { eraOf } from '../../../std/term-era.ts';
+import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
+import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent.ts';
+import type { ClusterSource, KeptPartition, MetadataCapture } from './cluster-source.ts';
+import type { ExtentRules } from './extent-rules.ts';
+import type { Extent, Gap, Place, Point, PointRow } from './point.ts';
+import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './questions.ts';
+import { extentsOf, newestTiered } from './tiered-extents.ts';
+
+/** How long a partition is looked for that was there in the last round. */
+const SEARCH_MS = 5_000;
+const SEARCH_PAUSE_MS = 200;
+/** How long commits of transactions wait at most, and if that was too short. */
+const HOLD_MS = 250;
+const SECOND_HOLD_MS = 2_000;
+const CAPTURE_TIMEOUT_MS = 10_000;
+const UPLOAD_TIMEOUT_MS = 300_000;
+/** States that are uploaded again in one round only because their packs are old. */
+const RENEWED_MAX = 100;
+/** Brokers below would remove objects of tiered topics that a point names. */
+const TIERED_FEATURE_LEVEL = 6;
+const WENT_BACK = 'It went back';
+
+export interface RoundOptions {
+  readonly cluster: ClusterSource;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly rules: ExtentRules;
+  readonly last: Point;
+  /** Of the last round, by {@link nameOf}. */
+  readonly gaps: ReadonlyMap<string, Gap>;
+  /** When the last round began, whether it made a point or not. */
+  readonly completeUntilMs: number;
+  /** What was uploaded since the last point, by name of the partition. */
+  readonly settled: ReadonlyMap<string, SettledRecords>;
+  readonly settledObjects: ReadonlyMap<string, number>;
+  /** Objects of the last point that are missing or damaged. */
+  readonly damaged: ReadonlySet<string>;
+  /** Of the metadata in the last point, if it is known. */
+  readonly fingerprint: number | undefined;
+  /** A point is wanted although nothing changed. */
+  readonly isWanted: boolean;
+}
+
+export interface SettledRecords {
+  readonly extents: readonly Extent[];
+  /** Rows of an earlier one need other extents. */
+  readonly index: number;
+}
+
+export interface RoundResult {
+  readonly startedMs: number;
+  readonly gaps: ReadonlyMap<string, Gap>;
+  /** Partitions that lost their majority for good. The point has of them what the last one had. */
+  readonly lost: readonly PartitionId[];
+  readonly fingerprint: number;
+  /** Topics that the last point has, and nobody any more. */
+  readonly deletedTopicIds: readonly string[];
+  /** The last point has records that a recovery or a rollback has replaced, and this one does not. */
+  readonly supersedesLast: boolean;
+  /** Undefined: nothing changed. */
+  readonly point: Point | undefined;
+  /** An object of each broker that uploaded something. */
+  readonly samples: ReadonlyMap<number, string>;
+}
+
+interface Captured {
+  readonly partition: KeptPartition;
+  readonly broker: number;
+  readonly log: CapturedLog | 'same';
+}
+
+export class KeeperChangedError extends Error {
+  override name = 'KeeperChangedError';
+}
+
+export class BackupRound {
+  readonly #options: RoundOptions;
+  readonly #id: string;
+  readonly #rows: ReadonlyMap<string, PointRow>;
+  readonly #captured = new Map<string, Captured>();
+  readonly #gaps = new Map<string, Gap>();
+  readonly #lost = new Map<string, PartitionId>();
+  readonly #objects: Map<string, number>;
+  readonly #samples = new Map<number, string>();
+  /** Objects in which no state should be any more. */
+  readonly #outdated: ReadonlySet<string>;
+  /** Names of partitions whose records are uploaded anew. */
+  readonly #begun = new Set<string>();
+  #renewed = 0;
+
+  constructor(options: RoundOptions) {
+    this.#options = options;
+    this.#id = toHex(options.environment.random.bytes(8));
+    this.#rows = new Map(options.last.rows.map((row) => [nameOf(row), row]));
+    this.#objects = new Map([...options.last.objects, ...options.settledObjects]);
+    this.#outdated = new Set([...oldPacks(options.last, options.rules), ...options.damaged]);
+  }
+
+  /** Rejects with a {@link KeeperChangedError} if another broker leads the metadata now. */
+  async run(): Promise<RoundResult> {
+    const { cluster, last, fingerprint: previous, settled, isWanted } = this.#options;
+    const startedMs = cluster.nowMs();
+    const metadata = await this.#captureAll(HOLD_MS);
+    const fingerprint = metadata.fingerprint();
+    const existing = new Set(metadata.partitions.map(nameOf));
+    const uploaded = await this.#upload(existing, metadata.featureLevel >= TIERED_FEATURE_LEVEL);
+    for (const name of this.#gaps.keys()) if (!existing.has(name)) this.#gaps.delete(name);
+    const topicIds = new Set(last.rows.map(({ topicId }) => topicId));
+    const deletedTopicIds = [...topicIds].filter((topicId) => !metadata.hasTopic(topicId));
+    const lost = Array.from(this.#lost.values(), ({ topicId, partition }) => ({ topicId, partition }));
+    const supersedesLast = [...uploaded.keys()].some((name) => this.#hasOtherHistory(this.#captured.get(name)!));
+    const result = {
+      startedMs,
+      lost,
+      gaps: this.#gaps,
+      fingerprint,
+      samples: this.#samples,
+      deletedTopicIds,
+      supersedesLast,
+    };
+    if (uploaded.size === 0 && settled.size === 0 && fingerprint === previous && !isWanted) {
+      return { ...result, point: undefined };
+    }
+    const rows = [...new Map([...this.#rows, ...uploaded])]
+      .filter(([name]) => existing.has(name))
+      .map(([, row]) => this.#withSettled(row));
+    const point = {
+      number: last.number + 1,
+      clusterId: cluster.clusterId,
+      featureLevel: metadata.featureLevel,
+      startedMs,
+      metadata: metadata.encode(),
+      gaps: [...this.#gaps.values()],
+      objects: this.#named(rows),
+      rows,
+    };
+    return { ...result, point };
+  }
+
+  async #captureAll(limitMs: number): Promise<MetadataCapture> {
+    const coordinators = (await this.#metadata()).partitions.filter(({ isCoordinator }) => isCoordinator);
+    const held = await this.#options.cluster.withoutCommits({ name: `${this.#id} ${limitMs}`, limitMs }, async () => {
+      await this.#capture(coordinators.filter(({ decidesTransactions }) => decidesTransactions));
+      await this.#capture(coordinators.filter(({ decidesTransactions }) => !decidesTransactions));
+      // Asked again: offsets may have been committed for a topic that is new.
+      await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));
+    });
+    const metadata = await this.#metadata();
+    const unsure = unsureCoordinators(metadata, coordinators, held);
+    if (unsure.length > 0 && this.#gaps.size === 0 && limitMs < SECOND_HOLD_MS) {
+      this.#captured.clear();
+      return this.#captureAll(SECOND_HOLD_MS);
+    }
+    for (const partition of unsure.filter((each) => !this.#gaps.has(nameOf(each)))) {
+      this.#leaveGap(partition, 'A transaction may have been committed while the point was taken');
+    }
+    return metadata;
+  }
+
+  async #metadata(): Promise<MetadataCapture> {
+    const metadata = await this.#options.cluster.metadata();
+    if (metadata === undefined) throw new KeeperChangedError('Another broker leads the metadata of the cluster');
+    return metadata;
+  }
+
+  /** Until every partition has answered, but not for long. */
+  async #capture(partitions: readonly KeptPartition[]): Promise<void> {
+    const { cluster, environment, gaps } = this.#options;
+    const { clock, timers } = environment;
+    const untilMs = clock.monotonicMs() + SEARCH_MS;
+    let missing = partitions;
+    for (;;) {
+      const byLeader = new Map<number, KeptPartition[]>();
+      for (const partition of missing) {
+        const leader = cluster.leaderOf(partition);
+        if (leader !== undefined) addTo(byLeader, leader, partition);
+      }
+      await Promise.all([...byLeader].map(([broker, led]) => this.#captureAt(broker, led)));
+      missing = missing.filter((partition) => !this.#captured.has(nameOf(partition)));
+      missing = missing.filter((partition) => !partition.isBeingRestored || this.#rows.has(nameOf(partition)));
+      // It cannot change, so its last row stays true, and the points of all other partitions do not wait for it.
+      const isLost = (partition: KeptPartition): boolean =>
+        partition.isLostForGood === true && cluster.leaderOf(partition) === undefined;
+      for (const partition of missing.filter(isLost)) this.#lost.set(nameOf(partition), partition);
+      missing = missing.filter((partition) => !isLost(partition));
+      const isWorthIt = missing.some((partition) => !gaps.has(nameOf(partition)));
+      if (!isWorthIt || clock.monotonicMs() >= untilMs) break;
+      await new Promise<void>((resolve) => void timers.after(SEARCH_PAUSE_MS, resolve));
+    }
+    for (const partition of missing) this.#leaveGap(partition, 'It has no leader that answers');
+  }
+
+  async #captureAt(broker: number, partitions: readonly KeptPartition[]): Promise<void> {
+    const { cluster, last } = this.#options;
+    const question = {
+      round: this.#id,
+      number: last.number + 1,
+      completeUntilMs: completeUntil(this.#options),
+      partitions: partitions.map(({ topicId, partition }) => ({
+        topicId,
+        partition,
+        knownIndex: this.#knownIndex({ topicId, partition }),
+        knownTerm: this.#rows.get(nameOf({ topicId, partition }))?.term,
+      })),
+    };
+    const answer = await cluster.ask(broker, 'capture', question, CAPTURE_TIMEOUT_MS).catch(() => undefined);
+    partitions.forEach((partition, i) => {
+      const log = answer?.[i];
+      if (log !== undefined && log !== 'unknown') this.#captured.set(nameOf(partition), { partition, broker, log });
+    });
+  }
+
+  #knownIndex(partition: PartitionId): number {
+    const row = this.#rows.get(nameOf(partition));
+    if (row === undefined || this.#isDamaged(row.extents)) return -1;
+    if (!this.#outdated.has(row.state.key) || this.#renewed === RENEWED_MAX) return row.index;
+    this.#renewed++;
+    return -1;
+  }
+
+  #isDamaged(extents: readonly Extent[]): boolean {
+    const { damaged } = this.#options;
+    return damaged.size > 0 && extents.some(({ key }) => damaged.has(key));
+  }
+
+  /** New rows of what changed. `namesTiered`: with the objects that tiered topics have already. */
+  async #upload(existing: ReadonlySet<string>, namesTiered: boolean): Promise<ReadonlyMap<string, PointRow>> {
+    const byBroker = new Map<number, Captured[]>();
+    for (const [name, captured] of this.#captured) {
+      if (captured.log === 'same' || !existing.has(name)) continue;
+      addTo(byBroker, captured.broker, captured);
+    }
+    const rows = await Promise.all(
+      [...byBroker].map(([broker, captures]) => this.#uploadAt(broker, captures, namesTiered)),
+    );
+    return new Map(rows.flat().map((row) => [nameOf(row), row]));
+  }
+
+  async #uploadAt(broker: number, captures: readonly Captured[], namesTiered: boolean): Promise<PointRow[]> {
+    const { cluster } = this.#options;
+    const partitions = captures.map((captured) => {
+      const { topicId, partition } = captured.partition;
+      const name = nameOf({ topicId, partition });
+      const extents = this.#extentsBefore(captured);
+      const known = {
+        last: this.#isDamaged(extents.slice(-1)) ? undefined : extents.at(-1),
+        ...(namesTiered ? { newestTiered: newestTiered(extents) } : {}),
+      };
+      // One that is behind has enough to upload.
+      if (this.#options.gaps.has(name)) {
+        return { topicId, partition, from: extents.at(-1)?.next, level: 0, ...known };
+      }
+      const { from, level } = nextExtent(extents, this.#options.rules);
+      if (from !== undefined) {
+        const isCompacted = captured.log !== 'same' && (captured.log.compacted?.to ?? 0) > from;
+        const kept = isCompacted ? { kept: extents.filter(({ base }) => base >= from) } : {};
+        return { topicId, partition, from, level, ...known, ...kept };
+      }
+      // All that there is came since the last point, if there was nothing in it.
+      const end = this.#begun.has(name) ? undefined : this.#rows.get(name)?.logEndOffset;
+      return { topicId, partition, from: end, level, prefersWhole: this.#options.last.number > 0, ...known };
+    });
+    try {
+      const answer = await cluster.ask(broker, 'upload', { round: this.#id, partitions }, UPLOAD_TIMEOUT_MS);
+      for (const [key, sizeBytes] of answer.objects) this.#objects.set(key, sizeBytes);
+      for (const partition of answer.partitions) this.#learnTiered(partition);
+      const sample = answer.objects[0]?.[0];
+      if (sample !== undefined) this.#samples.set(broker, sample);
+      return captures.flatMap((captured, i) => this.#rowOf(captured, answer.partitions[i]!) ?? []);
+    } catch (error) {
+      for (const { partition } of captures) {
+        this.#leaveGap(partition, `Broker ${broker} uploaded nothing: ${(error as Error).message}`);
+      }
+      return [];
+    }
+  }
+
+  /** What the backup has of the partition, if that can go on. */
+  #extentsBefore(captured: Captured): readonly Extent[] {
+    const { partition, log } = captured;
+    const row = this.#rows.get(nameOf(partition));
+    if (row === undefined || log === 'same') return row?.extents ?? [];
+    if (!this.#hasOtherHistory(captured) && this.#continues(row, log)) return row.extents;
+    this.#begun.add(nameOf(partition));
+    return [];
+  }
+
+  #hasOtherHistory({ partition, log }: Captured): boolean {
+    const row = this.#rows.get(nameOf(partition));
+    if (row === undefined || log === 'same') return false;
+    return isRecoveredSince(row, log) || (!isBehind(row, log) && this.#isRolledBack(row, log));
+  }
+
+  #continues(row: PointRow, log: CapturedLog): boolean {
+    const end = row.extents.at(-1)?.next;
+    if (end === undefined) return true;
+    // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
+    if (end < log.logStartOffset && this.#options.gaps.has(nameOf(row))) return false;
+    // Deletions that it does not have yet are gone: their keys would come back. And what only it had is lost with it.
+    return log.compacted === undefined || (end >= log.compacted.removeTo && !this.#isDamaged(row.extents));
+  }
+
+  /** All disks were put back to snapshots, so the log has other records at offsets that the row has. */
+  #isRolledBack(row: PointRow, log: CapturedLog): boolean {
+    return (
+      (log.knownTermEnd ?? log.logEndOffset) < row.logEndOffset || saysRolledBack(this.#options.gaps.get(nameOf(row)))
+    );
+  }
+
+  #learnTiered(answer: UploadedPartition | string): void {
+    if (typeof answer === 'string' || answer.tiered === undefined) return;
+    const { folder, objects } = answer.tiered;
+    for (const [name, , , , objectBytes] of objects) this.#objects.set(folder + name, objectBytes);
+  }
+
+  #rowOf(captured: Captured, answer: UploadedPartition | string): PointRow | undefined {
+    const { partition, log } = captured;
+    const previous = this.#rows.get(nameOf(partition));
+    if (typeof answer === 'string' || log === 'same') {
+      this.#leaveGap(partition, `${answer}`);
+      return undefined;
+    }
+    const { state, extents, tiered } = answer;
+    if (state === undefined) return this.#rowWithMore(partition, previous, extents);
+    if (previous !== undefined && isBehind(previous, log) && !isRecoveredSince(previous, log)) {
+      this.#leaveGap(
+        partition,
+        `${WENT_BACK} from index ${previous.index} to ${log.index}, so the older state is kept`,
+      );
+      return undefined;
+    }
+    const uploaded = tiered === undefined ? extents : [...extentsOf(tiered), ...extents];
+    return this.#row(partition, log, state, withUploaded(this.#extentsBefore(captured), uploaded));
+  }
+
+  #row({ topicId, partition }: PartitionId, log: CapturedLog, state: Place, extents: readonly Extent[]): PointRow {
+    const { index, term, logEndOffset } = log;
+    // Without an extent at its end all records were deleted before they were uploaded, or it is a coordinator's log.
+    const isEmpty = log.logStartOffset === logEndOffset || extents.at(-1)?.next !== logEndOffset;
+    const logStartOffset = isEmpty ? logEndOffset : log.logStartOffset;
+    const kept = extents.filter(({ next }) => !isEmpty && next > logStartOffset);
+    return { topicId, partition, index, term, logStartOffset, logEndOffset, state, extents: kept };
+  }
+
+  /** The state of before, as not all records are there that belong to the new one. */
+  #rowWithMore(
+    partition: KeptPartition,
+    previous: PointRow | undefined,
+    extents: readonly Extent[],
+  ): PointRow | undefined {
+    const next = extents.at(-1)?.next;
+    this.#leaveGap(partition, `There is much to upload: offset ${next} is reached`);
+    if (
+      previous === undefined ||
+      this.#begun.has(nameOf(partition)) ||
+      extents[0]?.base !== previous.extents.at(-1)?.next
+    )
+      return undefined;
+    return { ...previous, extents: [...previous.extents, ...extents] };
+  }
+
+  #withSettled(row: PointRow): PointRow {
+    const { extents: settled, index = 0 } = this.#options.settled.get(nameOf(row)) ?? {};
+    if (row.index < index || this.#begun.has(nameOf(row))) return row;
+    // No copies of what the partition has in the store itself by now.
+    const isWanted =
+      settled !== undefined && !row.extents.some(({ key, next }) => isTiered(key) && next > settled[0]!.base);
+    const extents = isWanted && row.extents.length > 0 ? withSettled(row, settled) : undefined;
+    return extents?.some(({ next }) => next === row.logEndOffset) ? { ...row, extents } : row;
+  }
+
+  #leaveGap({ topicId, partition }: PartitionId, reason: string): void {
+    const { gaps, completeUntilMs } = this.#options;
+    const name = nameOf({ topicId, partition });
+    const previous = gaps.get(name);
+    const untilMs = previous?.completeUntilMs ?? completeUntilMs;
+    this.#gaps.set(name, {
+      topicId,
+      partition,
+      completeUntilMs: untilMs,
+      reason: saysRolledBack(previous) ? previous!.reason : reason,
+    });
+  }
+
+  #named(rows: readonly PointRow[]): Map<string, number> {
+    const named = new Map<string, number>();
+    for (const { state, extents } of rows) {
+      for (const { key } of [state, ...extents]) named.set(key, this.#objects.get(key)!);
+    }
+    return named;
+  }
+}
+
+/** Everything that was acknowledged before is in the backup. */
+export function completeUntil({ completeUntilMs, gaps }: Pick<RoundOptions, 'completeUntilMs' | 'gaps'>): number {
+  return Math.min(completeUntilMs, ...[...gaps.values()].map((gap) => gap.completeUntilMs));
+}
+
+/** Those that may have committed a transaction meanwhile, or are so new that their part of one was not captured. */
+function unsureCoordinators(
+  { partitions }: MetadataCapture,
+  captured: readonly KeptPartition[],
+  held: ReadonlySet<number>,
+): KeptPartition[] {
+  const areAllCaptured = partitions.filter(({ isCoordinator }) => isCoordinator).length === captured.length;
+  return partitions.filter(
+    ({ decidesTransactions, partition }) => decidesTransactions && !(areAllCaptured && held.has(partition)),
+  );
+}
+
+function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
+}
+
+/** Gaps are in the point, so the next keeper knows it too. */
+function saysRolledBack(gap: Gap | undefined): boolean {
+  return gap !== undefined && (gap.reason === ROLLED_BACK || gap.reason.startsWith(WENT_BACK));
+}
+
+function isBehind(row: PointRow, log: CapturedLog): boolean {
+  return log.term < row.term || log.index < row.index;
+}
+
+/** The partition may have other records than the backup at the same offsets, so nothing of the row can be continued. */
+function isRecoveredSince(row: PointRow | undefined, log: CapturedLog): boolean {
+  return row !== undefined && eraOf(log.term) > eraOf(row.term);
+}

@@ -1,0 +1,137 @@
+import { expect, it } from 'vitest';
+import { BackedUpCluster } from '../../../../test/simulation/backup/backed-up-cluster.ts';
+import { runBackupScenario, Scenario } from '../../../../test/simulation/backup/backup-scenario.ts';
+import type { ModelPartition } from '../../../../test/simulation/backup/model-partition.ts';
+import { runTakeOverScenario } from '../../../../test/simulation/backup/take-over-scenario.ts';
+import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
+import { HEALTHY_BUCKET, SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
+import { SeededRandom } from '../../../std/seeded-random.ts';
+import { EXTENT_RULES } from './extent-rules.ts';
+import { POINTS_KEPT } from './retained-points.ts';
+
+const SEEDS = 12;
+const HOUR_MS = 3_600_000;
+
+it('a backup has every point that it keeps, whatever happens to the cluster', async () => {
+  const totals = { points: 0, even: 0, incomplete: 0, deleted: 0, tiered: 0, compacted: 0 };
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const { points, even, incomplete, deleted, tiered, compacted } = await runBackupScenario(seed);
+    totals.points += points;
+    totals.even += even;
+    totals.incomplete += incomplete;
+    totals.deleted += deleted;
+    totals.tiered += tiered;
+    totals.compacted += compacted;
+  }
+  // Else the scenarios prove little.
+  expect(totals.even).toBeGreaterThan(totals.points / 10);
+  expect(totals.points - totals.even).toBeGreaterThan(0);
+  expect(totals.incomplete).toBeGreaterThan(0);
+  expect(totals.deleted).toBeGreaterThan(SEEDS);
+  expect(totals.tiered).toBeGreaterThan(totals.points / 4);
+  expect(totals.compacted).toBeGreaterThan(totals.points / 20);
+});
+
+it('what somebody removes from the place of a backup is uploaded again, also of compacted topics', async () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const scenario = new Scenario(seed);
+    scenario.isTiered = false;
+    const { time, random, logs, bucket, folder } = scenario;
+    scenario.create({ topicId: logs[0]!.topicId, partition: 1 });
+    const [plain, compacted] = scenario.logs as [ModelPartition, ModelPartition];
+    for (let step = 0; step < 40; step++) {
+      for (const log of [plain, compacted]) log.append(random.between(1, 6), time.wallMs());
+      compacted.compact({ to: compacted.now.end - 3, removeTo: compacted.now.end }, time.wallMs());
+      await time.runFor(200);
+    }
+    await time.runFor(5_000);
+    const { objects } = (await scenario.points()).at(-1)!;
+    const lost = random.pick([...objects.keys()]);
+    bucket.change(folder.keyOf(lost), undefined);
+    await time.runFor(15_000);
+    const newest = (await scenario.points()).at(-1)!;
+    expect([...newest.objects.keys()]).not.toContain(lost);
+    await scenario.checkNewest();
+    await scenario.check(newest);
+  }
+});
+
+it('a compacted topic comes back without the keys that were deleted, also where the store was away meanwhile', async () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const scenario = new Scenario(seed);
+    const { time, random, logs, bucket } = scenario;
+    scenario.create({ topicId: logs[0]!.topicId, partition: 1 });
+    const log = scenario.logs[1]!;
+    for (let step = 0; step < 80; step++) {
+      log.append(random.between(1, 4), time.wallMs());
+      if (random.chance(0.15)) log.compact({ to: log.now.end, removeTo: log.now.end }, time.wallMs());
+      bucket.faults.unavailable = random.chance(0.05);
+      await time.runFor(bucket.faults.unavailable ? 2_000 : 400);
+      bucket.faults.unavailable = false;
+      if (step % 8 === 0) await scenario.checkPoints();
+    }
+  }
+});
+
+it.each([
+  ['away', { unavailable: true }, 'goes on by itself'],
+  ['full', { full: true }, 'give it more room'],
+  ['refusing the credentials', { denied: true }, 'Look at the credentials'],
+])('while its store is %s, a backup says once what to do, and then that it is over', async (_, fault, advice) => {
+  const time = new SimulatedTime();
+  const bucket = new SimulatedBucket(time);
+  const lines: string[] = [];
+  const say = (facts: object, message: string): void => void lines.push(`${message} ${JSON.stringify(facts)}`);
+  const cluster = new BackedUpCluster(time, new SeededRandom(1), bucket, {
+    intervalMs: 1_000,
+    rules: EXTENT_RULES,
+    retention: { ...POINTS_KEPT, retentionMs: 24 * HOUR_MS },
+    sweepMs: HOUR_MS,
+    log: { debug() {}, info: say, warn: say, error: say },
+  });
+  for (const broker of [1, 2]) cluster.start(broker);
+  cluster.create({ topicId: `${'A'.repeat(21)}A`, partition: 0 });
+  const write = async (): Promise<void> => {
+    for (let left = 60; left > 0; left--) {
+      for (const partition of cluster.partitions.values()) partition.append(1, time.wallMs());
+      await time.runFor(1_000);
+    }
+  };
+  await write();
+  expect(lines).toEqual([]);
+  Object.assign(bucket.faults, fault);
+  await write();
+  expect(lines).toEqual([expect.stringContaining(advice)]);
+  expect(cluster.backups.get(1)!.backup.recoveryPointAgeMs()).toBeGreaterThan(50_000);
+  Object.assign(bucket.faults, HEALTHY_BUCKET);
+  await write();
+  expect(lines.slice(1)).toEqual([expect.stringContaining('is complete again')]);
+});
+
+it('of two clusters that want the place of a third one, one gets it; the old one writes nothing until it goes on', async () => {
+  let early = 0;
+  for (let seed = 1; seed <= SEEDS; seed++) if ((await runTakeOverScenario(seed)).isReopenedEarly) early++;
+  expect(early).toBeGreaterThan(0);
+  expect(early).toBeLessThan(SEEDS);
+});
+
+it('a topic that the newest point lacks is not called safe because another broker keeps the backup now', async () => {
+  const time = new SimulatedTime();
+  const bucket = new SimulatedBucket(time);
+  const cluster = new BackedUpCluster(time, new SeededRandom(1), bucket, {
+    intervalMs: HOUR_MS,
+    rules: EXTENT_RULES,
+    retention: { ...POINTS_KEPT, retentionMs: 24 * HOUR_MS },
+    sweepMs: HOUR_MS,
+  });
+  for (const broker of [1, 2]) cluster.start(broker);
+  const [topicId, other] = ['A', 'B'].map((letter) => `${letter.repeat(21)}A`) as [string, string];
+  for (const id of [topicId, other]) cluster.create({ topicId: id, partition: 0 });
+  cluster.partitions.get(`${topicId}-0`)!.leader = undefined;
+  await time.runFor(20_000);
+  cluster.partitions.get(`${other}-0`)!.append(1, time.wallMs());
+  bucket.onStored = () => {
+    cluster.keepers = [2, undefined];
+  };
+  expect(await time.settle(cluster.deleteTopic(topicId))).toBe(false);
+});

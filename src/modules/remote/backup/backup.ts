@@ -1,0 +1,323 @@
+/** The backup of a cluster as a part of each of its brokers: one of them keeps it, all upload what they lead, and all know how far it is. */
+import type { CommandAnswer } from '../../../std/command-answer.ts';
+import { CountedStore } from '../../../std/counted-store.ts';
+import type { Environment, TimerHandle } from '../../../std/environment.ts';
+import type { Log } from '../../../std/log.ts';
+import { compareObjectKeys } from '../../../std/object-key.ts';
+import type { ObjectStore } from '../../../std/object-store.ts';
+import type { Pace } from '../../../std/pace.ts';
+import { messageWithAdvice } from '../../../std/store-advice.ts';
+import { BackupFolder } from './backup-folder.ts';
+import { BackupKeeper } from './backup-keeper.ts';
+import { nameOf, type PartitionId } from './backup-keys.ts';
+import type { BackupCounters } from './backup-status.ts';
+import type { ClusterSource } from './cluster-source.ts';
+import { lastNotes, readDeletedTopic } from './deleted-topics.ts';
+import type { ExtentRules } from './extent-rules.ts';
+import { OwnedStore } from './owned-store.ts';
+import type { OwnerWatch } from './owner-watch.ts';
+import { PartitionUploads, type PartitionUploadsOptions } from './partition-uploads.ts';
+import { firstOffset, isConsistent, isIncomplete, type Point, sizeOfRecords } from './point.ts';
+import type { CoverAnswer, CoverQuestion, QuestionKind, Questions } from './questions.ts';
+import type { RetentionRules } from './retained-points.ts';
+import { type Flaw, verifyContent, verifyNames } from './verify-point.ts';
+
+export interface BackupOptions {
+  readonly cluster: ClusterSource;
+  readonly store: ObjectStore;
+  readonly ownership: OwnerWatch;
+  /** In front of all keys: empty, or with a slash at its end. */
+  readonly prefix: string;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly log: Log;
+  /** backup.interval.ms */
+  readonly intervalMs: number;
+  readonly rules: ExtentRules;
+  readonly retention: RetentionRules;
+  readonly sweepMs: number;
+  readonly pace: Pace;
+  readonly find: PartitionUploadsOptions['find'];
+}
+
+/** Clients ask again for what takes longer. */
+const ANSWER_MS = 5_000;
+const LOOK_MS = 100;
+/** Whoever deletes a topic waits no longer for its last records. */
+const DELETION_WAIT_MS = 5_000;
+const COVER_ATTEMPTS = 3;
+const LAST_ROUND_SHARE = 0.3;
+/** In one answer. */
+const TOPICS_MAX = 100;
+
+export class Backup {
+  readonly store: CountedStore;
+  readonly #options: BackupOptions;
+  readonly #folder: BackupFolder;
+  readonly #keeper: BackupKeeper;
+  readonly #uploads: PartitionUploads;
+  #waiting: TimerHandle | undefined;
+
+  constructor(options: BackupOptions) {
+    this.#options = options;
+    const { cluster, prefix } = options;
+    this.store = new CountedStore(new OwnedStore(options.store, options.ownership));
+    this.#folder = new BackupFolder(this.store, prefix, cluster.clusterId);
+    this.#keeper = new BackupKeeper({ ...options, folder: this.#folder });
+    this.#uploads = new PartitionUploads({ ...options, folder: this.#folder, brokerId: cluster.brokerId });
+  }
+
+  get counters(): BackupCounters {
+    return this.#keeper.counters;
+  }
+
+  start(): void {
+    this.#keeper.start();
+  }
+
+  stop(): void {
+    this.#keeper.stop();
+    this.#waiting?.cancel();
+  }
+
+  /** What the keeper wants of this broker. */
+  async answer<Kind extends QuestionKind>(
+    kind: Kind,
+    question: Questions[Kind]['question'],
+  ): Promise<Questions[Kind]['answer']> {
+    if ('completeUntilMs' in question) this.#keeper.heard(question.completeUntilMs);
+    type Answers = { readonly [K in QuestionKind]: (q: Questions[K]['question']) => Promise<Questions[K]['answer']> };
+    const answers: Answers = {
+      capture: (asked) => this.#uploads.capture(asked),
+      upload: (asked) => this.#uploads.upload(asked),
+      settle: (asked) => this.#uploads.settle(asked),
+      cover: (asked) => this.#cover(asked),
+    };
+    try {
+      return await answers[kind](question);
+    } catch (error) {
+      // Only the message gets to the keeper.
+      throw new Error(messageWithAdvice(error), { cause: error });
+    }
+  }
+
+  /** Resolves with true when the backup has everything of these topics, or with false after half of what the deletion has. */
+  async beforeDeletion(topicIds: readonly string[], timeoutMs: number): Promise<boolean> {
+    const { cluster, log } = this.#options;
+    const keeper = cluster.keeper();
+    const limitMs = Math.min(DELETION_WAIT_MS, timeoutMs / 2);
+    const asked = keeper === undefined ? undefined : cluster.ask(keeper, 'cover', { topicIds, limitMs }, limitMs);
+    const answer = await asked?.catch(() => undefined);
+    if (answer?.isCovered === true) return true;
+    const topics = topicIds.map((topicId) => cluster.topicOf(topicId));
+    log.warn({ topics }, 'Topics are deleted before the backup has their last records: it is behind');
+    return false;
+  }
+
+  async #cover({ topicIds, limitMs }: CoverQuestion): Promise<CoverAnswer> {
+    const { clock } = this.#options.environment;
+    const endMs = clock.monotonicMs() + limitMs;
+    // Old records that are uploaded by then are in the last round.
+    const settledMs = endMs - LAST_ROUND_SHARE * limitMs;
+    for (let attempt = 1; attempt <= COVER_ATTEMPTS; attempt++) {
+      if (!this.#options.cluster.isKeeper() || this.#keeper.isFailing) break;
+      const wanted = this.#keeper.want({ isPoint: false });
+      if (!(await this.#until(() => this.#keeper.isDone(wanted), endMs))) break;
+      const kept = this.#keeper.kept;
+      const isMeant = ({ topicId }: PartitionId): boolean => topicIds.includes(topicId);
+      // A partition that was never reached has a gap and no row.
+      const partitions = [...(kept?.last.rows ?? []), ...(kept?.gaps.values() ?? [])].filter(isMeant);
+      if (kept !== undefined && this.hasWhole(partitions)) return { isCovered: true };
+      if (clock.monotonicMs() >= settledMs) break;
+      await Promise.race([this.#keeper.settleFirst(topicIds, settledMs), this.#until(() => false, settledMs)]);
+    }
+    return { isCovered: false };
+  }
+
+  /** How old the oldest acknowledged change may be that a restore would lose; undefined unless this broker keeps the backup. */
+  recoveryPointAgeMs(): number | undefined {
+    const { cluster } = this.#options;
+    if (!cluster.isKeeper()) return undefined;
+    const untilMs = this.#keeper.completeUntilMs;
+    return untilMs === undefined ? Number.POSITIVE_INFINITY : Math.max(0, cluster.nowMs() - untilMs);
+  }
+
+  /** Whether the newest point has these partitions with all of their records; only where the backup is kept. */
+  hasWhole(partitions: readonly PartitionId[]): boolean {
+    const kept = this.#keeper.kept;
+    const rows = new Map(kept?.last.rows.map((row) => [nameOf(row), row]));
+    return partitions.every((partition) => {
+      const row = rows.get(nameOf(partition));
+      return row !== undefined && !isIncomplete(row) && !kept!.gaps.has(nameOf(partition));
+    });
+  }
+
+  /** Another cluster has taken over. */
+  get isTakenOver(): boolean {
+    return this.#options.ownership.successor !== undefined;
+  }
+
+  /** Partitions of which the newest point lacks something. */
+  uncoveredPartitions(): number {
+    const kept = this.#keeper.kept;
+    return kept === undefined ? 0 : kept.gaps.size + incomplete(kept.last).length;
+  }
+
+  /** Objects that the newest point names, as far as this broker knows. */
+  get damagedObjects(): number {
+    return this.#keeper.damagedObjects;
+  }
+
+  async command(name: string, options: string): Promise<CommandAnswer> {
+    const { cluster } = this.#options;
+    if (!cluster.isKeeper()) return { kind: 'elsewhere' };
+    try {
+      const { refusal } = this.#options.ownership;
+      const asked = JSON.parse(options) as Record<string, unknown>;
+      switch (name) {
+        case 'now':
+          if (refusal !== undefined) return { kind: 'refused', message: refusal };
+          return { kind: 'done', result: await this.#now(asked) };
+        case 'status':
+          return { kind: 'done', result: this.#status() };
+        case 'reopen':
+          return { kind: 'done', result: await this.#reopen() };
+        case 'verify':
+          return { kind: 'done', result: await this.#verify(asked) };
+        case 'topics':
+          return { kind: 'done', result: this.#topics(await this.#pointOf(undefined)) };
+        case 'deletedTopics':
+          return { kind: 'done', result: await this.#deletedTopics(asked) };
+        default:
+          return { kind: 'refused', message: `This broker does not know the command ${name}` };
+      }
+    } catch (error) {
+      return { kind: 'refused', message: (error as Error).message };
+    }
+  }
+
+  async #now({ broker, wanted }: { readonly broker?: unknown; readonly wanted?: unknown }): Promise<object> {
+    const { brokerId } = this.#options.cluster;
+    const number = broker === brokerId && typeof wanted === 'number' ? wanted : this.#keeper.want({ isPoint: true });
+    // A broker that lost the backup meanwhile does not know the newest point: the client asks the next one.
+    const isDone = (await this.#until(() => this.#keeper.isDone(number))) && this.#keeper.kept !== undefined;
+    return { broker: brokerId, wanted: number, isDone, ...this.#status() };
+  }
+
+  /** The answer may get lost, so that it is asked again. */
+  async #reopen(): Promise<object> {
+    const { cluster, ownership } = this.#options;
+    const owner = await ownership.reopen(cluster.nowMs());
+    if (owner !== undefined) await cluster.noteOwner(owner);
+    return { sinceMs: owner?.sinceMs };
+  }
+
+  async #until(
+    isMet: () => boolean,
+    endMs = this.#options.environment.clock.monotonicMs() + ANSWER_MS,
+  ): Promise<boolean> {
+    const { clock, timers } = this.#options.environment;
+    while (!isMet() && clock.monotonicMs() < endMs) {
+      await new Promise<void>((resolve) => {
+        this.#waiting = timers.after(LOOK_MS, resolve);
+      });
+    }
+    return isMet();
+  }
+
+  #status(): object {
+    const { cluster } = this.#options;
+    const { kept, oldest } = this.#keeper;
+    const { successor, refusal } = this.#options.ownership;
+    const problem = successor === undefined ? this.#keeper.problem : { message: refusal!, sinceMs: successor.sinceMs };
+    const named = <T extends { readonly topicId: string }>({ topicId, ...rest }: T) => ({
+      topic: cluster.topicOf(topicId),
+      ...rest,
+    });
+    const ageMs = this.recoveryPointAgeMs();
+    return {
+      address: this.#folder.addressOf('').replace(/\/$/, ''),
+      recoveryPointAgeMs: ageMs === Number.POSITIVE_INFINITY ? undefined : ageMs,
+      point: kept === undefined || kept.last.number === 0 ? undefined : describe(kept.last),
+      oldest: oldest && { number: oldest.number, startedMs: oldest.modifiedMs },
+      behind: [...(kept?.gaps.values() ?? [])].map(named),
+      incomplete: kept === undefined ? [] : incomplete(kept.last).map(named),
+      lost: (kept?.lost ?? []).map(named),
+      uploading: kept?.unsettled.length,
+      problem: problem && { message: problem.message, sinceMs: problem.sinceMs },
+      takenOverBy: successor,
+      takenOver: this.#keeper.oldBackups.describe(),
+    };
+  }
+
+  /** `next`: where the answer before ended; without it only names and sizes are compared. */
+  async #verify({ number, next }: { readonly number?: unknown; readonly next?: unknown }): Promise<object> {
+    const { clock } = this.#options.environment;
+    const point = await this.#pointOf(number);
+    const endMs = clock.monotonicMs() + ANSWER_MS;
+    const describeFlaw = ({ topicId, ...flaw }: Flaw) => ({ topic: this.#options.cluster.topicOf(topicId), ...flaw });
+    if (typeof next !== 'number') {
+      const flaws = await verifyNames(this.#folder, point);
+      this.#keeper.replace(flaws.map(({ key }) => key));
+      return { ...describe(point), flaws: flaws.map(describeFlaw) };
+    }
+    const part = await verifyContent(this.#folder, point, next, () => clock.monotonicMs() < endMs);
+    this.#keeper.replace(part.flaws.map(({ key }) => key));
+    return { ...describe(point), readBytes: part.bytes, next: part.next, flaws: part.flaws.map(describeFlaw) };
+  }
+
+  #topics({ number, startedMs, metadata, rows }: Point): object {
+    const topics = new Map(
+      [...this.#options.cluster.topicNamesIn(metadata)].map(([topicId, name]) => [
+        topicId,
+        { name, topicId, partitions: 0, bytes: 0 },
+      ]),
+    );
+    for (const row of rows) {
+      const topic = topics.get(row.topicId)!;
+      topic.partitions++;
+      topic.bytes += sizeOfRecords(row);
+    }
+    return { number, startedMs, topics: [...topics.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
+  }
+
+  /** `after`: where the answer before ended. */
+  async #deletedTopics({ after }: { readonly after?: unknown }): Promise<object> {
+    const { cluster } = this.#options;
+    // What was deleted just now is noted with the next point.
+    const wanted = after === undefined ? this.#keeper.want({ isPoint: false }) : 0;
+    await this.#until(() => this.#keeper.isDone(wanted));
+    const topics: object[] = [];
+    for await (const note of lastNotes(this.#folder)) {
+      if (typeof after === 'string' && compareObjectKeys(note.key, after) <= 0) continue;
+      const topic = await readDeletedTopic(this.#folder, note);
+      if (topic !== undefined) topics.push({ ...topic, isNameTaken: cluster.isNameTaken(topic.name) });
+      if (topics.length === TOPICS_MAX) return { topics, next: note.key };
+    }
+    return { topics };
+  }
+
+  async #pointOf(number: unknown): Promise<Point> {
+    const newest = this.#keeper.kept?.last;
+    const wanted = typeof number === 'number' ? number : newest?.number;
+    if (wanted === undefined || wanted === 0) throw new Error('There is no point yet');
+    const point = wanted === newest?.number ? newest : await this.#folder.readPoint(wanted);
+    if (point === undefined) throw new Error(`There is no point ${wanted}`);
+    return point;
+  }
+}
+
+function describe(point: Point): object {
+  const { number, startedMs, objects, rows } = point;
+  const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
+  return { number, startedMs, isEven: isConsistent(point), partitions: rows.length, objects: objects.size, bytes };
+}
+
+/** Partitions whose first records are not uploaded yet. */
+function incomplete({ rows }: Point): { topicId: string; partition: number; from: number; to: number }[] {
+  return rows.filter(isIncomplete).map((row) => ({
+    topicId: row.topicId,
+    partition: row.partition,
+    from: row.logStartOffset,
+    to: firstOffset(row),
+  }));
+}

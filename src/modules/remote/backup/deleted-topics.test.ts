@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { MapObjectStore } from '../../../../test/fakes/map-object-store.ts';
+import { BackupFolder } from './backup-folder.ts';
+import { deletedKey } from './backup-keys.ts';
+import { lastNotes } from './deleted-topics.ts';
+
+it('tells of a topic once that two keepers noted, and of others of its name, too', async () => {
+  const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
+  const keys = [
+    deletedKey('a', 3, 'first'),
+    deletedKey('a', 4, 'first'),
+    deletedKey('a', 4, 'second'),
+    deletedKey('a-b', 2, 'third'),
+  ];
+  for (const key of keys) await folder.store.put(folder.keyOf(key), []);
+  const found: string[] = [];
+  for await (const { key } of lastNotes(folder)) found.push(key);
+  expect(found).toEqual([keys[3], keys[1], keys[2]]);
+});

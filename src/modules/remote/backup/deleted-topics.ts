@@ -1,0 +1,108 @@
+/**
+ * Topics that somebody deleted, each with the last point that has it: an object `deleted/NAME/POINT-TOPIC`. It is created before the
+ * first point that lacks the topic. As long as it is there that point stays, whatever becomes of its neighbors.
+ */
+import { createObject } from '../../../std/create-object.ts';
+import type { Environment } from '../../../std/environment.ts';
+import type { BackupFolder } from './backup-folder.ts';
+import { DELETED, deletedKey, deletedTopicOf, nameOf } from './backup-keys.ts';
+import { firstOffset, type Point, type PointRow, sizeOfRecords } from './point.ts';
+
+export interface DeletedTopic {
+  readonly name: string;
+  readonly topicId: string;
+  /** The last one that has it. */
+  readonly point: number;
+  /** Everything that was acknowledged before is in there. */
+  readonly startedMs: number;
+  readonly partitions: number;
+  readonly bytes: number;
+  /** Partitions that lack records, because the topic was deleted before they were uploaded. */
+  readonly incomplete: number;
+}
+
+export interface DeletedTopicNote {
+  readonly key: string;
+  readonly name: string;
+  readonly topicId: string;
+  readonly point: number;
+  readonly modifiedMs: number;
+}
+
+const CALLS_MAX = 16;
+
+/** `last`: the last point that has them; names by id. */
+export async function noteDeletedTopics(
+  folder: BackupFolder,
+  environment: Pick<Environment, 'timers' | 'random'>,
+  last: Point,
+  topics: ReadonlyMap<string, string>,
+): Promise<void> {
+  const waiting = [...topics];
+  const work = async (): Promise<void> => {
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      const [topicId, name] = next;
+      const rows = last.rows.filter((row) => row.topicId === topicId);
+      const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
+      const gaps = new Set(last.gaps.map(nameOf));
+      const isIncomplete = (row: PointRow): boolean => firstOffset(row) > row.logStartOffset || gaps.has(nameOf(row));
+      const incomplete = rows.filter(isIncomplete).length;
+      const { startedMs } = last;
+      const content = Buffer.from(JSON.stringify({ startedMs, partitions: rows.length, bytes, incomplete }));
+      const key = folder.keyOf(deletedKey(name, last.number, topicId));
+      await createObject({ ...environment, store: folder.store }, key, [content]);
+    }
+  };
+  await Promise.all(Array.from({ length: CALLS_MAX }, work));
+}
+
+/** `name`: only those that were called so. */
+export async function* deletedTopicNotes(folder: BackupFolder, name?: string): AsyncGenerator<DeletedTopicNote> {
+  for await (const { key, modifiedMs } of folder.list(name === undefined ? DELETED : `${DELETED}${name}/`)) {
+    const topic = deletedTopicOf(key);
+    if (topic !== undefined) yield { ...topic, key, modifiedMs };
+  }
+}
+
+/** Each topic once, with its last point: a keeper that lost the race for a point had noted the one before. */
+export async function* lastNotes(folder: BackupFolder): AsyncGenerator<DeletedTopicNote> {
+  const notes = new Map<string, DeletedTopicNote>();
+  let name: string | undefined;
+  for await (const note of deletedTopicNotes(folder)) {
+    if (note.name !== name) {
+      yield* notes.values();
+      notes.clear();
+    }
+    name = note.name;
+    // In the order of their keys, which tell how far an answer came.
+    notes.delete(note.topicId);
+    notes.set(note.topicId, note);
+  }
+  yield* notes.values();
+}
+
+/** Undefined: it is over. */
+export async function readDeletedTopic(
+  folder: BackupFolder,
+  { key, name, topicId, point }: DeletedTopicNote,
+): Promise<DeletedTopic | undefined> {
+  const content = await folder.store.read(folder.keyOf(key));
+  if (content === undefined) return undefined;
+  const { startedMs, partitions, bytes, incomplete } = JSON.parse(Buffer.from(content).toString()) as DeletedTopic;
+  return { name, topicId, point, startedMs, partitions, bytes, incomplete };
+}
+
+/** The newest one of that name that was there at some time. */
+export async function findDeletedTopic(
+  folder: BackupFolder,
+  name: string,
+  asOfMs = Number.POSITIVE_INFINITY,
+): Promise<DeletedTopic | undefined> {
+  let found: DeletedTopic | undefined;
+  for await (const note of deletedTopicNotes(folder, name)) {
+    if (found !== undefined && note.point < found.point) continue;
+    const topic = await readDeletedTopic(folder, note);
+    if (topic !== undefined && topic.startedMs <= asOfMs) found = topic;
+  }
+  return found;
+}

@@ -1,0 +1,320 @@
+/** The part of a backup that every broker has: takes the states of the partitions that it leads, and uploads what the keeper wants of them. */
+import type { Environment } from '../../../std/environment.ts';
+import { nameOf, type PartitionId } from './backup-keys.ts';
+import { continuesExtent } from './continues-extent.ts';
+import { DataUploads, type DataUploadsOptions } from './data-uploads.ts';
+import { withKept } from './kept-records.ts';
+import type { PartitionSource, RecordsHold, TieredRecords } from './partition-source.ts';
+import type { Extent, Place } from './point.ts';
+import type {
+  CaptureAnswer,
+  CapturedLog,
+  CaptureQuestion,
+  SettleAnswer,
+  SettleQuestion,
+  TieredObjects,
+  UploadAnswer,
+  UploadedPartition,
+  UploadQuestion,
+} from './questions.ts';
+import { ROLLED_BACK } from './questions.ts';
+
+/** Captured at a time; their states are in memory until they are in a pack. */
+const CAPTURED_AT_ONCE = 200;
+const COMPARED_AT_ONCE = 16;
+/** After so long the point is made with what is there, and the rest follows with the next ones. */
+const UPLOAD_MS = 45_000;
+/** A new log of up to so many objects is uploaded whole. A larger one would delay the point of all others. */
+const WHOLE_OBJECTS_MAX = 8;
+const LATE = 'There was too much to upload at a time';
+const COMPACTED = 'It was compacted meanwhile';
+/** Objects of tiered topics that one answer names. */
+const TIERED_MAX = 50_000;
+
+export interface PartitionUploadsOptions extends DataUploadsOptions {
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  /** Undefined: this broker has no replica. */
+  find(partition: PartitionId): PartitionSource | undefined;
+}
+
+interface Captured {
+  readonly log: CapturedLog;
+  readonly state: Place | (() => Promise<Uint8Array>);
+  readonly tiered: TieredRecords | undefined;
+  readonly hold: RecordsHold | undefined;
+}
+
+interface Round {
+  readonly id: string;
+  readonly uploads: DataUploads;
+  readonly captured: Map<string, Captured>;
+  /** Objects of tiered topics that the answer may still name. */
+  tieredLeft: number;
+}
+
+interface Range {
+  readonly from: number;
+  readonly to: number;
+  readonly level: number;
+  /** Each extent becomes an object of its own. */
+  readonly isSingle: boolean;
+  readonly untilMs: number;
+  /** Instead of the log, which may lack some of it. */
+  readonly kept: readonly Extent[];
+}
+
+interface Uploaded {
+  /** None: the records were deleted, or compaction left nothing. */
+  readonly extents: Extent[];
+  /** Nothing is left from there on. */
+  readonly emptyFrom: number | undefined;
+}
+
+interface Records {
+  readonly base: number;
+  readonly next: number;
+  readonly content: readonly Uint8Array[];
+  readonly sizeBytes: number;
+}
+
+/** The replica here can not give its records; others may. */
+class UnreadableError extends Error {
+  override name = 'UnreadableError';
+}
+
+export class PartitionUploads {
+  readonly #options: PartitionUploadsOptions;
+  #round: Round | undefined;
+  /** Names of partitions that were found to continue their backup. A rollback would end this process. */
+  readonly #continuing = new Set<string>();
+
+  constructor(options: PartitionUploadsOptions) {
+    this.#options = options;
+  }
+
+  async capture({ round: id, number, partitions }: CaptureQuestion): Promise<CaptureAnswer> {
+    if (this.#round?.id !== id) {
+      if (this.#round !== undefined) release(this.#round);
+      this.#round = {
+        id,
+        uploads: new DataUploads(this.#options, number),
+        captured: new Map(),
+        tieredLeft: TIERED_MAX,
+      };
+    }
+    const round = this.#round;
+    const answer: CaptureAnswer[number][] = [];
+    for (let at = 0; at < partitions.length; at += CAPTURED_AT_ONCE) {
+      const some = partitions.slice(at, at + CAPTURED_AT_ONCE);
+      answer.push(...(await Promise.all(some.map((partition) => this.#capture(round, partition)))));
+    }
+    return answer;
+  }
+
+  async upload({ round: id, partitions }: UploadQuestion): Promise<UploadAnswer> {
+    const round = this.#round;
+    if (round?.id !== id) throw new Error('Another round of the backup has begun');
+    const untilMs = this.#options.environment.clock.monotonicMs() + UPLOAD_MS;
+    const answers: (UploadedPartition | string)[] = partitions.map(() => LATE);
+    // A partition with very much to upload must not keep the others waiting.
+    const bySize = partitions
+      .map((partition, position) => ({ partition, position, sizeBytes: this.#sizeOf(round, partition) }))
+      .sort((some, other) => some.sizeBytes - other.sizeBytes);
+    try {
+      const doubts = await this.#findRolledBack(round, partitions);
+      for (const { partition, position } of bySize) {
+        answers[position] = doubts.get(partition) ?? (await this.#uploadPartition(round, partition, untilMs));
+        round.captured.get(nameOf(partition))?.hold?.release();
+      }
+    } finally {
+      release(round);
+      round.captured.clear();
+    }
+    return { objects: await round.uploads.finish(), partitions: answers };
+  }
+
+  async settle({ number, topicId, partition, from, to, level, kept = [] }: SettleQuestion): Promise<SettleAnswer> {
+    const source = this.#options.find({ topicId, partition });
+    if (source === undefined) throw new Error('This broker has no replica of the partition');
+    const uploads = new DataUploads(this.#options, number);
+    const first = from ?? source.offsetBefore(to, this.#options.rules.objectBytes);
+    const wasCompacted = isCompacted(source, first);
+    const uploaded = await this.#uploadRange(uploads, source, {
+      from: first,
+      to,
+      level,
+      isSingle: true,
+      untilMs: Number.POSITIVE_INFINITY,
+      kept: wasCompacted ? kept : [],
+    });
+    const index = isCompacted(source, Math.min(first, uploaded.extents[0]?.base ?? first)) ? source.index : undefined;
+    if (index !== undefined && !wasCompacted && kept.length > 0) throw new Error(COMPACTED);
+    return { objects: await uploads.finish(), ...uploaded, index };
+  }
+
+  async #capture(
+    { uploads, captured }: Round,
+    { topicId, partition, knownIndex, knownTerm }: CaptureQuestion['partitions'][number],
+  ): Promise<CaptureAnswer[number]> {
+    const capture = await this.#options.find({ topicId, partition })?.capture(knownIndex, knownTerm);
+    if (capture === undefined || capture === 'same') return capture ?? 'unknown';
+    const { state, tiered, hold, ...log } = capture;
+    const place = typeof state === 'function' ? state : await uploads.addSmall([state]);
+    captured.set(nameOf({ topicId, partition }), { log, state: place, tiered, hold });
+    return log;
+  }
+
+  /** Those that must not continue their backup now, each with the reason. */
+  async #findRolledBack(
+    { captured }: Round,
+    partitions: UploadQuestion['partitions'],
+  ): Promise<ReadonlyMap<PartitionId, string>> {
+    const { find, folder } = this.#options;
+    const doubts = new Map<PartitionId, string>();
+    const grown = partitions.filter((each) => {
+      const end = captured.get(nameOf(each))?.log.logEndOffset ?? 0;
+      return each.last !== undefined && each.last.next < end && !this.#continuing.has(nameOf(each));
+    });
+    const work = async (): Promise<void> => {
+      for (let next = grown.pop(); next !== undefined; next = grown.pop()) {
+        const source = find(next);
+        if (source === undefined) continue;
+        const continues = await continuesExtent(source, folder, next.last!).catch((error: Error) => error.message);
+        if (continues === true) this.#continuing.add(nameOf(next));
+        else if (continues !== undefined) doubts.set(next, continues || ROLLED_BACK);
+      }
+    };
+    await Promise.all(Array.from({ length: COMPARED_AT_ONCE }, work));
+    return doubts;
+  }
+
+  #sizeOf({ captured }: Round, partition: UploadQuestion['partitions'][number]): number {
+    const end = captured.get(nameOf(partition))?.log.logEndOffset ?? 0;
+    const { from = 0 } = partition;
+    return from < end ? (this.#options.find(partition)?.sizeBetween(from, end) ?? 0) : 0;
+  }
+
+  async #uploadPartition(
+    round: Round,
+    question: UploadQuestion['partitions'][number],
+    untilMs: number,
+  ): Promise<UploadedPartition | string> {
+    const { topicId, partition, level, kept = [] } = question;
+    const source = this.#options.find({ topicId, partition });
+    const capture = round.captured.get(nameOf({ topicId, partition }));
+    if (source === undefined || capture === undefined) return 'Its replica moved away';
+    const { log } = capture;
+    const state =
+      typeof capture.state === 'function' ? await round.uploads.addSmall([await capture.state()]) : capture.state;
+    const { logStartOffset, logEndOffset: to } = log;
+    if (logStartOffset === to) return { state, extents: [] };
+    const { objectBytes } = this.#options.rules;
+    const takesAll =
+      question.prefersWhole === true && source.sizeBetween(logStartOffset, to) <= WHOLE_OBJECTS_MAX * objectBytes;
+    const from = question.from ?? (takesAll ? logStartOffset : source.offsetBefore(to, objectBytes));
+    const tiered = this.#tieredBefore(round, source, capture, { from, newestTiered: question.newestTiered });
+    if (tiered === undefined && from === to) return { state, extents: [] };
+    if (this.#options.environment.clock.monotonicMs() >= untilMs) return LATE;
+    try {
+      const first = tiered === undefined ? from : capture.tiered!.end;
+      const range = { from: first, to, level: tiered === undefined ? level : 0, isSingle: false, untilMs, kept };
+      const { extents } = await this.#uploadRange(round.uploads, source, range);
+      const now = capture.hold?.isKept() === true ? log.compacted : source.compacted;
+      const isOlder = now?.to !== log.compacted?.to || now?.removeTo !== log.compacted?.removeTo;
+      const fromLog = kept.at(-1)?.next ?? Math.min(first, extents[0]?.base ?? first);
+      if (isOlder && isCompacted(source, fromLog)) return COMPACTED;
+      const isWhole = extents.length === 0 || extents.at(-1)!.next === to;
+      if (!isWhole) return { extents };
+      // Else the log start has passed them meanwhile.
+      const isJoined = (extents[0]?.base ?? to) === first;
+      return { state, extents, ...(tiered !== undefined && isJoined ? { tiered } : {}) };
+    } catch (error) {
+      if (error instanceof UnreadableError) return error.message;
+      throw error;
+    }
+  }
+
+  /**
+   * Objects of the partition's own that the backup does not name yet. Undefined: there are none, or they end so far before `from` that more would be uploaded again than an object has. Then copies are
+   * uploaded, and others have to wait until the partition is further.
+   */
+  #tieredBefore(
+    round: Round,
+    source: PartitionSource,
+    { tiered }: Captured,
+    { from, newestTiered }: { readonly from: number; readonly newestTiered: string | undefined },
+  ): TieredObjects | undefined {
+    if (tiered === undefined || newestTiered === undefined) return undefined;
+    if (tiered.end < from && source.sizeBetween(tiered.end, from) > this.#options.rules.objectBytes) return undefined;
+    const following = tiered.after(newestTiered);
+    if (following.objects.length === 0 || following.objects.length > round.tieredLeft) return undefined;
+    round.tieredLeft -= following.objects.length;
+    return following;
+  }
+
+  /** Ends early, but never without an object, when the time is over. */
+  async #uploadRange(uploads: DataUploads, source: PartitionSource, range: Range): Promise<Uploaded> {
+    const { environment, rules, folder } = this.#options;
+    const { to, level, isSingle, untilMs, kept } = range;
+    const read = withKept(source, folder, kept);
+    let extents: Extent[] = [];
+    let emptyFrom: number | undefined;
+    for (let at = range.from; at < to; ) {
+      if (extents.length > 0 && environment.clock.monotonicMs() >= untilMs) break;
+      const records = await readRecords(source, read, { from: at, to, sizeBytesMax: rules.objectBytes });
+      if (records === undefined) {
+        // What lies before is deleted, too.
+        extents = [];
+        emptyFrom = undefined;
+        at = source.logStartOffset;
+        continue;
+      }
+      const { base, next, content, sizeBytes } = records;
+      at = next;
+      const last = extents.at(-1);
+      if (sizeBytes > 0) {
+        const isLarge = isSingle || sizeBytes >= rules.singleBytes;
+        const place = isLarge ? await uploads.addSingle(source, content) : await uploads.addSmall(content);
+        extents.push({ ...place, base: emptyFrom ?? base, next, level });
+        emptyFrom = undefined;
+      } else if (last === undefined) emptyFrom ??= base;
+      else extents[extents.length - 1] = { ...last, next };
+    }
+    return { extents, emptyFrom };
+  }
+}
+
+function release({ captured }: Round): void {
+  for (const { hold } of captured.values()) hold?.release();
+}
+
+/** Some records from there on may be gone because others cover them. */
+function isCompacted({ compacted }: PartitionSource, from: number): boolean {
+  return compacted !== undefined && compacted.to > from;
+}
+
+/** As many as an object should have; undefined if the log start passed `from`. */
+async function readRecords(
+  source: PartitionSource,
+  read: PartitionSource['read'],
+  { from, to, sizeBytesMax }: { readonly from: number; readonly to: number; readonly sizeBytesMax: number },
+): Promise<Records | undefined> {
+  const content: Uint8Array[] = [];
+  let base = from;
+  let next = from;
+  let sizeBytes = 0;
+  while (next < to && sizeBytes < sizeBytesMax) {
+    const run = await read(next, to).catch((error: Error) => {
+      throw new UnreadableError(error.message, { cause: error });
+    });
+    if (run === undefined) {
+      if (source.logStartOffset > next) return undefined;
+      throw new UnreadableError(`Offset ${next} can not be read`);
+    }
+    if (content.length === 0) base = run.base;
+    content.push(run.bytes);
+    sizeBytes += run.bytes.length;
+    next = run.next;
+  }
+  return { base, next, content, sizeBytes };
+}

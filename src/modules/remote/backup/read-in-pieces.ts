@@ -1,0 +1,22 @@
+import { crc32c } from '../../../std/crc32c.ts';
+import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
+import type { Place } from './point.ts';
+
+const READ_BYTES = 4 * 2 ** 20;
+
+/** Of something large. Rejects with a {@link BackupDamageError} behind the last piece if it is not as it was written. */
+export async function* readInPieces(folder: BackupFolder, place: Place): AsyncGenerator<Uint8Array> {
+  const { key, position, sizeBytes, checksum } = place;
+  const end = position + sizeBytes;
+  let actual = 0;
+  for (let from = position; from < end; from += READ_BYTES) {
+    const to = Math.min(end, from + READ_BYTES);
+    const bytes = await folder.store.read(folder.keyOf(key), { from, to });
+    if (bytes?.length !== to - from) throw new BackupDamageError(`${folder.addressOf(key)} is missing or short`);
+    actual = crc32c(bytes, actual);
+    yield bytes;
+  }
+  if (actual !== checksum) {
+    throw new BackupDamageError(`${folder.addressOf(key)} is damaged between ${position} and ${end}`);
+  }
+}

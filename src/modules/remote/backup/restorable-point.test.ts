@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import { MapObjectStore } from '../../../../test/fakes/map-object-store.ts';
+import { crc32c } from '../../../std/crc32c.ts';
+import { BackupFolder } from './backup-folder.ts';
+import { pointKey } from './backup-keys.ts';
+import { encodePoint } from './point.ts';
+import { type ChosenPoint, checkPoint, findPoint, type PointWish } from './restorable-point.ts';
+
+const STATE = Buffer.from('state');
+const STATES = 'data/000000000001/pack-1-00';
+const TOPIC_ID = Buffer.alloc(16, 1).toString('base64url');
+const OWN = { ownClusterId: 'new' };
+
+const find = (store: MapObjectStore, wish: PointWish, hasTransactions = true): Promise<ChosenPoint> =>
+  findPoint(store, '', wish, () => hasTransactions);
+
+/** `gaps`: of each point whether it is uneven. They are an hour apart, the last two a minute. */
+async function backupOf(store: MapObjectStore, clusterId: string, gaps: readonly boolean[]): Promise<void> {
+  const folder = new BackupFolder(store, '', clusterId);
+  await store.create(folder.keyOf(STATES), [STATE, STATE]);
+  for (const [at, isUneven] of gaps.entries()) {
+    const number = at + 1;
+    const startedMs = number === gaps.length ? (number - 1) * 3_600_000 + 60_000 : number * 3_600_000;
+    const rows = [0, 1].map((partition) => ({
+      topicId: TOPIC_ID,
+      partition,
+      index: 1,
+      term: 1,
+      logStartOffset: 0,
+      logEndOffset: 0,
+      completeUntilMs: 0,
+      state: { key: STATES, position: partition * STATE.length, sizeBytes: STATE.length, checksum: crc32c(STATE) },
+      extents: [],
+    }));
+    const gap = { topicId: TOPIC_ID, partition: 0, completeUntilMs: 0, reason: 'away' };
+    const point = {
+      number,
+      clusterId,
+      featureLevel: 4,
+      startedMs,
+      metadata: new Uint8Array(0),
+      gaps: isUneven ? [gap] : [],
+      objects: new Map([[STATES, 2 * STATE.length]]),
+      rows,
+    };
+    await store.create(folder.keyOf(pointKey(number)), [encodePoint(point)]);
+  }
+}
+
+describe('findPoint()', () => {
+  it('takes the newest before a time, and rather one that is even', async () => {
+    const store = new MapObjectStore('s3://b');
+    await expect(find(store, OWN)).rejects.toThrow('There is no backup at s3://b');
+    await backupOf(store, 'old', [false, true, false, true]);
+    // The new cluster backs itself up there, too.
+    await backupOf(store, 'new', [false]);
+    const numberOf = async (asOfMs?: number): Promise<number> => (await find(store, { ...OWN, asOfMs })).point.number;
+    expect(await numberOf()).toBe(3);
+    expect(await numberOf(2 * 3_600_000)).toBe(2);
+    expect(await numberOf(2 * 3_600_000 - 1)).toBe(1);
+    await expect(numberOf(1)).rejects.toThrow('The backup begins at 1970-01-01T01:00:00.000Z');
+  });
+
+  it('passes over a partial point only for transactions, names it, and takes it by its number', async () => {
+    const store = new MapObjectStore('s3://b');
+    await backupOf(store, 'old', [false, true]);
+    expect(await find(store, OWN)).toMatchObject({ point: { number: 1 }, passedOver: { number: 2 } });
+    for (const found of [await find(store, OWN, false), await find(store, { ...OWN, point: 2 })]) {
+      expect([found.point.number, found.passedOver]).toEqual([2, undefined]);
+    }
+    await expect(find(store, { ...OWN, point: 7 })).rejects.toThrow('has no point 7 (--point). The nearest: 2');
+  });
+
+  it('asks whose backup is meant where there are several', async () => {
+    const store = new MapObjectStore('s3://b');
+    for (const id of ['one', 'two']) await backupOf(store, id, [false]);
+    await expect(find(store, OWN)).rejects.toThrow('one, two. Say which with --cluster');
+    await expect(find(store, { ...OWN, clusterId: 'three' })).rejects.toThrow('one, two');
+    expect((await find(store, { ...OWN, clusterId: 'two' })).point.clusterId).toBe('two');
+  });
+});
+
+describe('checkPoint()', () => {
+  it('shows every state, and names what is damaged, short or missing', async () => {
+    const store = new MapObjectStore('s3://b');
+    await backupOf(store, 'old', [false]);
+    const found = await find(store, OWN);
+    const seen: string[] = [];
+    await checkPoint(found, ({ partition }, state) => void seen.push(`${partition} ${Buffer.from(state)}`));
+    expect(seen).toEqual(['0 state', '1 state']);
+    const check = (): Promise<void> => checkPoint(found, () => undefined);
+    await store.put(`old/${STATES}`, [STATE, Buffer.from('stats')]);
+    await expect(check()).rejects.toThrow(/is damaged between 0 and 10.*--as-of 1970-01-01/);
+    await store.put(`old/${STATES}`, [STATE]);
+    await expect(check()).rejects.toThrow('has 5 bytes instead of 10');
+    await store.remove([`old/${STATES}`]);
+    await expect(check()).rejects.toThrow('is missing');
+  });
+});

@@ -1,0 +1,192 @@
+/** Puts the backup of the cluster into a broker: what its keeper has to know of the cluster, and the questions between brokers. */
+
+import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
+import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
+import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
+import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
+import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
+import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { isInBackup } from '../../broker/config/topic-config.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { crc32c } from '../../std/crc32c.ts';
+import type { Environment } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import type { ObjectStore } from '../../std/object-store.ts';
+import type { Pace } from '../../std/pace.ts';
+import type { OpenStore } from '../restore/restore-source.ts';
+import { withoutCommits } from '../transactions/without-commits.ts';
+import { Backup } from './backup/backup.ts';
+import { BackupFolder } from './backup/backup-folder.ts';
+import type { ClusterSource, MetadataCapture, TakenOverFolder } from './backup/cluster-source.ts';
+import { EXTENT_RULES, type ExtentRules } from './backup/extent-rules.ts';
+import type { OwnerWatch } from './backup/owner-watch.ts';
+import type { QuestionKind, Questions } from './backup/questions.ts';
+import { POINTS_KEPT, type RetentionRules } from './backup/retained-points.ts';
+import { BackupReplica } from './backup-replica.ts';
+
+/** What the broker has to do with it. */
+export interface ClusterBackupOptions {
+  readonly cluster: ClusterController;
+  /** Of other clusters. */
+  readonly openStore: OpenStore | undefined;
+  readonly groups: RaftGroups;
+  readonly time: ClusterTime;
+  readonly config: BrokerConfig;
+  readonly environment: Environment;
+  readonly log: Log;
+  readonly ownership: OwnerWatch;
+  /** Of all that this broker uploads. */
+  readonly pace: Pace;
+  metadata(): MetadataState;
+}
+
+export interface BackupPlace {
+  readonly store: ObjectStore;
+  /** In front of all keys: empty, or with a slash at its end. */
+  readonly prefix: string;
+  /** For tests in which hours are seconds, and megabytes are bytes. */
+  readonly rules?: ExtentRules;
+  readonly pointsKept?: Omit<RetentionRules, 'retentionMs'>;
+  readonly sweepMs?: number;
+}
+
+const REFRESH_TIMEOUT_MS = 5_000;
+const CHANGE_TIMEOUT_MS = 5_000;
+const SWEEP_MS = 3_600_000;
+const QUESTIONS: readonly QuestionKind[] = ['capture', 'upload', 'settle', 'cover'];
+
+export function createClusterBackup(options: ClusterBackupOptions, place: BackupPlace): Backup {
+  const { cluster, groups, config, environment, log, pace, ownership } = options;
+  const backup = new Backup({
+    cluster: clusterSource(options),
+    store: place.store,
+    ownership,
+    prefix: place.prefix,
+    environment,
+    log,
+    intervalMs: config['backup.interval.ms'],
+    rules: place.rules ?? EXTENT_RULES,
+    retention: { ...(place.pointsKept ?? POINTS_KEPT), retentionMs: config['backup.keep.deleted.ms'] },
+    sweepMs: place.sweepMs ?? SWEEP_MS,
+    pace,
+    find({ topicId, partition }) {
+      const topic = cluster.image.topicById(topicId);
+      const replica = topic && cluster.partition(topic.name, partition);
+      return replica?.topicId === topicId ? new BackupReplica(replica) : undefined;
+    },
+  });
+  for (const kind of QUESTIONS) {
+    groups.serve(serviceOf(kind), async (_, payload) => {
+      return encodeMessage(await backup.answer(kind, decodeMessage<Questions[typeof kind]['question']>(payload)));
+    });
+  }
+  return backup;
+}
+
+export function isMetadataLeader(groups: RaftGroups): boolean {
+  return groups.get(METADATA_GROUP_ID)?.isReady === true;
+}
+
+function clusterSource(options: ClusterBackupOptions): ClusterSource {
+  const { cluster, groups, time, metadata } = options;
+  const isKeeper = (): boolean => isMetadataLeader(groups);
+  return {
+    clusterId: cluster.image.clusterId,
+    brokerId: cluster.brokerId,
+    isKeeper,
+    async metadata() {
+      const isCurrent = isKeeper() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isKeeper();
+      return isCurrent ? capture(metadata()) : undefined;
+    },
+    keeper: () => (isKeeper() ? cluster.brokerId : groups.leaderOf(METADATA_GROUP_ID)?.leader),
+    leaderOf({ topicId, partition }) {
+      const placement = cluster.image.topicById(topicId)?.partitions[partition];
+      return placement && groups.leaderOf(placement.groupId)?.leader;
+    },
+    topicOf: (topicId) => cluster.image.topicById(topicId)?.name ?? topicId,
+    isNameTaken: (name) => cluster.image.topics.has(name),
+    topicNamesIn: (metadata) => new Map(decodeMetadataState(metadata).topicNames),
+    async ask<Kind extends QuestionKind>(
+      broker: number,
+      kind: Kind,
+      question: Questions[Kind]['question'],
+      timeoutMs: number,
+    ) {
+      const answer = await groups.request(brokerId(broker), serviceOf(kind), encodeMessage(question), timeoutMs);
+      return decodeMessage<Questions[Kind]['answer']>(answer);
+    },
+    withoutCommits(hold, work) {
+      const brokers = cluster.image.topics.has(TRANSACTION_STATE_TOPIC) ? cluster.liveBrokers() : [];
+      return withoutCommits(groups, { ...hold, brokers }, work);
+    },
+    async noteOwner(owner) {
+      if (owner.number <= (cluster.image.ownership.owner?.number ?? 0)) return;
+      await cluster.changes.execute<'ownerFound'>({ kind: 'ownerFound', owner }, CHANGE_TIMEOUT_MS);
+    },
+    takenOver: () => takenOverFolders(options),
+    nowMs: () => Math.floor(time.stampNowMs()),
+  };
+}
+
+function takenOverFolders({ cluster, openStore }: ClusterBackupOptions): TakenOverFolder[] {
+  const { clusterId, ownership, restored, restoredTopics } = cluster.image;
+  const isRestoring =
+    restored?.isComplete === false || [...restoredTopics.values()].some(({ isComplete }) => !isComplete);
+  return ownership.takenOver
+    .filter(({ owner, isRemoved }) => owner.clusterId === clusterId && !isRemoved)
+    .map((backup) => {
+      const note = async (change: Partial<typeof backup>): Promise<void> => {
+        const changed = { ...backup, ...change };
+        await cluster.changes.execute<'backupTakenOver'>(
+          { kind: 'backupTakenOver', backup: changed },
+          CHANGE_TIMEOUT_MS,
+        );
+      };
+      return {
+        clusterId: backup.clusterId,
+        owner: backup.owner,
+        isNeeded: isRestoring,
+        async open() {
+          if (openStore === undefined) throw new Error('This broker reads no backups');
+          const { store, prefix } = await openStore(backup.address);
+          return new BackupFolder(store, prefix, backup.clusterId);
+        },
+        noteOwner: (owner) => note({ owner }),
+        noteRemoved: () => note({ isRemoved: true }),
+      };
+    });
+}
+
+function capture(state: MetadataState): MetadataCapture {
+  return {
+    featureLevel: state.featureLevel,
+    // Without the offsets of groups nobody goes on where they were.
+    partitions: [...state.topics.values()]
+      .filter((topic) => topic.isInternal || isInBackup(topic))
+      .flatMap(({ name, topicId, isInternal, partitions }) =>
+        partitions.map((placement) => ({
+          topicId,
+          partition: placement.partition,
+          isLostForGood: isLostForGood(state, placement),
+          topic: name,
+          isCoordinator: isInternal,
+          decidesTransactions: name === TRANSACTION_STATE_TOPIC,
+          isBeingRestored: state.restoredTopics.get(topicId)?.isComplete === false,
+        })),
+      ),
+    hasTopic: (topicId) => state.topicNames.has(topicId),
+    encode: () => encodeMetadataState(state),
+    fingerprint() {
+      const bytes = encodeMetadataState(state.with({ appliedIndex: 0, appliedTerm: 0, clusterTimeMs: undefined }));
+      // Their own checksum is at their end: with it, the checksum of any state is the same.
+      return crc32c(bytes.subarray(0, -4));
+    },
+  };
+}
+
+function serviceOf(kind: QuestionKind): string {
+  return `backup.${kind}`;
+}

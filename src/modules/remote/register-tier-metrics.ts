@@ -1,0 +1,128 @@
+/** Tiered topics: what this broker copies to the bucket, reads and removes there. Named after Kafka's metrics of the same meaning. */
+import type { Registry } from 'prom-client';
+import {
+  registerCounter,
+  registerGauge,
+  registerHistogram,
+  type Sample,
+} from '../../broker/metrics/collected-metric.ts';
+import type { MetricSources, TierSources } from '../../broker/metrics/metric-sources.ts';
+import type { TierablePartition } from '../../broker/partition/tier/tierable-partition.ts';
+
+const SECONDS_PER_MS = 0.001;
+
+export function registerTierMetrics(registry: Registry, { tier }: MetricSources): void {
+  if (tier === undefined) return;
+  registerRequests(registry, tier);
+  registerReads(registry, tier);
+  const gauges: Readonly<Record<string, [help: string, read: (partition: TierablePartition) => number]>> = {
+    remote_copy_lag_bytes: [
+      'Bytes in closed segments that are not in the bucket yet, of partitions led here',
+      (partition) => partition.untiered()?.sizeBytes ?? 0,
+    ],
+    remote_copy_lag_segments: ['Closed segments with such bytes', (partition) => partition.untiered()?.segments ?? 0],
+    remote_copy_held_bytes: [
+      'Bytes that stay on this broker beyond local retention, because they are not in the bucket yet',
+      ({ heldBytes }) => heldBytes,
+    ],
+    remote_delete_lag_segments: [
+      'Objects in the bucket that are not needed any more, of partitions led here',
+      ({ dropped }) => dropped.length,
+    ],
+    remote_log_size_bytes: [
+      'Bytes of record batches in the bucket, of partitions led here',
+      ({ extents }) => extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    ],
+  };
+  for (const [name, [help, read]] of Object.entries(gauges)) {
+    registerGauge(registry, { name, help }, () => byTopic(tier, read));
+  }
+  registerGauge(
+    registry,
+    { name: 'remote_copy_stalled_seconds', help: 'How long the bucket has taken nothing; 0 while it does' },
+    () => tier.copyStalledMs * SECONDS_PER_MS,
+  );
+  registerGauge(
+    registry,
+    { name: 'remote_storage_full', help: '1 while the bucket takes nothing because it has no room left' },
+    () => Number(tier.isBucketFull),
+  );
+  registerCounter(
+    registry,
+    {
+      name: 'remote_fetch_damaged_total',
+      help: 'Reads of consumers that failed because an object in the bucket is missing or damaged',
+    },
+    () => tier.damagedReads,
+  );
+}
+
+function registerRequests(registry: Registry, { store }: TierSources): void {
+  const tasks = {
+    copy: ['create', 'upload records'],
+    fetch: ['read', 'read records or an index'],
+    delete: ['remove', 'remove objects'],
+  } as const;
+  for (const [task, [operation, purpose]] of Object.entries(tasks)) {
+    const count = (isCounted: (outcome: string) => boolean): number => {
+      let sum = 0;
+      for (const [name, value] of store.requests) {
+        const [asked, outcome = ''] = name.split(' ');
+        if (asked === operation && isCounted(outcome)) sum += value;
+      }
+      return sum;
+    };
+    registerCounter(
+      registry,
+      { name: `remote_${task}_requests_total`, help: `Requests to the bucket to ${purpose} of tiered topics` },
+      () => count(() => true),
+    );
+    registerCounter(registry, { name: `remote_${task}_errors_total`, help: 'Those that failed' }, () =>
+      count((outcome) => outcome !== 'ok'),
+    );
+  }
+  registerCounter(
+    registry,
+    { name: 'remote_copy_bytes_total', help: 'Bytes that went to the bucket' },
+    () => store.sentBytes,
+  );
+  registerCounter(
+    registry,
+    { name: 'remote_fetch_bytes_total', help: 'Bytes that came from the bucket' },
+    () => store.receivedBytes,
+  );
+}
+
+function registerReads(registry: Registry, { cold }: TierSources): void {
+  registerHistogram(
+    registry,
+    {
+      name: 'remote_fetch_duration_seconds',
+      help: 'Time until a consumer had records from the bucket, also where they were in memory',
+      scale: SECONDS_PER_MS,
+    },
+    () => [{ histogram: cold.readMs }],
+  );
+  registerCounter(
+    registry,
+    {
+      name: 'remote_fetch_cache_requests_total',
+      help: 'Reads of such records, by whether they were in memory already',
+    },
+    () => [
+      { labels: { hit: 'true' }, value: cold.hits },
+      { labels: { hit: 'false' }, value: cold.misses },
+    ],
+  );
+}
+
+function byTopic(tier: TierSources, read: (partition: TierablePartition) => number): Sample[] {
+  const sums = new Map<string, number>();
+  for (const partition of tier.partitions()) {
+    const { topic, extents } = partition;
+    if (extents.length > 0 || partition.untiered() !== undefined || partition.dropped.length > 0) {
+      sums.set(topic, (sums.get(topic) ?? 0) + read(partition));
+    }
+  }
+  return [...sums].map(([topic, value]) => ({ labels: { topic }, value }));
+}

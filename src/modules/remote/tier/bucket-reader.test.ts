@@ -1,0 +1,219 @@
+import fc from 'fast-check';
+import { describe, expect, it, vi } from 'vitest';
+import { FakeTierablePartition } from '../../../../test/fakes/fake-tierable-partition.ts';
+import { SimulatedTime } from '../../../../test/simulation/simulated-clock.ts';
+import { SimulatedBucket } from '../../../../test/simulation/simulated-object-store.ts';
+import { testBatch } from '../../../../test/support/partition-fixture.ts';
+import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
+import type { LogRead } from '../../../broker/partition/log/segmented-log.ts';
+import { storedBaseOffset, storedNextOffset } from '../../../broker/partition/log/stored-batch.ts';
+import { type TieredExtent, tieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
+import { ObjectStoreError } from '../../../std/object-store.ts';
+import { Pace } from '../../../std/pace.ts';
+import { BucketReader } from './bucket-reader.ts';
+import { ChunkCache } from './chunk-cache.ts';
+import { readExtent } from './read-extent.ts';
+
+const PREFIX = 'cluster/';
+
+interface Options {
+  readonly objectBytes?: number;
+  readonly chunkBytes?: number;
+  readonly limitBytes?: number;
+}
+
+class Fixture {
+  readonly time = new SimulatedTime();
+  readonly bucket = new SimulatedBucket(this.time);
+  readonly log = new FakeTierablePartition();
+  readonly chunks: ChunkCache;
+  readonly reader: BucketReader;
+  readonly #objectBytes: number;
+  /** Requests under way at a time, and the most memory. */
+  requestsMax = 0;
+  usedBytesMax = 0;
+
+  constructor({ objectBytes = 4_000, chunkBytes = 1_000, limitBytes = 20_000 }: Options = {}) {
+    this.#objectBytes = objectBytes;
+    const store = this.bucket.connect();
+    let requests = 0;
+    const read: typeof store.read = async (key, range) => {
+      this.requestsMax = Math.max(this.requestsMax, ++requests);
+      this.usedBytesMax = Math.max(this.usedBytesMax, this.chunks.usedBytes);
+      return store.read(key, range).finally(() => requests--);
+    };
+    this.chunks = new ChunkCache({
+      store: Object.assign(Object.create(store) as typeof store, { read }),
+      environment: { clock: this.time, timers: this.time },
+      pace: new Pace({ clock: this.time, timers: this.time }, Number.MAX_SAFE_INTEGER),
+      limitBytes,
+      chunkBytes,
+      onFetched: () => undefined,
+    });
+    this.reader = new BucketReader({
+      chunks: this.chunks,
+      keyOf: (log, extent) => PREFIX + tieredKey(log, extent),
+      chunkBytes,
+      clock: this.time,
+    });
+  }
+
+  /** Appends the batches and puts everything into the bucket. */
+  async fill(batches: readonly Uint8Array[]): Promise<void> {
+    this.log.append(batches);
+    for (let next = this.log.untiered(); next !== undefined; next = this.log.untiered()) {
+      const rules = { objectBytes: this.#objectBytes, indexIntervalBytes: 500 };
+      const { extent, content } = (await readExtent(this.log, next, rules))!;
+      const named = { ...extent, term: 1, nonce: String(extent.base).padStart(16, '0') };
+      this.bucket.change(this.keyOf(named), Buffer.concat(content));
+      await this.log.addExtent(named);
+    }
+  }
+
+  keyOf(extent: TieredExtent): string {
+    return PREFIX + tieredKey(this.log, extent);
+  }
+
+  read(offset: number, maxBytes = 1_000, atLeastOne = true): Promise<LogRead | undefined> {
+    const extent = this.log.extents.find(({ next }) => next > offset)!;
+    return this.time.settle(this.reader.read(this.log, extent, offset, { maxBytes, atLeastOne }));
+  }
+}
+
+const BATCHES = fc.array(
+  fc.record({
+    records: fc.integer({ min: 1, max: 4 }),
+    // Some are in several chunks, and some larger than the memory for all of them.
+    valueBytes: fc.oneof(fc.integer({ min: 0, max: 400 }), fc.integer({ min: 0, max: 8_000 })),
+    timestampMs: fc.integer({ min: 0, max: 40 }).map((ms) => ms * 10),
+  }),
+  { minLength: 1, maxLength: 25 },
+);
+
+describe('BucketReader', () => {
+  it('gives the batches from any offset on, whatever their sizes and limits', async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        BATCHES,
+        fc.record({
+          objectBytes: fc.integer({ min: 1, max: 30_000 }),
+          chunkBytes: fc.integer({ min: 100, max: 5_000 }),
+          limitBytes: fc.integer({ min: 1, max: 30_000 }),
+        }),
+        fc.nat(),
+        fc.integer({ min: 0, max: 10_000 }),
+        async (descriptions, options, at, maxBytes) => {
+          const fixture = new Fixture(options);
+          const { log } = fixture;
+          await fixture.fill(descriptions.map(testBatch));
+          const first = at % log.end;
+          const bytes: Uint8Array[] = [];
+          for (let offset = first; offset < log.end; ) {
+            const read = (await fixture.read(offset, maxBytes))!;
+            expect(read.sizeBytes).toBe(read.pieces.reduce((sum, { length }) => sum + length, 0));
+            expect(read.nextOffset).toBeGreaterThan(offset);
+            if (read.sizeBytes > maxBytes) expect(read.nextOffset).toBe(storedNextOffset(read.pieces[0]!, 0));
+            bytes.push(...read.pieces);
+            offset = read.nextOffset;
+          }
+          const expected = log.batches.filter((batch) => storedNextOffset(batch, 0) > first);
+          expect(Buffer.concat(bytes).equals(Buffer.concat(expected))).toBe(true);
+        },
+      ),
+      { seed: 1, numRuns: 100 },
+    );
+  });
+
+  it('finds the first record that is as new as asked for', async () => {
+    await fc.assert(
+      fc.asyncProperty(BATCHES, fc.nat(), fc.nat(450), async (descriptions, at, timestampMs) => {
+        const fixture = new Fixture({ objectBytes: 1_000_000 });
+        const { log, reader, time } = fixture;
+        await fixture.fill(descriptions.map((description) => testBatch({ ...description, records: 1 })));
+        const from = at % log.end;
+        const found = await time.settle(reader.findByTimestamp(log, log.extents[0]!, from, timestampMs));
+        expect(found?.offset).toBe(log.firstAsNew(from, timestampMs));
+      }),
+      { seed: 1, numRuns: 100 },
+    );
+  });
+
+  it('fetches each part once for readers that go on, a few at a time and in bounded memory', async () => {
+    const fixture = new Fixture({ objectBytes: 30_000, chunkBytes: 2_000, limitBytes: 20_000 });
+    const { log, time, reader, bucket } = fixture;
+    await fixture.fill(Array.from({ length: 400 }, () => testBatch({ valueBytes: 200 })));
+    const scan = async (): Promise<void> => {
+      for (let offset = 0; offset < log.end; ) {
+        const extent = log.extents.find(({ next }) => next > offset)!;
+        offset = (await reader.read(log, extent, offset, { maxBytes: 1_000, atLeastOne: true }))!.nextOffset;
+      }
+    };
+    await time.settle(Promise.all([scan(), scan(), scan()]));
+    const chunks = log.extents.reduce((sum, { sizeBytes }) => sum + Math.ceil(sizeBytes / 2_000), 0);
+    expect(bucket.calls).toBe(chunks);
+    expect(reader.misses).toBeLessThan(chunks);
+    expect(fixture.requestsMax).toBeGreaterThan(3);
+    expect(fixture.requestsMax).toBeLessThanOrEqual(8);
+    expect(fixture.usedBytesMax).toBeLessThanOrEqual(20_000);
+  });
+
+  it('serves many readers in little memory, one after the other', async () => {
+    const fixture = new Fixture({ objectBytes: 2_000, chunkBytes: 3_000, limitBytes: 6_000 });
+    const { log, time, reader } = fixture;
+    await fixture.fill(Array.from({ length: 300 }, () => testBatch({ valueBytes: 200 })));
+    const reads = log.extents.map((extent) =>
+      reader.read(log, extent, extent.base, { maxBytes: 10_000, atLeastOne: true }),
+    );
+    const results = await time.settle(Promise.all(reads));
+    expect(results.map((read) => read!.nextOffset)).toEqual(log.extents.map(({ next }) => next));
+    expect(fixture.usedBytesMax).toBeLessThanOrEqual(6_000);
+  });
+
+  it('fetches again what was damaged on the way, and never serves what is damaged in the bucket', async () => {
+    const fixture = new Fixture({ objectBytes: 100_000 });
+    const { log, bucket } = fixture;
+    await fixture.fill(Array.from({ length: 20 }, () => testBatch({ valueBytes: 200 })));
+    const key = fixture.keyOf(log.extents[0]!);
+    const intact = bucket.contentOf(key)!;
+    const size = log.batches[0]!.length;
+    const damaged = Uint8Array.from(intact);
+    damaged[10 * size + 100]! ^= 1;
+
+    bucket.change(key, damaged);
+    const forget = vi.spyOn(fixture.chunks, 'forget').mockImplementationOnce((object) => {
+      bucket.change(key, intact);
+      fixture.chunks.forget(object);
+    });
+    expect((await fixture.read(10))!.nextOffset).toBeGreaterThan(10);
+    expect(forget).toHaveBeenCalled();
+
+    bucket.change(key, damaged);
+    fixture.chunks.forget(key);
+    expect(storedBaseOffset((await fixture.read(9))!.pieces[0]!, 0)).toBe(9);
+    await expect(fixture.read(10)).rejects.toThrow(PartitionDamageError);
+    await expect(fixture.read(10)).rejects.toThrow(`Damage in ${key}: at position ${10 * size}, checksum is`);
+  });
+
+  it('tells a missing object from a bucket that does not answer', async () => {
+    const fixture = new Fixture();
+    const { log, bucket } = fixture;
+    await fixture.fill(Array.from({ length: 40 }, () => testBatch({ valueBytes: 200 })));
+    bucket.faults.unavailable = true;
+    await expect(fixture.read(0)).rejects.toThrow(ObjectStoreError);
+    bucket.faults.unavailable = false;
+    expect((await fixture.read(0))!.sizeBytes).toBeGreaterThan(0);
+    bucket.change(fixture.keyOf(log.extents[1]!), undefined);
+    expect(await fixture.read(log.extents[1]!.base + 1)).toBeUndefined();
+  });
+
+  it('still reads ahead after readers left the memory full of what was fetched for them', async () => {
+    const { bucket, chunks, time } = new Fixture();
+    bucket.change('object', Buffer.alloc(30_000));
+    const placeOf = (index: number) => ({ key: 'object', from: 1_000 * index, to: 1_000 * (index + 1) });
+    for (let index = 0; index < 20; index++) chunks.readAhead(placeOf(index));
+    await time.runFor(60_000);
+    chunks.readAhead(placeOf(25));
+    await time.runFor(1_000);
+    expect(chunks.has(placeOf(25))).toBe(true);
+  });
+});

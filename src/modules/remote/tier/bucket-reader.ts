@@ -1,0 +1,327 @@
+/**
+ * {@link ColdReader} of the objects in the bucket.
+ *
+ * A read waits for its first batch and takes along what is in memory behind it. A reader that goes on finds what follows there, also where that is in the next extents: the further it gets, the more is
+ * fetched ahead of it.
+ */
+
+import type { EpochTable } from '../../../broker/partition/log/epoch-table.ts';
+import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
+import { type BatchStart, batchFlaw, type ExpectedBatch } from '../../../broker/partition/log/segment-reader.ts';
+import type { LogRead } from '../../../broker/partition/log/segmented-log.ts';
+import {
+  BATCH_HEADER_BYTES,
+  storedBaseOffset,
+  storedMaxTimestampMs,
+  storedNextOffset,
+  storedSizeBytes,
+} from '../../../broker/partition/log/stored-batch.ts';
+import type { TimestampAndOffset } from '../../../broker/partition/partition-log.ts';
+import type { ColdLog, ColdReader } from '../../../broker/partition/tier/cold-reader.ts';
+import type { TieredExtent, TieredPartition } from '../../../broker/partition/tier/tiered-extent.ts';
+import { findInStoredBatch } from '../../../broker/partition/timestamp-lookup.ts';
+import type { Clock } from '../../../std/environment.ts';
+import { Histogram } from '../../../std/histogram.ts';
+import type { ChunkCache } from './chunk-cache.ts';
+import { ExtentIndex } from './extent-index.ts';
+import { ExtentWindow, ObjectGoneError, type TieredObject } from './extent-window.ts';
+
+export interface BucketReaderOptions {
+  readonly chunks: ChunkCache;
+  /** The object of an extent. */
+  keyOf(log: TieredPartition, extent: TieredExtent): string;
+  readonly chunkBytes: number;
+  readonly clock: Clock;
+}
+
+export interface ReadLimit {
+  readonly maxBytes: number;
+  readonly atLeastOne: boolean;
+}
+
+/** Where a read begins, and how many came before it in a row. */
+interface Position extends BatchStart {
+  readonly run: number;
+}
+
+/** Besides a first batch that is larger: as much as from a local file. */
+const READ_BYTES_MAX = 2 ** 20;
+/** Of memory for it, unless a batch is larger: the C library has larger pieces mapped anew each time (see allocator-environment.ts), which would take most of the time of a read. */
+const PIECE_BYTES = 192 * 1024;
+const CHUNKS_AHEAD_MAX = 4;
+/** Where extents are small. */
+const OBJECTS_AHEAD_MAX = 8;
+/** A lookup needs a few batches, and perhaps nobody reads on there. */
+const LOOKUP_CHUNK_BYTES = 256 * 1024;
+/** Of readers that may go on. */
+const POSITIONS_MAX = 10_000;
+
+export class BucketReader implements ColdReader {
+  /** Reads whose first batch was in memory, and those that had to wait for it. */
+  hits = 0;
+  misses = 0;
+  /** How long reads took. */
+  readonly readMs = new Histogram();
+  readonly #options: BucketReaderOptions;
+  /** Under way, by what is read. */
+  readonly #reads = new Map<string, Promise<LogRead | undefined>>();
+  /** By key and offset; the longest unused one first. */
+  readonly #positions = new Map<string, Position>();
+
+  constructor(options: BucketReaderOptions) {
+    this.#options = options;
+  }
+
+  prepare(log: ColdLog, extent: TieredExtent, offset: number): void {
+    const object = this.#objectOf(log, extent);
+    this.#find(object, offset).then(
+      ({ position }) => this.#options.chunks.prepare(this.#windowOf(object).placeOf(position)),
+      // The read says it.
+      () => undefined,
+    );
+  }
+
+  read(log: ColdLog, extent: TieredExtent, offset: number, limit: ReadLimit): Promise<LogRead | undefined> {
+    const object = this.#objectOf(log, extent);
+    const id = `${object.key} ${offset} ${limit.maxBytes} ${limit.atLeastOne}`;
+    let read = this.#reads.get(id);
+    if (read === undefined) {
+      const { clock } = this.#options;
+      const beganAtMs = clock.monotonicMs();
+      read = this.#checked(object, () => this.#read(log, object, offset, limit)).finally(() => {
+        this.#reads.delete(id);
+        this.readMs.observe(clock.monotonicMs() - beganAtMs);
+      });
+      this.#reads.set(id, read);
+    }
+    return read;
+  }
+
+  findByTimestamp(
+    log: ColdLog,
+    extent: TieredExtent,
+    from: number,
+    timestampMs: number,
+  ): Promise<TimestampAndOffset | undefined> {
+    if (extent.maxTimestampMs < timestampMs || extent.next <= from) return Promise.resolve(undefined);
+    const object = this.#objectOf(log, extent);
+    return this.#checked(object, () => this.#findByTimestamp(object, log.epochs, from, timestampMs));
+  }
+
+  /** Undefined where the object is gone. What was damaged on the way here is fetched a second time. */
+  async #checked<T>({ key }: TieredObject, work: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work().catch((error: unknown) => {
+        if (!(error instanceof PartitionDamageError)) throw error;
+        this.#options.chunks.forget(key);
+        this.#positions.clear();
+        return work();
+      });
+    } catch (error) {
+      if (error instanceof ObjectGoneError) return undefined;
+      throw error;
+    }
+  }
+
+  async #read(log: ColdLog, object: TieredObject, offset: number, limit: ReadLimit): Promise<LogRead> {
+    const start = await this.#find(object, offset);
+    const window = this.#windowOf(object);
+    const { chunks } = this.#options;
+    const place = window.placeOf(start.position);
+    if (chunks.has(place)) this.hits++;
+    else this.misses++;
+    chunks.prepare(place);
+    this.#readAhead(log, object, start);
+    const { read, position } = await collect(window, log.epochs, start, limit);
+    window.didRead(start.position, position);
+    if (read.sizeBytes > 0)
+      this.#noteReader(log, object, { position, baseOffset: read.nextOffset, run: start.run + 1 });
+    return read;
+  }
+
+  async #findByTimestamp(
+    object: TieredObject,
+    epochs: EpochTable,
+    from: number,
+    timestampMs: number,
+  ): Promise<TimestampAndOffset | undefined> {
+    const { extent } = object;
+    const index = await this.#indexOf(object);
+    const starts = [index.beforeTimestamp(timestampMs), index.beforeOffset(Math.max(from, extent.base))];
+    let { position, baseOffset } = starts[0]!.position > starts[1]!.position ? starts[0]! : starts[1]!;
+    const window = this.#lookupWindowOf(object);
+    while (position < extent.sizeBytes) {
+      const header = await window.header(position, baseOffset);
+      const sizeBytes = storedSizeBytes(header.bytes, header.at);
+      const next = storedNextOffset(header.bytes, header.at);
+      if (next > from && storedMaxTimestampMs(header.bytes, header.at) >= timestampMs) {
+        const { bytes, at } = await window.view(position, sizeBytes);
+        const flaw = batchFlaw(bytes, at, { offset: baseOffset, gapsTo: window.gapsTo }, epochs);
+        if (flaw !== undefined) throw window.damage(position, flaw);
+        const found = findInStoredBatch(bytes, at, timestampMs, from);
+        if (found !== undefined) return found;
+      }
+      window.didRead(position, position + sizeBytes);
+      position += sizeBytes;
+      baseOffset = next;
+    }
+    return undefined;
+  }
+
+  /** The batch that contains `offset`. */
+  async #find(object: TieredObject, offset: number): Promise<Position> {
+    const { key, extent } = object;
+    const id = `${key} ${offset}`;
+    const known = this.#positions.get(id);
+    if (known !== undefined) return known;
+    // Who begins at the first record usually wants all of them.
+    if (offset <= extent.base) return { position: 0, baseOffset: extent.base, run: 1 };
+    const index = await this.#indexOf(object);
+    const found = { ...(await this.#windowOf(object).find(offset, index.beforeOffset(offset))), run: 0 };
+    this.#remember(id, found);
+    return found;
+  }
+
+  async #indexOf(object: TieredObject): Promise<ExtentIndex> {
+    const { key, extent } = object;
+    const { base, sizeBytes, indexBytes } = extent;
+    if (indexBytes === 0) return new ExtentIndex(base);
+    try {
+      const bytes = await this.#options.chunks.get({ key, from: sizeBytes, to: sizeBytes + indexBytes });
+      if (bytes === undefined) throw new ObjectGoneError(`${key} is gone`);
+      return new ExtentIndex(await this.#firstOffsetOf(object), bytes);
+    } catch (error) {
+      if (error instanceof PartitionDamageError) return new ExtentIndex(base);
+      throw error;
+    }
+  }
+
+  /** The offset of an object's first batch, which its index counts from. Compaction may have left a gap before it. */
+  async #firstOffsetOf(object: TieredObject): Promise<number> {
+    const { extent, gapsTo } = object;
+    if (extent.base >= gapsTo || extent.sizeBytes === 0) return extent.base;
+    const { bytes, at } = await this.#lookupWindowOf(object).header(0, extent.base);
+    return storedBaseOffset(bytes, at);
+  }
+
+  /** Whoever read up to there will probably go on. */
+  #noteReader(log: ColdLog, { key, extent }: TieredObject, next: Position): void {
+    if (next.position < extent.sizeBytes) return this.#remember(`${key} ${next.baseOffset}`, next);
+    const following = log.extents[positionOf(log.extents, extent) + 1];
+    if (following === undefined) return;
+    const object = this.#objectOf(log, following);
+    this.#remember(`${object.key} ${following.base}`, { position: 0, baseOffset: following.base, run: next.run });
+  }
+
+  #remember(id: string, position: Position): void {
+    this.#positions.delete(id);
+    this.#positions.set(id, position);
+    if (this.#positions.size <= POSITIONS_MAX) return;
+    const [oldest] = this.#positions.keys();
+    this.#positions.delete(oldest!);
+  }
+
+  #readAhead(log: ColdLog, { extent }: TieredObject, { position, run }: Position): void {
+    const { chunks, chunkBytes } = this.#options;
+    let leftBytes = Math.min(run, CHUNKS_AHEAD_MAX) * chunkBytes;
+    if (leftBytes === 0) return;
+    const first = positionOf(log.extents, extent);
+    for (let at = first; at < Math.min(log.extents.length, first + OBJECTS_AHEAD_MAX); at++) {
+      const window = this.#windowOf(this.#objectOf(log, log.extents[at]!));
+      let from = at === first ? window.placeOf(position).to : 0;
+      while (from < window.endPosition) {
+        if (leftBytes <= 0) return;
+        const place = window.placeOf(from);
+        chunks.readAhead(place);
+        leftBytes -= place.to - place.from;
+        from = place.to;
+      }
+    }
+  }
+
+  #objectOf(log: ColdLog, extent: TieredExtent): TieredObject {
+    return { key: this.#options.keyOf(log, extent), extent, gapsTo: log.gapsTo };
+  }
+
+  #lookupWindowOf(object: TieredObject): ExtentWindow {
+    return new ExtentWindow(this.#options.chunks, object, Math.min(LOOKUP_CHUNK_BYTES, this.#options.chunkBytes));
+  }
+
+  #windowOf(object: TieredObject): ExtentWindow {
+    return new ExtentWindow(this.#options.chunks, object, this.#options.chunkBytes);
+  }
+}
+
+/** Batches from `start` on, and the position behind them. */
+async function collect(
+  window: ExtentWindow,
+  epochs: EpochTable,
+  start: BatchStart,
+  { maxBytes, atLeastOne }: ReadLimit,
+): Promise<{ read: LogRead; position: number }> {
+  const pieces: Uint8Array[] = [];
+  let sizeBytes = 0;
+  let { position, baseOffset: nextOffset } = start;
+  while (position < window.endPosition) {
+    const isFirst = sizeBytes === 0;
+    if (!isFirst && !window.has(position, BATCH_HEADER_BYTES)) break;
+    const header = await window.header(position, nextOffset);
+    const batchBytes = storedSizeBytes(header.bytes, header.at);
+    if (isFirst) {
+      if (batchBytes > maxBytes && !atLeastOne) break;
+    } else if (sizeBytes + batchBytes > Math.min(maxBytes, READ_BYTES_MAX) || !window.has(position, batchBytes)) break;
+    const view = await window.view(position, batchBytes);
+    const roomBytes = Math.max(batchBytes, Math.min(maxBytes, READ_BYTES_MAX, sizeBytes + PIECE_BYTES) - sizeBytes);
+    const expected = { offset: nextOffset, gapsTo: window.gapsTo };
+    const run = intactRun(view.bytes, view.at, roomBytes, expected, epochs);
+    if (run.end === view.at) {
+      // What lies before the damage is intact; who reads on meets it first.
+      if (!isFirst) break;
+      throw window.damage(position, run.flaw!);
+    }
+    pieces.push(view.isWhole ? view.bytes : copyOf(view.bytes.subarray(view.at, run.end)));
+    sizeBytes += run.end - view.at;
+    position += run.end - view.at;
+    nextOffset = run.nextOffset;
+    if (run.flaw !== undefined) break;
+  }
+  return { read: { pieces, sizeBytes, nextOffset }, position };
+}
+
+/** Whole batches from `from` on, in up to `maxBytes`; ends before the first one with a flaw. */
+function intactRun(
+  bytes: Uint8Array,
+  from: number,
+  maxBytes: number,
+  { offset, gapsTo }: ExpectedBatch,
+  epochs: EpochTable,
+): { end: number; nextOffset: number; flaw?: string } {
+  const limit = Math.min(bytes.length, from + maxBytes);
+  let end = from;
+  let nextOffset = offset;
+  while (end + BATCH_HEADER_BYTES <= limit && end + storedSizeBytes(bytes, end) <= limit) {
+    const flaw = batchFlaw(bytes, end, { offset: nextOffset, gapsTo }, epochs);
+    if (flaw !== undefined) return { end, nextOffset, flaw };
+    nextOffset = storedNextOffset(bytes, end);
+    end += storedSizeBytes(bytes, end);
+  }
+  return { end, nextOffset };
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/** Extents ascend. */
+function positionOf(extents: readonly TieredExtent[], { base }: TieredExtent): number {
+  let low = 0;
+  let high = extents.length;
+  while (high - low > 1) {
+    const middle = (low + high) >> 1;
+    if (extents[middle]!.base <= base) low = middle;
+    else high = middle;
+  }
+  return low;
+}

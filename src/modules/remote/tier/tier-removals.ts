@@ -1,0 +1,166 @@
+/**
+ * Removes the objects that nobody needs any more of partitions led by this broker: what their state dropped, once the backup lets it go; what failed uploads left; and, once a term, what earlier leaders
+ * uploaded and the state does not name.
+ *
+ * An extent is only taken from the leader of its own term, and a leader knows everything of earlier ones. It waits until nothing of theirs is under way any more.
+ * But a recovery or a rollback of all disks can lose extents that the backup names. So unnamed objects count as dropped
+ * at index 0, and wait for the backup like the others.
+ */
+
+import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
+import {
+  type DroppedExtent,
+  parseTieredKey,
+  tieredFolder,
+  tieredKey,
+} from '../../../broker/partition/tier/tiered-extent.ts';
+import type { Environment } from '../../../std/environment.ts';
+import { listPages } from '../../../std/list-pages.ts';
+import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
+import type { BackupNeeds, DroppedObject } from './backup-needs.ts';
+import type { BucketProblems } from './bucket-problems.ts';
+import { PeriodicTask } from './periodic-task.ts';
+import type { TierRules } from './tier-rules.ts';
+
+export interface TierRemovalsOptions {
+  readonly store: ObjectStore;
+  /** In front of the keys of extents. */
+  readonly prefix: string;
+  readonly environment: Pick<Environment, 'clock' | 'timers'>;
+  readonly rules: Pick<TierRules, 'failedUploadsMs' | 'droppedMs'>;
+  readonly needs: BackupNeeds;
+  readonly problems: BucketProblems;
+  /** remote.log.manager.task.interval.ms */
+  readonly intervalMs: number;
+  partitions(): Iterable<TierablePartition>;
+  /** Keys of what failed uploads left. */
+  takeRemains(): readonly string[];
+}
+
+/** The search for what earlier leaders left, once in a term. */
+interface Sweep {
+  readonly term: number;
+  readonly atMs: number;
+  isDone: boolean;
+  /** What it found, and is not deleted yet. */
+  lost: readonly DroppedExtent[];
+}
+
+const REMOVED_AT_ONCE = 1_000;
+/** Where deleting is forbidden a partition forgets what it dropped, and nobody needs, beyond that; the next leader finds the objects again. */
+const DROPPED_MAX = 1_000;
+
+export class TierRemovals {
+  readonly #options: TierRemovalsOptions;
+  readonly #task: PeriodicTask;
+  readonly #sweeps = new WeakMap<TierablePartition, Sweep>();
+  /** Of failed uploads, until they are gone: nobody else in this term looks for them. */
+  #remains: readonly string[] = [];
+  #lookedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: TierRemovalsOptions) {
+    this.#options = options;
+    this.#task = new PeriodicTask(options.environment.timers, options.intervalMs, () =>
+      this.#work().catch((error: unknown) => {
+        if (error instanceof ObjectStoreError) options.problems.failed('delete', error);
+      }),
+    );
+  }
+
+  start(): void {
+    this.#task.start();
+  }
+
+  stop(): void {
+    this.#task.stop();
+  }
+
+  /** What was dropped first: after a failover there is much to look through. */
+  async #work(): Promise<void> {
+    const partitions = [...this.#options.partitions()].filter(({ ledTerm }) => ledTerm !== undefined);
+    await this.#removeDropped(partitions.filter((each) => each.dropped.length + this.#lostOf(each).length > 0));
+    this.#remains = [...this.#remains, ...this.#options.takeRemains()];
+    await this.#remove(this.#remains);
+    this.#remains = [];
+    for (const partition of partitions) {
+      if (this.#task.isStopped) return;
+      await this.#sweep(partition);
+    }
+  }
+
+  async #removeDropped(partitions: readonly TierablePartition[]): Promise<void> {
+    const { environment, rules, needs } = this.#options;
+    const nowMs = environment.clock.monotonicMs();
+    if (partitions.length === 0 || nowMs < this.#lookedAtMs + rules.droppedMs) return;
+    const candidates = partitions.map((partition) => ({
+      partition,
+      led: { topicId: partition.topicId, partition: partition.partition, term: partition.ledTerm! },
+      dropped: [...this.#lostOf(partition), ...partition.dropped].map((extent) => ({
+        ...extent,
+        key: tieredKey(partition, extent),
+      })),
+    }));
+    const now = await needs.look();
+    for (const { partition, led, dropped } of candidates) {
+      if (this.#task.isStopped) return;
+      await this.#removeUnneeded(partition, await now.unneeded(led, dropped));
+    }
+    this.#lookedAtMs = nowMs;
+  }
+
+  #lostOf(partition: TierablePartition): readonly DroppedExtent[] {
+    const sweep = this.#sweeps.get(partition);
+    return sweep !== undefined && sweep.term === partition.ledTerm ? sweep.lost : [];
+  }
+
+  async #removeUnneeded(partition: TierablePartition, dropped: readonly DroppedObject[]): Promise<void> {
+    for (let at = 0; at < dropped.length; at += REMOVED_AT_ONCE) {
+      const some = dropped.slice(at, at + REMOVED_AT_ONCE);
+      try {
+        await this.#remove(some.map(({ key }) => this.#options.prefix + key));
+      } catch (error) {
+        const isForbidden = error instanceof ObjectStoreError && error.kind === 'denied';
+        if (!isForbidden || dropped.length <= DROPPED_MAX) throw error;
+        this.#options.problems.failed('delete', error);
+      }
+      // Whoever leads now repeats it if that fails.
+      if (partition.ledTerm === undefined) return;
+      await partition.forgetDropped(some).catch(() => undefined);
+      const sweep = this.#sweeps.get(partition);
+      const gone = new Set(some.map(({ nonce }) => nonce));
+      if (sweep !== undefined) sweep.lost = sweep.lost.filter(({ nonce }) => !gone.has(nonce));
+    }
+  }
+
+  async #sweep(partition: TierablePartition): Promise<void> {
+    const { ledTerm } = partition;
+    if (ledTerm === undefined) return;
+    const { store, prefix, environment, rules } = this.#options;
+    const nowMs = environment.clock.monotonicMs();
+    let sweep = this.#sweeps.get(partition);
+    if (sweep?.term !== ledTerm) {
+      sweep = { term: ledTerm, atMs: nowMs + rules.failedUploadsMs, isDone: false, lost: [] };
+      this.#sweeps.set(partition, sweep);
+    }
+    if (sweep.isDone || nowMs < sweep.atMs || !partition.mayHaveObjects) return;
+    const lost: DroppedExtent[] = [];
+    for await (const objects of listPages(store, prefix + tieredFolder(partition))) {
+      // As the state is now: an extent that came in since is named.
+      if (partition.ledTerm !== ledTerm) return;
+      const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
+      for (const { key } of objects) {
+        const extent = parseTieredKey(key);
+        if (extent !== undefined && extent.term < ledTerm && !needed.has(extent.nonce))
+          lost.push({ ...extent, index: 0 });
+      }
+    }
+    sweep.lost = lost;
+    sweep.isDone = true;
+  }
+
+  async #remove(keys: readonly string[]): Promise<void> {
+    if (keys.length === 0) return;
+    await this.#options.store.remove(keys);
+    this.#options.problems.wentWell('delete');
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * Copies records of the partitions that this broker leads into the bucket: closed segments, and of those that are written to as much as fills an object. So the backup needs copies of its own of the
+ * newest records alone, however large segments are. One object after the other of each partition, several partitions at a time.
+ *
+ * First the object, then a look at it, then the command that makes the partition count on it. Whatever breaks in between leaves an object that nobody needs, and never a gap: what the partition does not name is copied
+ * again, by whoever leads it then.
+ */
+
+import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
+import { tieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
+import type { Environment, TimerHandle } from '../../../std/environment.ts';
+import { toHex } from '../../../std/hex.ts';
+import type { Log } from '../../../std/log.ts';
+import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
+import type { Pace } from '../../../std/pace.ts';
+import { probeObjectStore } from '../../../std/probe-object-store.ts';
+import type { BucketProblems } from './bucket-problems.ts';
+import { readExtent } from './read-extent.ts';
+import type { TierRules } from './tier-rules.ts';
+
+export interface TierUploadsOptions {
+  readonly store: ObjectStore;
+  /** In front of the keys of extents. */
+  readonly prefix: string;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly rules: TierRules;
+  /** Of all that this broker uploads. */
+  readonly pace: Pace;
+  readonly problems: BucketProblems;
+  readonly log: Log;
+  /** remote.log.manager.task.interval.ms */
+  readonly intervalMs: number;
+  partitions(): Iterable<TierablePartition>;
+}
+
+/** Partitions at a time; large objects have less company, as {@link TierUploads.limitBytes} says. */
+const COPIES_MAX = 8;
+const NONCE_BYTES = 8;
+const PAUSE_MS_MIN = 1_000;
+const PAUSE_MS_MAX = 60_000;
+/** What nobody could remove by then is left to the next leader. */
+const FAILED_MAX = 10_000;
+
+/** Its object may be there, now or soon, and nobody needs it. */
+interface FailedUpload {
+  readonly key: string;
+  readonly atMs: number;
+  /** The partition may have come to count on it after all. */
+  isNamed(): boolean;
+}
+
+export class TierUploads {
+  readonly #options: TierUploadsOptions;
+  readonly #queue = new Set<TierablePartition>();
+  readonly #busy = new Set<TierablePartition>();
+  #failed: FailedUpload[] = [];
+  /** Of {@link #findsEarlier}. */
+  readonly #findings = new WeakMap<TierablePartition, { readonly term: number; readonly isThere: boolean }>();
+  #probe: Promise<void> | undefined;
+  #usedBytes = 0;
+  #pauseMs = 0;
+  #isPaused = false;
+  #timer: TimerHandle | undefined;
+
+  constructor(options: TierUploadsOptions) {
+    this.#options = options;
+  }
+
+  /** Read, or about to be, and not in the bucket yet. */
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  /** One object is read while another one is sent. */
+  get limitBytes(): number {
+    return 2 * this.#options.rules.objectBytes;
+  }
+
+  start(): void {
+    this.#timer = this.#options.environment.timers.after(this.#options.intervalMs, () => this.start());
+    this.#look();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#queue.clear();
+  }
+
+  /** Keys of what failed uploads left; each is given once. */
+  takeRemains(): string[] {
+    const { environment, rules } = this.#options;
+    const untilMs = environment.clock.monotonicMs() - rules.failedUploadsMs;
+    const isOver = ({ atMs }: FailedUpload): boolean => atMs <= untilMs;
+    const remains = this.#failed.filter(isOver);
+    if (remains.length > 0) this.#failed = this.#failed.filter((upload) => !isOver(upload));
+    return remains.filter(({ isNamed }) => !isNamed()).map(({ key }) => key);
+  }
+
+  #look(): void {
+    for (const partition of this.#options.partitions()) {
+      if (!this.#busy.has(partition) && this.#hasWork(partition)) this.#queue.add(partition);
+    }
+    this.#copyNext();
+  }
+
+  #hasWork(partition: TierablePartition): boolean {
+    return partition.ledTerm !== undefined && partition.untiered(this.#options.rules.objectBytes) !== undefined;
+  }
+
+  #copyNext(): void {
+    for (const partition of this.#queue) {
+      if (this.#isPaused || this.#busy.size >= COPIES_MAX) return;
+      const { objectBytes } = this.#options.rules;
+      const wantedBytes = Math.min(objectBytes, partition.untiered(objectBytes)?.sizeBytes ?? 0);
+      if (this.#usedBytes > 0 && this.#usedBytes + wantedBytes > this.limitBytes) return;
+      this.#queue.delete(partition);
+      this.#busy.add(partition);
+      this.#usedBytes += wantedBytes;
+      this.#copy(partition)
+        .then(
+          (isDone) => isDone && this.#hasWork(partition) && this.#queue.add(partition),
+          (error: unknown) => this.#copyFailed(partition, error),
+        )
+        .finally(() => {
+          this.#usedBytes -= wantedBytes;
+          this.#busy.delete(partition);
+          this.#copyNext();
+        });
+    }
+  }
+
+  /** False: it has to wait for the next look. */
+  async #copy(partition: TierablePartition): Promise<boolean> {
+    const { store, environment, rules, pace, problems, prefix } = this.#options;
+    const { ledTerm: term } = partition;
+    const untiered = partition.untiered(rules.objectBytes);
+    if (term === undefined || untiered === undefined) return false;
+    await this.#probeStore();
+    if (!(await this.#findsEarlier(partition, term))) return false;
+    const records = await readExtent(partition, untiered, rules);
+    if (records === undefined) return partition.untiered(rules.objectBytes)?.from !== untiered.from;
+    await pace.take(records.sizeBytes);
+    if (partition.ledTerm !== term) return false;
+    const extent = { ...records.extent, term, nonce: toHex(environment.random.bytes(NONCE_BYTES)) };
+    const key = prefix + tieredKey(partition, extent);
+    const isNamed = (): boolean => partition.extents.some(({ nonce }) => nonce === extent.nonce);
+    try {
+      // A name that nobody else has: if it exists, an attempt without an answer made it. The store repeats what is worth it.
+      await store.create(key, records.content);
+      await this.#confirm(key, records.sizeBytes);
+    } catch (error) {
+      this.#leave(key, isNamed);
+      throw error;
+    }
+    this.#pauseMs = 0;
+    problems.wentWell('copy');
+    // Where that is not known, the object may be needed: whoever leads in another term sees it.
+    const isNeeded = await partition.addExtent(extent);
+    if (!isNeeded) this.#leave(key, isNamed);
+    return isNeeded;
+  }
+
+  /** Passes once; after a failure the next copy probes again. */
+  #probeStore(): Promise<void> {
+    const { store, prefix, environment } = this.#options;
+    const onLeft = (key: string): void => this.#leave(key, () => false);
+    this.#probe ??= probeObjectStore(store, { prefix, random: environment.random, onLeft }).catch((error: unknown) => {
+      this.#probe = undefined;
+      throw error;
+    });
+    return this.#probe;
+  }
+
+  /** The object may become the only copy of its records, so the store's answer to the upload is not enough. */
+  async #confirm(key: string, sizeBytes: number): Promise<void> {
+    const { store } = this.#options;
+    const found = await store.sizeOf(key);
+    if (found === sizeBytes) return;
+    const has = found === undefined ? 'does not have it' : `has ${found} of its ${sizeBytes} bytes`;
+    throw new ObjectStoreError('refused', `The store accepted ${store.location}/${key}, but ${has}`);
+  }
+
+  /** Whether what leaders before uploaded is here, too. A broker whose properties name another place must not go on there: the log would be spread over both, and nobody could read all of it. */
+  async #findsEarlier(partition: TierablePartition, term: number): Promise<boolean> {
+    const { store, prefix, log } = this.#options;
+    const newest = partition.extents.at(-1);
+    const known = this.#findings.get(partition);
+    if (newest === undefined || (known?.term === term && known.isThere)) return true;
+    const object = prefix + tieredKey(partition, newest);
+    const isThere = (await store.sizeOf(object)) !== undefined || partition.extents.at(-1)?.nonce !== newest.nonce;
+    this.#findings.set(partition, { term, isThere });
+    if (!isThere && known?.term !== term) {
+      log.error(
+        { topic: partition.topic, partition: partition.partition, object: `${store.location}/${object}` },
+        'An object of a tiered topic is not in the bucket, so nothing more of its partition is copied there. All brokers need the same remote.storage.url, and a folder that they share',
+      );
+    }
+    return isThere;
+  }
+
+  #leave(key: string, isNamed: () => boolean): void {
+    if (this.#failed.length >= FAILED_MAX) return;
+    this.#failed.push({ key, isNamed, atMs: this.#options.environment.clock.monotonicMs() });
+  }
+
+  #copyFailed({ topic, partition }: TierablePartition, error: unknown): void {
+    const { environment, problems, log } = this.#options;
+    if (!(error instanceof ObjectStoreError)) {
+      // Only this partition has it, and is tried again at the next look.
+      log.debug({ topic, partition, error: String(error) }, 'Records were not copied to the bucket');
+      return;
+    }
+    problems.failed('copy', error);
+    if (this.#isPaused) return;
+    this.#isPaused = true;
+    this.#pauseMs = Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, 2 * this.#pauseMs));
+    environment.timers.after(this.#pauseMs * (0.5 + environment.random.next() / 2), () => {
+      this.#isPaused = false;
+      if (this.#timer !== undefined) this.#look();
+    });
+  }
+}

@@ -1,0 +1,139 @@
+/** The records of tiered topics in the bucket, as one broker has to do with them: reads what its consumers want, copies what it leads, and removes what is over. */
+
+import type { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
+import type { ConfirmExtents, TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
+import { tieredKey } from '../../../broker/partition/tier/tiered-extent.ts';
+import { CountedStore } from '../../../std/counted-store.ts';
+import type { Environment } from '../../../std/environment.ts';
+import type { Log } from '../../../std/log.ts';
+import type { MemoryPool } from '../../../std/memory-pool.ts';
+import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
+import { Pace } from '../../../std/pace.ts';
+import type { BackupNeeds } from './backup-needs.ts';
+import { BucketProblems } from './bucket-problems.ts';
+import { BucketReader } from './bucket-reader.ts';
+import { ChunkCache } from './chunk-cache.ts';
+import { DeletedTopics, type DeletedTopicsOptions } from './deleted-topics.ts';
+import { TierRemovals } from './tier-removals.ts';
+import { type MissingObject, TierRepairs, type TierRepairsOptions } from './tier-repairs.ts';
+import type { TierRules } from './tier-rules.ts';
+import { TierUploads } from './tier-uploads.ts';
+
+export interface TierOptions {
+  readonly store: ObjectStore;
+  /** In front of all keys of the cluster; with a slash at its end. */
+  readonly prefix: string;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly log: Log;
+  readonly rules: TierRules;
+  /** Of all that this broker uploads. */
+  readonly copyPace: Pace;
+  /** remote.log.manager.fetch.max.bytes.per.second */
+  readonly fetchBytesPerSecond: number;
+  /** remote.fetch.cache.bytes */
+  readonly cacheBytes: number;
+  /** remote.log.manager.task.interval.ms */
+  readonly intervalMs: number;
+  readonly needs: BackupNeeds;
+  /** See {@link TierRepairs}. */
+  wasTakenOver(): Promise<boolean>;
+}
+
+/** What there is to know once the broker takes part in its cluster. */
+export interface TieredCluster extends Pick<DeletedTopicsOptions, 'topicIds'>, Pick<TierRepairsOptions, 'othersFind'> {
+  partitions(): Iterable<TierablePartition>;
+}
+
+export class Tier {
+  readonly cold: BucketReader;
+  readonly store: CountedStore;
+  readonly confirm: ConfirmExtents = async (partition, extents) => this.#repairs?.confirm(partition, extents) ?? 0;
+  readonly #options: TierOptions;
+  readonly #problems: BucketProblems;
+  readonly #chunks: ChunkCache;
+  #uploads: TierUploads | undefined;
+  #repairs: TierRepairs | undefined;
+  #removals: TierRemovals | undefined;
+  #deletedTopics: DeletedTopics | undefined;
+  #partitions: TieredCluster['partitions'] = () => [];
+
+  constructor(options: TierOptions) {
+    this.#options = options;
+    const { environment, log, prefix, rules } = options;
+    this.store = new CountedStore(options.store);
+    this.#problems = new BucketProblems(log, environment.clock);
+    this.#chunks = new ChunkCache({
+      store: this.store,
+      environment,
+      pace: new Pace(environment, options.fetchBytesPerSecond),
+      limitBytes: options.cacheBytes,
+      chunkBytes: rules.chunkBytes,
+      onFetched: (error) => {
+        if (error === undefined) this.#problems.wentWell('fetch');
+        else if (error instanceof ObjectStoreError) this.#problems.failed('fetch', error);
+      },
+    });
+    this.cold = new BucketReader({
+      chunks: this.#chunks,
+      keyOf: (log, extent) => prefix + tieredKey(log, extent),
+      chunkBytes: rules.chunkBytes,
+      clock: environment.clock,
+    });
+  }
+
+  /** How long nothing could be copied to where other brokers find it; 0 if it can. */
+  get copyStalledMs(): number {
+    return Math.max(this.#problems.ageMs('copy'), this.#problems.ageMs('share'));
+  }
+
+  /** The bucket has no room for what is copied. */
+  get isBucketFull(): boolean {
+    return this.#problems.isFull;
+  }
+
+  /** See {@link BucketProblems.damagedReads}. */
+  get damagedReads(): number {
+    return this.#problems.damagedReads;
+  }
+
+  /** See {@link BucketProblems.foundDamage}. */
+  foundDamage(partition: string, damage: PartitionDamageError): void {
+    this.#problems.foundDamage(partition, damage);
+  }
+
+  missingObjects(): readonly MissingObject[] {
+    return this.#repairs?.missingObjects() ?? [];
+  }
+
+  /** That this broker leads now. */
+  *partitions(): Generator<TierablePartition> {
+    for (const partition of this.#partitions()) if (partition.ledTerm !== undefined) yield partition;
+  }
+
+  memoryPools(): MemoryPool[] {
+    const pools: MemoryPool[] = [
+      { name: 'cold', usedBytes: this.#chunks.usedBytes, limitBytes: this.#chunks.limitBytes },
+    ];
+    const uploads = this.#uploads;
+    if (uploads !== undefined) {
+      pools.push({ name: 'copies', usedBytes: uploads.usedBytes, limitBytes: uploads.limitBytes });
+    }
+    return pools;
+  }
+
+  start({ partitions, topicIds, othersFind }: TieredCluster): void {
+    const { environment, rules, copyPace, log, prefix, intervalMs, needs, wasTakenOver } = this.#options;
+    this.#partitions = partitions;
+    const shared = { store: this.store, prefix, environment, rules, problems: this.#problems, intervalMs, partitions };
+    const uploads = new TierUploads({ ...shared, pace: copyPace, log });
+    this.#uploads = uploads;
+    this.#repairs = new TierRepairs({ ...shared, pace: copyPace, log, wasTakenOver, othersFind });
+    this.#removals = new TierRemovals({ ...shared, needs, takeRemains: () => uploads.takeRemains() });
+    this.#deletedTopics = new DeletedTopics({ ...shared, needs, intervalMs: rules.deletedTopicsMs, topicIds });
+    for (const part of [uploads, this.#repairs, this.#removals, this.#deletedTopics]) part.start();
+  }
+
+  stop(): void {
+    for (const part of [this.#uploads, this.#repairs, this.#removals, this.#deletedTopics]) part?.stop();
+  }
+}

@@ -1,0 +1,104 @@
+/** What a restore needs of a backup before anything is created: that every broker reads it and has room, and that nobody removes it meanwhile. */
+
+import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
+import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
+import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { Environment } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import { ObjectStoreError } from '../../std/object-store.ts';
+import { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { pointKey } from '../remote/backup/backup-keys.ts';
+import { holdPoint, releasePoint } from '../remote/backup/holds.ts';
+import type { FoundPoint } from '../remote/backup/restorable-point.ts';
+import type { OpenStore } from './restore-source.ts';
+
+export interface BackupAccessOptions {
+  readonly openStore: OpenStore;
+  readonly controller: ClusterController;
+  readonly groups: RaftGroups;
+  readonly environment: Environment;
+  readonly log: Log;
+  /** disk.free.min.bytes */
+  readonly freeBytesMin: number;
+}
+
+interface Seen {
+  /** Of the point, as that broker finds it. */
+  readonly sizeBytes?: number | undefined;
+  readonly freeBytes: number;
+}
+
+const SEES_SERVICE = 'restore.sees';
+const REQUEST_TIMEOUT_MS = 30_000;
+
+export class BackupAccess {
+  readonly #options: BackupAccessOptions;
+
+  constructor(options: BackupAccessOptions) {
+    this.#options = options;
+    options.groups.serve(SEES_SERVICE, async (_, payload) => encodeMessage(await this.#sees(decodeMessage(payload))));
+  }
+
+  /** Each broker reads the backup by itself, and must have room for its share of so many bytes. */
+  async checkBrokers({ folder, point }: FoundPoint, address: string, storedBytes: number): Promise<void> {
+    const { controller, groups, freeBytesMin } = this.#options;
+    const question = { address, clusterId: point.clusterId, point: point.number };
+    const expected = await folder.store.sizeOf(folder.keyOf(pointKey(point.number)));
+    const brokers = controller.liveBrokers();
+    const shareBytes = storedBytes / brokers.length;
+    await Promise.all(
+      brokers.map(async (broker) => {
+        const answer = await groups
+          .request(broker, SEES_SERVICE, encodeMessage(question), REQUEST_TIMEOUT_MS)
+          .catch((error: Error) => {
+            throw new Error(`Broker ${broker} can not read ${address}: ${error.message}`);
+          });
+        const { sizeBytes, freeBytes } = decodeMessage<Seen>(answer);
+        if (sizeBytes !== expected) {
+          throw new Error(
+            `Broker ${broker} does not find point ${point.number} at ${address}: all brokers need access`,
+          );
+        }
+        if (freeBytes - freeBytesMin >= shareBytes) return;
+        throw new Error(
+          `Broker ${broker} has ${freeBytes} bytes free, and its share of the backup takes about ${Math.ceil(shareBytes)}`,
+        );
+      }),
+    );
+  }
+
+  /** So that whoever writes the backup removes nothing that is needed here. `name`: of nothing else that is ever restored. False: the backup can only be read. */
+  async hold({ folder, point }: FoundPoint, name: string): Promise<boolean> {
+    const { environment, log } = this.#options;
+    try {
+      await holdPoint(folder, environment, name, point);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError) || error.kind === 'unavailable') throw error;
+      log.warn(
+        { reason: error.message },
+        'The backup can only be read: whoever writes it may remove the restored point before all of it is copied',
+      );
+      return false;
+    }
+  }
+
+  async release({ address, clusterId }: Pick<BackupOrigin, 'address' | 'clusterId'>, name: string): Promise<void> {
+    const { store, prefix } = await this.#options.openStore(address);
+    try {
+      await releasePoint(new BackupFolder(store, prefix, clusterId), name);
+    } catch (error) {
+      // There is none where nobody may write.
+      if (!(error instanceof ObjectStoreError) || error.kind === 'unavailable') throw error;
+    }
+  }
+
+  async #sees({ address, clusterId, point }: { address: string; clusterId: string; point: number }): Promise<Seen> {
+    const { openStore, environment } = this.#options;
+    const { store, prefix } = await openStore(address);
+    const folder = new BackupFolder(store, prefix, clusterId);
+    const { freeBytes } = await environment.disk.space();
+    return { sizeBytes: await store.sizeOf(folder.keyOf(pointKey(point))), freeBytes };
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Restores a whole backup into this cluster, which must be empty. Everything is looked at first; then one change of metadata creates all of it, and from there on the brokers fill their replicas by
+ * themselves. So whoever asked may go away, and ask again.
+ */
+
+import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-cluster.ts';
+import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import { ownUsers } from '../../broker/cluster/security-state.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
+import { type FoundPoint, findPoint } from '../remote/backup/restorable-point.ts';
+import { diskBytes } from './disk-bytes.ts';
+import { executeRestore, RefusedError } from './execute-restore.ts';
+import { clusterHold } from './hold-names.ts';
+import { describeHoles, lookAtPoint } from './look-at-point.ts';
+import { findLostSources } from './lost-sources.ts';
+import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
+import type { TakeOver } from './take-over.ts';
+
+export interface ClusterWish {
+  readonly from: string;
+  readonly clusterId?: string;
+  readonly asOfMs?: number;
+  readonly point?: number;
+  readonly replicationFactor?: number;
+  readonly skipDamaged?: boolean;
+  /** Whoever wrote the backup is gone for good. */
+  readonly takesOver?: boolean;
+}
+
+const ANSWER_MS = 5_000;
+
+export class ClusterRestore {
+  readonly #parts: RestoreParts;
+  readonly #takeOver: TakeOver;
+
+  constructor(parts: RestoreParts, takeOver: TakeOver) {
+    this.#parts = parts;
+    this.#takeOver = takeOver;
+  }
+
+  /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
+  async restore(wish: ClusterWish, isCheck: boolean): Promise<object> {
+    const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
+    const { restored, clusterId } = controller.image;
+    const address = trimmedAddress(wish.from);
+    if (restored?.address === address) {
+      if (wish.point !== undefined && wish.point !== restored.point) {
+        throw new Error(
+          `This cluster was restored from point ${restored.point}. Point ${wish.point} needs a new, empty cluster`,
+        );
+      }
+      if (wish.takesOver === true && !isCheck) await this.#takeOver.run();
+      return {
+        isDone: true,
+        isRepeat: true,
+        clusterId: restored.clusterId,
+        point: restored.point,
+        startedMs: restored.pointMs,
+      };
+    }
+    const { store, prefix } = await openStore(address);
+    const { passedOver, ...found } = await findPoint(store, prefix, { ...wish, ownClusterId: clusterId }, (metadata) =>
+      decodeMetadataState(metadata).topics.has(TRANSACTION_STATE_TOPIC),
+    );
+    refuseNewerPoint(found.point, controller.image);
+    if (wish.takesOver === true) await this.#checkOwner(found, address, isCheck);
+    const { captured, holes: sourceless } = await findLostSources(
+      openStore,
+      found.point,
+      decodeMetadataState(found.point.metadata),
+    );
+    const [lost] = sourceless;
+    if (lost !== undefined && wish.skipDamaged !== true) {
+      throw new Error(
+        `Point ${found.point.number} lacks topic ${captured.topicById(lost.topicId)!.name}. ${lost.problem}. Choose a later point with --point, or restore the rest with --skip-damaged`,
+      );
+    }
+    const change: RestoreClusterChange = {
+      kind: 'restoreCluster',
+      origin: originAt(this.#parts, address, found.point),
+      metadata: Buffer.from(encodeMetadataState(captured)).toString('base64'),
+      replicationFactor: wish.replicationFactor,
+      validateOnly: true,
+    };
+    await executeRestore(controller.changes, change);
+    const { point, holes } = await lookAtPoint(found, {
+      environment,
+      skipsDamaged: wish.skipDamaged === true,
+      isCheck,
+    });
+    const needs = { replicationFactor: wish.replicationFactor, staysInBucket };
+    await access.checkBrokers(found, address, await diskBytes({ ...found, point }, needs));
+    const description = {
+      isDone: true,
+      ...describe(point),
+      passedOver: passedOver && describePartial(passedOver),
+      holes: describeHoles([...holes, ...sourceless], captured),
+      ownUsers: ownUsers(controller.image.security, captured.security),
+    };
+    if (isCheck) return description;
+    const hold = clusterHold(clusterId, change.origin);
+    refuseWithoutHold(await access.hold({ ...found, point }, hold), holes);
+    try {
+      await executeRestore(controller.changes, { ...change, validateOnly: false });
+    } catch (error) {
+      if (error instanceof RefusedError) await access.release(change.origin, hold);
+      throw error;
+    }
+    log.info({ address, ...description }, 'The cluster is restored from a backup: brokers fill their replicas');
+    if (wish.takesOver === true) await this.#takeOver.run();
+    return description;
+  }
+
+  async #checkOwner({ folder, point }: FoundPoint, address: string, isCheck: boolean): Promise<void> {
+    const { access, controller } = this.#parts;
+    const { clusterId } = point;
+    try {
+      await this.#takeOver.check(folder, clusterId);
+    } catch (error) {
+      // An earlier attempt may have ended before anything was created: nobody else would let go of the point.
+      const hold = clusterHold(controller.image.clusterId, { point: point.number });
+      if (!isCheck) await access.release({ address, clusterId }, hold);
+      throw error;
+    }
+  }
+
+  async status(): Promise<object> {
+    const { controller, progress } = this.#parts;
+    const { restored } = controller.image;
+    if (restored === undefined) return { isBegun: false };
+    const { clusterId, point, pointMs, isComplete } = restored;
+    const left = isComplete ? [] : [...(await progress.ask())];
+    return {
+      isBegun: true,
+      isComplete,
+      isServing: isComplete || progress.isServing(),
+      clusterId,
+      point,
+      startedMs: pointMs,
+      brokers: left.map(([broker, answer]) => ({ broker, ...answer })),
+    };
+  }
+
+  /** Notes that the backup is not needed any more, once that is so. */
+  async finish(): Promise<void> {
+    const { controller, progress, access } = this.#parts;
+    const { restored, clusterId } = controller.image;
+    if (restored === undefined || restored.isComplete || !(await progress.isOver())) return;
+    await access.release(restored, clusterHold(clusterId, restored));
+    await controller.changes.execute<'restoreComplete'>({ kind: 'restoreComplete' }, ANSWER_MS);
+  }
+}
+
+function describePartial({ number, startedMs, gaps, rows, metadata }: Point): object {
+  const { topicNames } = decodeMetadataState(metadata);
+  const topicIds = new Set([...gaps, ...rows.filter(isIncomplete)].map(({ topicId }) => topicId));
+  return { point: number, startedMs, partialTopics: [...topicIds].map((id) => topicNames.get(id) ?? id) };
+}
+
+export function describe(point: Point): object {
+  const { clusterId, number, startedMs, rows } = point;
+  return {
+    clusterId,
+    point: number,
+    startedMs,
+    isEven: isConsistent(point),
+    topics: new Set(rows.map(({ topicId }) => topicId)).size,
+    partitions: rows.length,
+    bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
+    /** Their first records were not uploaded yet. */
+    incomplete: rows.filter(isIncomplete).length,
+  };
+}

@@ -1,0 +1,42 @@
+/** How much room the replicas of a restored point take on the brokers. */
+
+import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
+import { type PointRow, sizeOfRecords } from '../remote/backup/point.ts';
+import type { FoundPoint } from '../remote/backup/restorable-point.ts';
+
+const READS_AT_ONCE = 16;
+
+export interface DiskBytesOptions {
+  /** Undefined: what each topic had. */
+  readonly replicationFactor: number | undefined;
+  /** The records of such a topic go from the backup into the bucket of this cluster. */
+  staysInBucket(topic: TopicImage): boolean;
+}
+
+export async function diskBytes({ folder, point }: FoundPoint, options: DiskBytesOptions): Promise<number> {
+  const metadata = decodeMetadataState(point.metadata);
+  const bytesOf = async (row: PointRow): Promise<number> => {
+    const topic = metadata.topicById(row.topicId);
+    if (topic === undefined || row.extents.length === 0 || options.staysInBucket(topic)) return 0;
+    const replicas = options.replicationFactor ?? topic.partitions[row.partition]?.replicas.length ?? 0;
+    const isCompacted = topic.configs.get('cleanup.policy')?.includes('compact') === true;
+    return replicas * (isCompacted ? compactedBytes(row, await folder.readPlace(row.state)) : sizeOfRecords(row));
+  };
+  let sum = 0;
+  for (let at = 0; at < point.rows.length; at += READS_AT_ONCE) {
+    for (const bytes of await Promise.all(point.rows.slice(at, at + READS_AT_ONCE).map(bytesOf))) sum += bytes;
+  }
+  return sum;
+}
+
+/** The size that the partition had. Points of earlier versions do not say it: what was not compacted yet is a lower bound. */
+function compactedBytes(row: PointRow, state: Uint8Array): number {
+  const { compaction, segments } = decodePartitionState(state);
+  const parts = segments.length > 0 ? segments : row.extents.filter(({ next }) => next > compaction.to);
+  return Math.min(
+    sizeOfRecords(row),
+    parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+  );
+}

@@ -1,0 +1,35 @@
+/** Makes an object of its own of each extent of backups, wherever it lies in which object: so they are read like those of tiered topics. */
+
+import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
+import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import type { Place } from '../remote/backup/point.ts';
+
+interface ExtentPlace {
+  readonly folder: BackupFolder;
+  readonly place: Place;
+}
+
+export class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
+  readonly location = 'backup:';
+  readonly #places = new Map<string, ExtentPlace>();
+
+  /** The key under which it is read from now on. */
+  add(folder: BackupFolder, place: Place): string {
+    const key = `${folder.addressOf(place.key)} from ${place.position}`;
+    this.#places.set(key, { folder, place });
+    return key;
+  }
+
+  remove(key: string): void {
+    this.#places.delete(key);
+  }
+
+  async read(key: string, range: ByteRange = { from: 0 }, memory?: Uint8Array): Promise<Uint8Array | undefined> {
+    const extent = this.#places.get(key);
+    if (extent === undefined) return undefined;
+    const { folder, place } = extent;
+    const from = place.position + range.from;
+    const to = place.position + Math.min(place.sizeBytes, range.to ?? place.sizeBytes);
+    return folder.store.read(folder.keyOf(place.key), { from, to }, memory);
+  }
+}

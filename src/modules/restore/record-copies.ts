@@ -1,0 +1,170 @@
+/**
+ * Copies the records of restored partitions from their backups to this broker, the newest first. Until then the partitions serve them from there; once every replica has all of its records, the backup is not
+ * needed any more.
+ */
+
+import { BackgroundTask } from '../../broker/cluster/background-task.ts';
+import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
+import type { GroupId } from '../../std/brands.ts';
+import type { Environment } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import type { Pace } from '../../std/pace.ts';
+import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import type { PartitionId } from '../remote/backup/backup-keys.ts';
+import { type Extent, restoredExtents } from '../remote/backup/point.ts';
+import { readInPieces } from '../remote/backup/read-in-pieces.ts';
+import type { RestoreSource } from './restore-source.ts';
+
+export interface RestoredReplica extends PartitionId {
+  readonly groupId: GroupId;
+  readonly machine: PartitionStateMachine;
+  /** The records that it lacks go into the bucket of this cluster instead. */
+  readonly isLeftInBucket: boolean;
+}
+
+export interface RecordCopiesOptions {
+  readonly source: RestoreSource;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'disk'>;
+  readonly log: Log;
+  /** disk.free.min.bytes */
+  readonly freeBytesMin: number;
+  /** On this broker, whether they are restored or not. */
+  replicas(): Iterable<RestoredReplica>;
+  checkpointAgain(group: GroupId): void;
+  fail(error: unknown): void;
+}
+
+const LOOK_MS = 500;
+const COPIES_MAX = 2;
+/** Become segments together: small extents would be small files. */
+const RUN_BYTES = 64 * 2 ** 20;
+/** Runs that must fit on the disk: those under way, and as much again for compaction. */
+const RUNS_IN_ROOM = 2 * COPIES_MAX;
+const PROBLEM_MS = 5_000;
+/** A checkpoint is durable by then, as a rule. */
+const CHECKPOINT_MS = 1_000;
+
+export class RecordCopies {
+  readonly #options: RecordCopiesOptions;
+  readonly #looking: BackgroundTask;
+  readonly #busy = new Set<GroupId>();
+  /** Of those that were tried in vain. */
+  readonly #problems = new Map<GroupId, string>();
+  readonly #pausedUntilMs = new Map<GroupId, number>();
+
+  constructor(options: RecordCopiesOptions) {
+    this.#options = options;
+    this.#looking = new BackgroundTask({
+      timers: options.environment.timers,
+      intervalMs: LOOK_MS,
+      run: async () => this.#look(),
+      fail: (error) => options.fail(error),
+    });
+  }
+
+  start(): void {
+    this.#looking.start();
+  }
+
+  stop(): void {
+    this.#looking.stop();
+  }
+
+  /** Why the records of a replica do not come now. */
+  problemOf(groupId: GroupId): string | undefined {
+    return this.#problems.get(groupId);
+  }
+
+  #look(): void {
+    const nowMs = this.#options.environment.clock.monotonicMs();
+    for (const replica of this.#options.replicas()) {
+      const { groupId, machine, isLeftInBucket } = replica;
+      if (machine.hasAllRecords || machine.log.isClosed || this.#busy.has(groupId)) continue;
+      if (nowMs < (this.#pausedUntilMs.get(groupId) ?? Number.NEGATIVE_INFINITY)) continue;
+      if (machine.log.localStartOffset <= machine.log.commonStartOffset) this.#secure(groupId);
+      else if (!isLeftInBucket && this.#busy.size < COPIES_MAX) this.#begin(replica);
+    }
+  }
+
+  #begin(replica: RestoredReplica): void {
+    const { groupId } = replica;
+    this.#busy.add(groupId);
+    this.#copy(replica)
+      .then(
+        (outcome) => {
+          this.#problems.delete(groupId);
+          if (outcome === 'copied') this.#looking.trigger();
+          else if (outcome === 'blocked') this.#secure(groupId);
+          else this.#pause(groupId, CHECKPOINT_MS);
+        },
+        (error: Error) => this.#failed(replica, error),
+      )
+      .finally(() => this.#busy.delete(groupId));
+  }
+
+  /** What is copied counts once a crash can not take it away, and dropped files make way for new ones. */
+  #secure(groupId: GroupId): void {
+    this.#pause(groupId, CHECKPOINT_MS);
+    this.#options.checkpointAgain(groupId);
+  }
+
+  #pause(groupId: GroupId, durationMs: number): void {
+    this.#pausedUntilMs.set(groupId, this.#options.environment.clock.monotonicMs() + durationMs);
+  }
+
+  /** The newest of the records that are missing. `blocked`: dropped files are in their way. */
+  async #copy({ machine, topicId, partition }: RestoredReplica): Promise<'copied' | 'blocked' | 'compacting'> {
+    const { source, environment, freeBytesMin } = this.#options;
+    const { log } = machine;
+    const { folder, row } = await source.find({ topicId, partition });
+    const roomBytes = (await environment.disk.space()).freeBytes - freeBytesMin;
+    if (this.#waitsForCompaction(machine, roomBytes)) return 'compacting';
+    const runBytes = Math.max(1, Math.min(RUN_BYTES, roomBytes / RUNS_IN_ROOM));
+    const run = lastRun(row === undefined ? [] : restoredExtents(row), log, runBytes);
+    if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
+    if (run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > roomBytes) {
+      throw new Error('They would take the disk below disk.free.min.bytes: free some space, or enlarge it');
+    }
+    const batches = read(folder, run, source.records.pace);
+    return (await machine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
+  }
+
+  /** The backup of a compacted topic has all values that were ever written, which may be far more than the disk holds. */
+  #waitsForCompaction(machine: PartitionStateMachine, roomBytes: number): boolean {
+    const { log, compaction } = machine;
+    // An unfinished task must not see more records arrive.
+    if (machine.compactionTask() !== undefined) return true;
+    const neededBytes = RUNS_IN_ROOM * RUN_BYTES + Math.min(log.sizeBytes, log.settings.segmentBytes);
+    if (compaction.to === 0 || roomBytes >= neededBytes) return false;
+    if (machine.compactCopied()) return true;
+    for (const { machine: other } of this.#options.replicas()) {
+      if (other.compactedTo === 0 && other.compactionTask() !== undefined) return true;
+    }
+    return false;
+  }
+
+  #failed({ groupId, topicId, partition }: RestoredReplica, { message }: Error): void {
+    if (this.#problems.get(groupId) !== message) {
+      this.#options.log.warn({ topicId, partition, reason: message }, 'Restored records are not copied now');
+    }
+    this.#problems.set(groupId, message);
+    this.#pause(groupId, PROBLEM_MS);
+  }
+}
+
+/** The last extents with records that are missing here. */
+function lastRun(extents: readonly Extent[], log: PartitionStateMachine['log'], sizeBytes: number): readonly Extent[] {
+  const missing = extents.filter(({ base, next }) => base < log.localStartOffset && next > log.commonStartOffset);
+  let first = missing.length;
+  for (let bytes = 0; first > 0 && bytes < sizeBytes; first--) bytes += missing[first - 1]!.sizeBytes;
+  return missing.slice(first);
+}
+
+async function* read(folder: BackupFolder, extents: readonly Extent[], pace: Pace): AsyncGenerator<Uint8Array> {
+  for (const extent of extents) {
+    for await (const bytes of readInPieces(folder, extent)) {
+      await pace.take(bytes.length);
+      yield bytes;
+    }
+  }
+}

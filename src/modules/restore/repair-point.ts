@@ -1,0 +1,156 @@
+/**
+ * What a backup still has, where some of it is missing or damaged: each log begins behind its last hole. All of it is read for that, so that nothing is found out when there is a cluster that waits for it.
+ */
+
+import {
+  type CompactionRules,
+  NOT_COMPACTED,
+  SECOND_RULES_FEATURE_LEVEL,
+  withCompaction,
+} from '../../broker/partition/compaction/compaction-state.ts';
+import { EpochTable } from '../../broker/partition/log/epoch-table.ts';
+import { decodePartitionState, encodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
+import { NO_PARTITION } from '../../broker/partition/restored-partition.ts';
+import { TransactionScan } from '../../broker/partition/transactions/transaction-scan.ts';
+import { iterateBatches } from '../../kafka-protocol/record-batch.ts';
+import { crc32c } from '../../std/crc32c.ts';
+import { createObject } from '../../std/create-object.ts';
+import type { Environment } from '../../std/environment.ts';
+import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
+import { packKey } from '../remote/backup/backup-keys.ts';
+import { type Extent, type Place, type Point, type PointRow, restoredExtents } from '../remote/backup/point.ts';
+import { readInPieces } from '../remote/backup/read-in-pieces.ts';
+import type { FoundPoint } from '../remote/backup/restorable-point.ts';
+
+export interface Hole {
+  readonly topicId: string;
+  readonly partition: number;
+  /** Records that are not restored: up to below the second. Equal: only the state is lost. */
+  readonly from: number;
+  readonly to: number;
+  /** Of a coordinator this is all that there is: the offsets of its groups. */
+  readonly isStateLost: boolean;
+  readonly problem: string;
+}
+
+export interface RepairedPoint {
+  readonly point: Point;
+  readonly holes: readonly Hole[];
+}
+
+interface Examined {
+  readonly row: PointRow;
+  /** In the place of the lost one. */
+  readonly state: Uint8Array | undefined;
+  readonly hole: Hole | undefined;
+}
+
+const READS_AT_ONCE = 8;
+const NONCE_BYTES = 8;
+
+/** Rejects if the store can not be asked: that is no damage. */
+export async function repairPoint(
+  { folder, point }: FoundPoint,
+  { environment, isCheck }: { readonly environment: Pick<Environment, 'timers' | 'random'>; readonly isCheck: boolean },
+): Promise<RepairedPoint> {
+  const examined: Examined[] = [];
+  const waiting = [...point.rows];
+  const rules = point.featureLevel >= SECOND_RULES_FEATURE_LEVEL ? 2 : 1;
+  const work = async (): Promise<void> => {
+    for (let row = waiting.pop(); row !== undefined; row = waiting.pop())
+      examined.push(await examine(folder, row, rules));
+  };
+  await Promise.all(Array.from({ length: READS_AT_ONCE }, work));
+  const states = examined.flatMap(({ state }) => state ?? []);
+  const sizes = new Map(point.objects);
+  const key = packKey(point.number, 0, environment.random.bytes(NONCE_BYTES));
+  if (states.length > 0) {
+    if (!isCheck) await createObject({ ...environment, store: folder.store }, folder.keyOf(key), states);
+    sizes.set(
+      key,
+      states.reduce((sum, { length }) => sum + length, 0),
+    );
+  }
+  let position = 0;
+  const rows = examined.map(({ row, state }): PointRow => {
+    if (state === undefined) return row;
+    const place: Place = { key, position, sizeBytes: state.length, checksum: crc32c(state) };
+    position += state.length;
+    return { ...row, state: place };
+  });
+  const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map((extent) => extent.key)]));
+  const objects = new Map([...sizes].filter(([name]) => named.has(name)));
+  return { point: { ...point, rows, objects }, holes: examined.flatMap(({ hole }) => hole ?? []) };
+}
+
+async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRules): Promise<Examined> {
+  const { topicId, partition, logEndOffset } = row;
+  const all = restoredExtents(row);
+  const extents: Extent[] = [];
+  let problem: string | undefined;
+  // From the end: what lies before a hole is not needed, whole or not.
+  for (const extent of all.toReversed()) {
+    problem = await flawOf(folder, extent);
+    if (problem !== undefined) break;
+    extents.unshift(extent);
+  }
+  const stateProblem = await stateFlawOf(folder, row);
+  if (problem === undefined && stateProblem === undefined) return { row, state: undefined, hole: undefined };
+  const to = extents[0]?.base ?? logEndOffset;
+  const hole = {
+    topicId,
+    partition,
+    from: problem === undefined ? to : all[0]!.base,
+    to,
+    isStateLost: stateProblem !== undefined,
+    problem: problem ?? stateProblem!,
+  };
+  const whole = { ...row, extents };
+  return { row: whole, state: stateProblem === undefined ? undefined : await stateFrom(folder, whole, rules), hole };
+}
+
+async function flawOf(folder: BackupFolder, place: Place): Promise<string | undefined> {
+  try {
+    for await (const _ of readInPieces(folder, place));
+    return undefined;
+  } catch (error) {
+    if (error instanceof BackupDamageError) return error.message;
+    throw error;
+  }
+}
+
+async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<string | undefined> {
+  const flaw = await flawOf(folder, state);
+  if (flaw === undefined) decodePartitionState(await folder.readPlace(state));
+  return flaw;
+}
+
+/** As far as the records tell it: without producers, and without what coordinators keep. */
+async function stateFrom(
+  folder: BackupFolder,
+  { extents, logEndOffset }: PointRow,
+  rules: CompactionRules,
+): Promise<Uint8Array> {
+  const epochs = new EpochTable();
+  const transactions = new TransactionScan();
+  // Only compaction leaves gaps, so the log was compacted at least up to the end of the last one.
+  let compactedTo = 0;
+  for (const extent of extents) {
+    let nextOffset = extent.base;
+    for (const batch of iterateBatches(await folder.readPlace(extent))) {
+      if (batch.baseOffset > nextOffset) compactedTo = batch.baseOffset;
+      nextOffset = batch.lastOffset + 1;
+      epochs.didAppend(batch.leaderEpoch, batch.baseOffset);
+      transactions.add(batch);
+    }
+    if (extent.next > nextOffset) compactedTo = extent.next;
+  }
+  return encodePartitionState({
+    ...decodePartitionState(NO_PARTITION.state),
+    logStartOffset: extents[0]?.base ?? logEndOffset,
+    logEndOffset,
+    epochs: epochs.rows,
+    transactions: transactions.finish(),
+    compaction: withCompaction(NOT_COMPACTED, { to: compactedTo, removeTo: 0, rules }),
+  });
+}

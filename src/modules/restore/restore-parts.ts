@@ -1,0 +1,63 @@
+/** What the restores of a whole cluster and of single topics share. */
+
+import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
+import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
+import type { MetadataImage, TopicImage } from '../../broker/cluster/metadata-image.ts';
+import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import { logIndex, term } from '../../std/brands.ts';
+import type { Environment } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import type { Point } from '../remote/backup/point.ts';
+import type { BackupAccess } from './backup-access.ts';
+import type { Hole } from './repair-point.ts';
+import type { RestoreProgress } from './restore-progress.ts';
+import type { OpenStore } from './restore-source.ts';
+
+export interface RestoreParts {
+  readonly openStore: OpenStore;
+  readonly controller: ClusterController;
+  readonly time: ClusterTime;
+  readonly access: BackupAccess;
+  readonly progress: RestoreProgress;
+  readonly environment: Environment;
+  readonly log: Log;
+  /** A restored topic with these configs has its records in the bucket of this cluster only. */
+  staysInBucket(topic: TopicImage): boolean;
+}
+
+/** More than the old cluster can have added since the point. */
+const INDEXES_SKIPPED = 1_000_000;
+const TERMS_SKIPPED = 100_000;
+
+/** As the metadata will remember the point. */
+export function originAt({ time }: RestoreParts, address: string, point: Point): BackupOrigin {
+  return {
+    address,
+    clusterId: point.clusterId,
+    point: point.number,
+    pointMs: point.startedMs,
+    timeMs: Math.floor(time.stampNowMs()),
+    seed: {
+      index: logIndex(Math.max(0, ...point.rows.map(({ index }) => index)) + INDEXES_SKIPPED),
+      term: term(Math.max(0, ...point.rows.map((row) => row.term)) + TERMS_SKIPPED),
+    },
+  };
+}
+
+export function refuseNewerPoint({ number, featureLevel }: Point, image: MetadataImage): void {
+  if (featureLevel <= image.featureLevel) return;
+  throw new Error(
+    `Point ${number} needs feature level ${featureLevel}, this cluster is at ${image.featureLevel}: flotilla cluster raise, after all brokers have a version that knows it`,
+  );
+}
+
+/** Only the held copy of a point says what is left out of it. */
+export function refuseWithoutHold(isHeld: boolean, holes: readonly Hole[]): void {
+  if (isHeld || holes.length === 0) return;
+  throw new Error('To skip what is damaged, this cluster must be allowed to create objects where the backup is');
+}
+
+/** Without slashes at its end. */
+export function trimmedAddress(address: string): string {
+  return address.replace(/(?<=[^/])\/+$/, '');
+}

@@ -1,0 +1,105 @@
+/** How far the replicas are that begin with what a backup has: each broker tells of its own. */
+import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
+import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
+import type { PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
+import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
+import { isRestored } from '../../broker/cluster/restored-from.ts';
+import { originOf } from '../../broker/cluster/restored-topic.ts';
+import { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
+import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
+import type { BrokerId } from '../../std/brands.ts';
+import type { RecordCopies } from './record-copies.ts';
+
+export interface Left {
+  /** Replicas here that lack something; undefined while this broker does not know all of them. */
+  readonly replicas?: number;
+  /** Those of them that serve already, and read from the backup what they lack. */
+  readonly copying?: number;
+  readonly problem?: string | undefined;
+}
+
+interface LeftQuestion {
+  readonly index: number;
+  /** Undefined: everything that the cluster began with. */
+  readonly topicId?: string | undefined;
+}
+
+const LEFT_SERVICE = 'restore.left';
+/** Whoever asks for the progress waits for five seconds. */
+const ANSWER_MS = 3_000;
+
+export class RestoreProgress {
+  readonly #controller: ClusterController;
+  readonly #driver: RaftDriver;
+
+  readonly #copies: Pick<RecordCopies, 'problemOf'>;
+
+  constructor(controller: ClusterController, driver: RaftDriver, copies: Pick<RecordCopies, 'problemOf'>) {
+    this.#controller = controller;
+    this.#driver = driver;
+    this.#copies = copies;
+    driver.serve(LEFT_SERVICE, async (_, payload) => encodeMessage(this.#left(decodeMessage(payload))));
+  }
+
+  /** Of all brokers. `topicId`: of a topic that was restored by itself. */
+  async ask(topicId?: string): Promise<ReadonlyMap<BrokerId, Left>> {
+    const { image } = this.#controller;
+    const question = encodeMessage({ index: image.appliedIndex, topicId } satisfies LeftQuestion);
+    const ask = async (broker: BrokerId): Promise<[BrokerId, Left]> => {
+      const answer = await this.#driver.request(broker, LEFT_SERVICE, question, ANSWER_MS).catch(() => undefined);
+      return [broker, answer === undefined ? { problem: 'It does not answer' } : decodeMessage<Left>(answer)];
+    };
+    return new Map(await Promise.all([...image.brokers.keys()].map(ask)));
+  }
+
+  /** Every partition has a leader. */
+  isServing(topicId?: string): boolean {
+    for (const { groupId } of placementsIn(this.#controller.image, topicId)) {
+      if (this.#driver.leaderOf(groupId)?.ready !== true) return false;
+    }
+    return true;
+  }
+
+  /** Besides, no replica lacks anything. */
+  async isOver(topicId?: string): Promise<boolean> {
+    return this.isServing(topicId) && [...(await this.ask(topicId)).values()].every(({ replicas }) => replicas === 0);
+  }
+
+  /** The image here must be at least as new as that of whoever asks. */
+  #left({ index, topicId }: LeftQuestion): Left {
+    const { image, brokerId } = this.#controller;
+    if (image.appliedIndex < index) return {};
+    const waiting = new Map(this.#driver.unseededReplicas().map(({ groupId, problem }) => [groupId, problem]));
+    let replicas = 0;
+    let copying = 0;
+    let problem: string | undefined;
+    for (const placement of placementsIn(image, topicId)) {
+      const { groupId } = placement;
+      const own = [...placement.replicas, ...placement.removing].find((replica) => replica.brokerId === brokerId);
+      // Partitions that were added later have nothing to restore.
+      if (own === undefined || (topicId !== undefined && originOf(image, topicId, placement) === undefined)) continue;
+      const group = this.#driver.get(groupId);
+      if (group?.replicaId === own.replicaId && !waiting.has(groupId)) {
+        const machine = group.stateMachine;
+        // A leader that is still copying fills a replica without the restored records.
+        if (!(machine instanceof PartitionStateMachine) || (machine.isFilled && machine.hasAllRecords)) continue;
+        if (machine.isFilled) copying++;
+      }
+      replicas++;
+      problem ??= waiting.get(groupId) ?? this.#copies.problemOf(groupId);
+    }
+    return { replicas, copying, problem };
+  }
+}
+
+function* placementsIn(image: MetadataState, topicId: string | undefined): Generator<PartitionPlacement> {
+  if (topicId !== undefined) {
+    yield* image.topicById(topicId)?.partitions ?? [];
+    return;
+  }
+  const { restored } = image;
+  if (restored === undefined) return;
+  for (const { partitions } of image.topics.values()) {
+    for (const placement of partitions) if (isRestored(restored, placement.groupId)) yield placement;
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Gives restored partitions their state and records, from the backups that the metadata of the cluster names. The state comes at once: from then on the partition serves, and its records are read from the
+ * backup until the broker has copied them.
+ */
+
+import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { PartitionExtension } from '../../broker/partition/partition-extension.ts';
+import {
+  type CapturedPartition,
+  NO_PARTITION,
+  type RestoredLogs,
+  restoredPieces,
+} from '../../broker/partition/restored-partition.ts';
+import type { BackedUpLog, BackupRecords } from '../../broker/partition/tier/backup-records.ts';
+import { type ObjectStore, ObjectStoreError } from '../../std/object-store.ts';
+import type { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { nameOf, type PartitionId } from '../remote/backup/backup-keys.ts';
+import { firstOffset, type PointRow } from '../remote/backup/point.ts';
+import { readCommittedTransactions } from './committed-transactions.ts';
+import { clusterHold, topicHold } from './hold-names.ts';
+import { openPoint } from './open-point.ts';
+import type { UncopiedRecords } from './uncopied-records.ts';
+
+/** Opens the address of backups, with the credentials of this broker. `prefix`: in front of all keys; empty, or with a slash at its end. */
+export type OpenStore = (address: string) => Promise<{ readonly store: ObjectStore; readonly prefix: string }>;
+
+export interface RestoredPartition extends PartitionId {
+  readonly extension: PartitionExtension | undefined;
+}
+
+/** Of one partition. */
+export interface FoundRecords {
+  readonly folder: BackupFolder;
+  /** Undefined: nothing was ever written to it. */
+  readonly row: PointRow | undefined;
+  readonly logs: RestoredLogs;
+}
+
+interface OpenPoint extends Pick<FoundRecords, 'folder' | 'logs'> {
+  readonly rows: ReadonlyMap<string, PointRow>;
+}
+
+type Image = Pick<MetadataState, 'clusterId' | 'restored' | 'restoredTopics' | 'topicById'>;
+
+export interface RestoreSourceOptions {
+  readonly openStore: OpenStore;
+  readonly records: UncopiedRecords;
+  image(): Image;
+}
+
+export class RestoreSource implements BackupRecords {
+  readonly #options: RestoreSourceOptions;
+  /** Read once for thousands of partitions. */
+  readonly #opening = new Map<string, Promise<OpenPoint>>();
+  /** By partition; a promise while it is looked for. */
+  readonly #logs = new Map<string, BackedUpLog | Promise<void>>();
+
+  constructor(options: RestoreSourceOptions) {
+    this.#options = options;
+  }
+
+  /** What it reads from backups. */
+  get records(): UncopiedRecords {
+    return this.#options.records;
+  }
+
+  /** The pieces of a catch-up, without records. */
+  async *read({ extension, ...partition }: RestoredPartition): AsyncGenerator<Uint8Array> {
+    const { folder, row, logs } = await this.find(partition);
+    yield* restoredPieces(row === undefined ? NO_PARTITION : await captured(folder, row), extension, logs);
+  }
+
+  of(partition: PartitionId): BackedUpLog | 'unknown' | undefined {
+    const log = this.#logOf(partition);
+    return log instanceof Promise ? 'unknown' : log;
+  }
+
+  async look(partition: PartitionId): Promise<void> {
+    await this.#logOf(partition);
+  }
+
+  /** Rejects unless the partition comes from a backup, and its records are perhaps not all here yet. */
+  async find({ topicId, partition }: PartitionId): Promise<FoundRecords> {
+    const image = this.#options.image();
+    const { restored } = image;
+    const topic = image.restoredTopics.get(topicId);
+    // After a restart the metadata may be older than the replicas: what they say then is not where a new topic comes from.
+    if (image.topicById(topicId) === undefined) throw new Error('This broker does not know the topic yet');
+    const ofCluster =
+      restored?.isComplete === false ? await this.#open(restored, clusterHold(image.clusterId, restored)) : undefined;
+    const row = ofCluster?.rows.get(nameOf({ topicId, partition }));
+    // The cluster of the backup was restoring this topic itself, and had not got to this partition.
+    if (row === undefined && topic?.isComplete === false) {
+      const { folder, rows, logs } = await this.#open(topic.origin, topicHold(topicId));
+      const own = rows.get(nameOf({ topicId: topic.topicId, partition }));
+      return { folder, row: own, logs: { ...logs, forgetsProducers: true } };
+    }
+    if (ofCluster === undefined)
+      throw new Error('This broker does not know the backup that the partition goes on from');
+    return { folder: ofCluster.folder, row, logs: ofCluster.logs };
+  }
+
+  /** To be called after each change of metadata: some backups may not be needed any more. */
+  forget(): void {
+    for (const [name, log] of this.#logs) {
+      if (this.#isNeeded(name.slice(0, name.lastIndexOf('-')))) continue;
+      this.#logs.delete(name);
+      if (!(log instanceof Promise)) this.#options.records.forget(log);
+    }
+    if (this.#opening.size === 0) return;
+    const { clusterId, restored, restoredTopics } = this.#options.image();
+    const needed = new Set(restored?.isComplete === false ? [clusterHold(clusterId, restored)] : []);
+    for (const [topicId, { isComplete }] of restoredTopics) if (!isComplete) needed.add(topicHold(topicId));
+    for (const hold of this.#opening.keys()) if (!needed.has(hold)) this.#opening.delete(hold);
+  }
+
+  #logOf(partition: PartitionId): BackedUpLog | Promise<void> | undefined {
+    if (!this.#isNeeded(partition.topicId)) return undefined;
+    const name = nameOf(partition);
+    const known = this.#logs.get(name);
+    if (known !== undefined) return known;
+    const looking = this.find(partition).then(
+      ({ folder, row }) => {
+        if (this.#logs.get(name) === looking) this.#logs.set(name, this.#options.records.logOf(folder, row));
+      },
+      (error: Error) => {
+        if (this.#logs.get(name) === looking) this.#logs.delete(name);
+        throw new ObjectStoreError('unavailable', error.message, { cause: error });
+      },
+    );
+    // Perhaps nobody waits.
+    looking.catch(() => undefined);
+    this.#logs.set(name, looking);
+    return looking;
+  }
+
+  #isNeeded(topicId: string): boolean {
+    const { restored, restoredTopics } = this.#options.image();
+    return restored?.isComplete === false || restoredTopics.get(topicId)?.isComplete === false;
+  }
+
+  #open(origin: BackupOrigin, hold: string): Promise<OpenPoint> {
+    const known = this.#opening.get(hold);
+    if (known !== undefined) return known;
+    const opening = this.#readPoint(origin, hold);
+    this.#opening.set(hold, opening);
+    opening.catch(() => {
+      if (this.#opening.get(hold) === opening) this.#opening.delete(hold);
+    });
+    return opening;
+  }
+
+  async #readPoint(origin: BackupOrigin, hold: string): Promise<OpenPoint> {
+    const { folder, point } = await openPoint(this.#options.openStore, origin, hold);
+    const rows = new Map(point.rows.map((row) => [nameOf(row), row]));
+    const state = decodeMetadataState(point.metadata);
+    return {
+      folder,
+      rows,
+      logs: {
+        timeMs: origin.timeMs,
+        forgetsProducers: false,
+        committed: await readCommittedTransactions({ folder, point }),
+        endOf(topicId, partition) {
+          const exists = state.topicById(topicId)?.partitions[partition] !== undefined;
+          return exists ? (rows.get(nameOf({ topicId, partition }))?.logEndOffset ?? 0) : undefined;
+        },
+      },
+    };
+  }
+}
+
+async function captured(folder: BackupFolder, row: PointRow): Promise<CapturedPartition> {
+  return { state: await folder.readPlace(row.state), logStartOffset: firstOffset(row) };
+}

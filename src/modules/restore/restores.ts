@@ -1,0 +1,148 @@
+/** Restoring as a part of each broker: the one that leads the metadata does what people ask for, and sees to the end of it; all fill their own replicas. */
+
+import { BackgroundTask } from '../../broker/cluster/background-task.ts';
+import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
+import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
+import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
+import { METADATA_GROUP_ID } from '../../std/brands.ts';
+import type { CommandAnswer } from '../../std/command-answer.ts';
+import type { Environment } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import { LongCommands } from '../../std/long-commands.ts';
+import type { PartitionId } from '../remote/backup/backup-keys.ts';
+import { BackupAccess } from './backup-access.ts';
+import { ClusterRestore, type ClusterWish } from './cluster-restore.ts';
+import { RecordCopies, type RecordCopiesOptions } from './record-copies.ts';
+import type { RestoreParts } from './restore-parts.ts';
+import { RestoreProgress } from './restore-progress.ts';
+import type { OpenStore, RestoreSource } from './restore-source.ts';
+import { TakeOver } from './take-over.ts';
+import { TopicRestore, type TopicRestoreOptions, type TopicWish } from './topic-restore.ts';
+
+export interface RestoresOptions {
+  readonly openStore: OpenStore;
+  readonly controller: ClusterController;
+  readonly driver: RaftDriver;
+  readonly source: RestoreSource;
+  readonly replicas: RecordCopiesOptions['replicas'];
+  readonly staysInBucket: RestoreParts['staysInBucket'];
+  readonly time: ClusterTime;
+  readonly environment: Environment;
+  readonly log: Log;
+  readonly config: TopicRestoreOptions['config'];
+  /** disk.free.min.bytes */
+  readonly freeBytesMin: number;
+  /** remote.storage.url */
+  readonly ownBackup: string | undefined;
+  /** See TopicRestoreOptions. */
+  isBackedUp(partitions: readonly PartitionId[]): boolean;
+  fail(error: unknown): void;
+}
+
+const FINISH_MS = 1_000;
+
+export class Restores {
+  readonly #options: RestoresOptions;
+  readonly #cluster: ClusterRestore;
+  readonly #topics: TopicRestore;
+  readonly #finishing: BackgroundTask;
+  readonly #copies: RecordCopies;
+  readonly #commands: Readonly<Record<string, (options: string) => Promise<object>>>;
+  readonly #running: LongCommands;
+
+  constructor(options: RestoresOptions) {
+    this.#options = options;
+    const { openStore, controller, driver, time, environment, log, ownBackup, freeBytesMin, fail } = options;
+    const { random, timers } = environment;
+    this.#running = new LongCommands(timers);
+    const access = new BackupAccess({ openStore, controller, groups: driver, environment, log, freeBytesMin });
+    this.#copies = new RecordCopies({
+      source: options.source,
+      environment,
+      log,
+      freeBytesMin,
+      replicas: options.replicas,
+      checkpointAgain: (group) => driver.checkpointAgain(group),
+      fail,
+    });
+    const progress = new RestoreProgress(controller, driver, this.#copies);
+    const parts = {
+      openStore,
+      controller,
+      time,
+      access,
+      progress,
+      environment,
+      log,
+      staysInBucket: options.staysInBucket,
+    };
+    const takeOver = new TakeOver(parts);
+    this.#cluster = new ClusterRestore(parts, takeOver);
+    this.#topics = new TopicRestore({
+      ...parts,
+      random,
+      config: options.config,
+      ownBackup,
+      isBackedUp: (partitions) => options.isBackedUp(partitions),
+    });
+    this.#commands = {
+      check: (asked) => this.#cluster.restore(JSON.parse(asked) as ClusterWish, true),
+      start: (asked) => this.#cluster.restore(JSON.parse(asked) as ClusterWish, false),
+      status: () => this.#cluster.status(),
+      takeOver: (asked) => takeOver.run((JSON.parse(asked) as { insteadOf?: string }).insteadOf),
+      checkTopic: (asked) => this.#topics.restore(JSON.parse(asked) as TopicWish, true),
+      startTopic: (asked) => this.#topics.restore(JSON.parse(asked) as TopicWish, false),
+      topicStatus: (asked) => this.#topics.status(JSON.parse(asked)),
+      topicGroups: (asked) => this.#topics.groups(JSON.parse(asked)),
+    };
+    this.#finishing = new BackgroundTask({
+      timers,
+      intervalMs: FINISH_MS,
+      run: () => this.#finish(),
+      fail: (error) => fail(error),
+    });
+  }
+
+  /** To be called after each change of metadata, too. */
+  start(): void {
+    const { restored, restoredTopics } = this.#options.controller.image;
+    const isUnderWay =
+      restored?.isComplete === false || [...restoredTopics.values()].some(({ isComplete }) => !isComplete);
+    for (const task of [this.#finishing, this.#copies]) {
+      if (isUnderWay) task.start();
+      else task.stop();
+    }
+  }
+
+  stop(): void {
+    this.#copies.stop();
+    this.#finishing.stop();
+  }
+
+  async command(name: string, options: string): Promise<CommandAnswer> {
+    if (!this.#isLeader) return { kind: 'elsewhere' };
+    const execute = Object.hasOwn(this.#commands, name) ? this.#commands[name] : undefined;
+    if (execute === undefined) return { kind: 'refused', message: `This broker does not know the command ${name}` };
+    return this.#running.answer(`${name} ${options}`, async () => {
+      try {
+        return { kind: 'done', result: await execute(options) };
+      } catch (error) {
+        return { kind: 'refused', message: error instanceof Error ? error.message : String(error) };
+      }
+    });
+  }
+
+  get #isLeader(): boolean {
+    return this.#options.driver.get(METADATA_GROUP_ID)?.isReady === true;
+  }
+
+  async #finish(): Promise<void> {
+    if (!this.#isLeader) return;
+    try {
+      await this.#cluster.finish();
+      await this.#topics.finish();
+    } catch (error) {
+      this.#options.log.warn({ reason: String(error) }, 'The hold on a restored backup can not be removed now');
+    }
+  }
+}

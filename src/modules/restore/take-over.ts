@@ -1,0 +1,85 @@
+/** A restored cluster becomes the owner of the backups that it goes on from: the clusters that wrote them are gone for good, and take no records should they come back. */
+
+import { OWNERSHIP_FEATURE_LEVEL, type TakenOverBackup } from '../../broker/cluster/ownership-state.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { BackupFolder } from '../remote/backup/backup-folder.ts';
+import { becomeOwner, type Owner, readOwner, TakenOverError, timeOf } from '../remote/backup/ownership.ts';
+import type { RestoreParts } from './restore-parts.ts';
+
+type Target = Pick<TakenOverBackup, 'address' | 'clusterId'>;
+
+const CHANGE_TIMEOUT_MS = 30_000;
+
+export class TakeOver {
+  readonly #parts: Pick<RestoreParts, 'openStore' | 'controller' | 'time' | 'environment' | 'log'>;
+
+  constructor(parts: Pick<RestoreParts, 'openStore' | 'controller' | 'time' | 'environment' | 'log'>) {
+    this.#parts = parts;
+  }
+
+  /** Rejects with a sentence for people if another cluster has the backup, or this one could not take it. */
+  async check(folder: BackupFolder, clusterId: string): Promise<void> {
+    this.#checkLevel();
+    const owner = await readOwner(folder);
+    if (owner === undefined || owner.clusterId === clusterId || this.#isOwn(owner)) return;
+    throw new Error(refusalOf(clusterId, owner));
+  }
+
+  /** May be ended anywhere, and repeated. `insteadOf`: another cluster that took over and is gone, too. */
+  async run(insteadOf?: string): Promise<object> {
+    this.#checkLevel();
+    const { image } = this.#parts.controller;
+    const { restored, ownership } = image;
+    if (restored === undefined) {
+      throw new Error('This cluster was not restored from the backup of another one, so there is nothing to take over');
+    }
+    const { address, clusterId } = restored;
+    const before = new Set([clusterId, insteadOf]);
+    const first = await this.#take({ address, clusterId }, before);
+    // What that one had taken over itself.
+    for (const backup of ownership.takenOver) {
+      if (backup.clusterId !== clusterId && !this.#isOwn(backup.owner)) await this.#take(backup, before);
+    }
+    return { clusterId, address, sinceMs: first.sinceMs };
+  }
+
+  async #take({ address, clusterId }: Target, before: ReadonlySet<string | undefined>): Promise<Owner> {
+    const { openStore, controller, time, environment, log } = this.#parts;
+    const { store, prefix } = await openStore(address);
+    const folder = new BackupFolder(store, prefix, clusterId);
+    const next = { clusterId: controller.image.clusterId, sinceMs: Math.floor(time.stampNowMs()) };
+    const owner = await becomeOwner(folder, environment, next, (other) => before.has(other.clusterId)).catch(
+      (error: unknown) => {
+        throw error instanceof TakenOverError ? new Error(refusalOf(clusterId, error.owner)) : error;
+      },
+    );
+    const known = controller.image.ownership.takenOver.find((backup) => backup.clusterId === clusterId);
+    if (known?.owner.number === owner.number) return owner;
+    const backup = { address, clusterId, owner, isRemoved: false };
+    const executed = await controller.changes.execute<'backupTakenOver'>(
+      { kind: 'backupTakenOver', backup },
+      CHANGE_TIMEOUT_MS,
+    );
+    if (executed.kind === 'timedOut') throw new Error(`${executed.reason}. Ask again: nothing is done twice`);
+    const { errorCode, errorMessage } = executed.result;
+    if (errorCode !== ErrorCode.NONE) throw new Error(errorMessage ?? 'The cluster refuses to take over');
+    log.info({ clusterId, address }, 'This cluster took over from another one');
+    return owner;
+  }
+
+  #isOwn({ clusterId }: Pick<Owner, 'clusterId'>): boolean {
+    return clusterId === this.#parts.controller.image.clusterId;
+  }
+
+  #checkLevel(): void {
+    const { featureLevel } = this.#parts.controller.image;
+    if (featureLevel >= OWNERSHIP_FEATURE_LEVEL) return;
+    throw new Error(
+      `Taking over needs feature level ${OWNERSHIP_FEATURE_LEVEL}, the cluster is at ${featureLevel}: flotilla cluster raise`,
+    );
+  }
+}
+
+function refusalOf(clusterId: string, owner: Owner): string {
+  return `Cluster ${owner.clusterId} took over from cluster ${clusterId} at ${timeOf(owner)}. Only one can, and this one stays a copy`;
+}

@@ -1,0 +1,81 @@
+/** Where consumer groups were in a topic that was restored by itself, as its backup says. */
+
+import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
+import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
+import { type RestoredLogs, restoredState } from '../../broker/partition/restored-partition.ts';
+import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import { ConsumerOffsetsExtension } from '../groups/consumer-offsets-extension.ts';
+import { decodeGroupSnapshot } from '../groups/group-command.ts';
+import { nameOf } from '../remote/backup/backup-keys.ts';
+import type { Point, PointRow } from '../remote/backup/point.ts';
+import { readCommittedTransactions } from './committed-transactions.ts';
+import { topicHold } from './hold-names.ts';
+import { openPoint } from './open-point.ts';
+import type { OpenStore } from './restore-source.ts';
+
+/** Offsets in one answer, more or less: a coordinator's partition is not divided. */
+const OFFSETS_MIN = 10_000;
+
+export interface GroupPositions {
+  readonly group: string;
+  readonly offsets: readonly {
+    readonly partition: number;
+    readonly offset: number;
+    readonly leaderEpoch: number;
+    readonly metadata: string;
+  }[];
+}
+
+export interface GroupPositionsPart {
+  readonly groups: readonly GroupPositions[];
+  /** Where the next answer begins; undefined: these were the last. */
+  readonly next: number | undefined;
+}
+
+/** `first`: where the answer before ended. */
+export async function readGroupPositions(
+  openStore: OpenStore,
+  topic: { readonly topicId: string; readonly source: RestoredTopic },
+  first: number,
+): Promise<GroupPositionsPart> {
+  const { origin, topicId } = topic.source;
+  const { folder, point } = await openPoint(openStore, origin, topicHold(topic.topicId));
+  const ends = new Map(point.rows.map((row) => [nameOf(row), row.logEndOffset]));
+  const logs: RestoredLogs = {
+    timeMs: origin.timeMs,
+    forgetsProducers: true,
+    committed: await readCommittedTransactions({ folder, point }),
+    endOf: (topicId, partition) => ends.get(nameOf({ topicId, partition })) ?? 0,
+  };
+  const coordinators = coordinatorRows(point);
+  const groups: GroupPositions[] = [];
+  let count = 0;
+  let next = first;
+  while (next < coordinators.length && count < OFFSETS_MIN) {
+    const { state, logEndOffset } = coordinators[next++]!;
+    const restored = restoredState(await folder.readPlace(state), logEndOffset, new ConsumerOffsetsExtension(), logs);
+    const { extension } = decodePartitionState(restored);
+    if (extension.length === 0) continue;
+    for (const { group, offsets } of decodeGroupSnapshot(extension)) {
+      const found = offsets.filter(({ value }) => value.topicId === topicId);
+      if (found.length === 0) continue;
+      count += found.length;
+      groups.push({
+        group: group.groupId,
+        offsets: found.map(({ partition, value: { offset, leaderEpoch, metadata } }) => ({
+          partition,
+          offset,
+          leaderEpoch,
+          metadata,
+        })),
+      });
+    }
+  }
+  return { groups, next: next < coordinators.length ? next : undefined };
+}
+
+function coordinatorRows({ metadata, rows }: Point): readonly PointRow[] {
+  const topicId = decodeMetadataState(metadata).topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId;
+  return rows.filter((row) => row.topicId === topicId);
+}

@@ -1,0 +1,298 @@
+/**
+ * Brings one topic of a backup into this cluster, beside what is there: a new topic with the old records at their old offsets. As with a whole cluster, everything is looked at before one change of
+ * metadata creates it, and the brokers do the rest.
+ */
+
+import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
+import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
+import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import { originOf, type RestoredTopic, TOPIC_RESTORE_FEATURE_LEVEL } from '../../broker/cluster/restored-topic.ts';
+import { newTopicId } from '../../broker/cluster/topic-name.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { isInBackup } from '../../broker/config/topic-config.ts';
+import {
+  CONSUMER_OFFSETS_TOPIC,
+  isInternalTopic,
+  TRANSACTION_STATE_TOPIC,
+} from '../../kafka-protocol/internal-topics.ts';
+import type { Random } from '../../std/environment.ts';
+import type { PartitionId } from '../remote/backup/backup-keys.ts';
+import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
+import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
+import { diskBytes } from './disk-bytes.ts';
+import { executeRestore, RefusedError } from './execute-restore.ts';
+import { topicHold } from './hold-names.ts';
+import { inheritedConfigs } from './inherited-configs.ts';
+import { describeHoles, lookAtPoint } from './look-at-point.ts';
+import { partOfPoint } from './part-of-point.ts';
+import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
+import { readGroupPositions } from './topic-groups.ts';
+
+export interface TopicWish {
+  readonly topic: string;
+  /** Undefined: as it was called. */
+  readonly as?: string;
+  /** Undefined: the backup of this cluster. */
+  readonly from?: string;
+  readonly clusterId?: string;
+  readonly asOfMs?: number;
+  readonly point?: number;
+  readonly replicationFactor?: number;
+  readonly skipDamaged?: boolean;
+}
+
+export interface TopicRestoreOptions extends RestoreParts {
+  readonly random: Random;
+  readonly config: Pick<BrokerConfig, 'fileValues'>;
+  /** remote.storage.url */
+  readonly ownBackup: string | undefined;
+  /** Whether the backup of this cluster has all of these partitions, or none of them belongs there. */
+  isBackedUp(partitions: readonly PartitionId[]): boolean;
+}
+
+const ANSWER_MS = 5_000;
+/** Sentences for people. */
+const LEFT_OUT = {
+  'iceberg.enable': 'its table has the records already, and would get them again',
+  'remote.storage.enable': 'this cluster has no bucket (remote.storage.url)',
+} as const;
+
+export class TopicRestore {
+  readonly #options: TopicRestoreOptions;
+
+  constructor(options: TopicRestoreOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
+  async restore(wish: TopicWish, isCheck: boolean): Promise<object> {
+    const { controller, access, environment, log, staysInBucket } = this.#options;
+    const { image } = controller;
+    if (image.featureLevel < TOPIC_RESTORE_FEATURE_LEVEL) {
+      throw new Error(
+        `Restoring a topic needs feature level ${TOPIC_RESTORE_FEATURE_LEVEL}, the cluster is at ${image.featureLevel}: flotilla cluster raise`,
+      );
+    }
+    if (isInternalTopic(wish.topic)) {
+      throw new Error(
+        `Topic ${wish.topic} is internal: it comes back with the whole cluster, or for a topic with --groups`,
+      );
+    }
+    const name = wish.as ?? wish.topic;
+    const begun = this.#begunBefore(wish, name);
+    if (begun !== undefined) return begun;
+    const { address, found, offsets, decisions, topic } = await this.#find(wish);
+    refuseNewerPoint(found.point, image);
+    const replicationFactor = wish.replicationFactor ?? topic.partitions[0]!.replicas.length;
+    const captured = decodeMetadataState(found.point.metadata);
+    const configsAdded = inheritedConfigs(topic, { captured, own: image }, this.#options.config);
+    const configs = new Map([...topic.configs, ...configsAdded.map(({ name, value }) => [name, value] as const)]);
+    const change = this.#change({ address, point: found.point, topic: { ...topic, configs }, name, replicationFactor });
+    await executeRestore(controller.changes, change);
+    const { point: needed, holes } = await lookAtPoint(
+      { ...found, point: withRowsOf(found.point, decisions) },
+      { environment, skipsDamaged: wish.skipDamaged === true, isCheck },
+    );
+    const point = partOfPoint(needed, topic.topicId);
+    const bytes = point.rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
+    await access.checkBrokers(
+      found,
+      address,
+      await diskBytes({ ...found, point }, { replicationFactor, staysInBucket }),
+    );
+    const leftOut = [...topic.configs.keys()].filter((config) => this.#isLeftOut(config));
+    const configsLeftOut = leftOut.map((config) => ({
+      name: config,
+      reason: LEFT_OUT[config as keyof typeof LEFT_OUT],
+    }));
+    const description = {
+      isDone: true,
+      ...describeTopic(name, point, topic),
+      mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
+      bytes,
+      configsLeftOut,
+      configsAdded,
+      holes: describeHoles(holes, captured),
+    };
+    if (isCheck) return description;
+    const { topicId } = change.topic;
+    const isHeld = await access.hold({ ...found, point: withRowsOf(needed, offsets) }, topicHold(topicId));
+    refuseWithoutHold(isHeld, holes);
+    try {
+      await executeRestore(controller.changes, { ...change, validateOnly: false });
+    } catch (error) {
+      if (error instanceof RefusedError) await access.release(change.source.origin, topicHold(topicId));
+      throw error;
+    }
+    log.info({ address, ...description }, 'A topic is restored from a backup: brokers fill its replicas');
+    return description;
+  }
+
+  /** Of the topic that has this name now. */
+  async status({ topic }: { readonly topic: string }): Promise<object> {
+    const { controller, progress } = this.#options;
+    const restored = this.#restoredAs(topic);
+    const { topicId } = controller.image.topics.get(topic)!;
+    const left = restored.isComplete ? [] : [...(await progress.ask(topicId))];
+    const isServing = progress.isServing(topicId);
+    return {
+      isComplete: isServing && left.every(([, { replicas }]) => replicas === 0),
+      isServing,
+      brokers: left.map(([broker, answer]) => ({ broker, ...answer })),
+    };
+  }
+
+  /** Where groups were in it. `next`: where the answer before ended. */
+  groups({ topic, next = 0 }: { readonly topic: string; readonly next?: number }): Promise<object> {
+    const source = this.#restoredAs(topic);
+    const { image } = this.#options.controller;
+    return readGroupPositions(this.#options.openStore, { topicId: image.topics.get(topic)!.topicId, source }, next);
+  }
+
+  #restoredAs(name: string): RestoredTopic {
+    const { image } = this.#options.controller;
+    const restored = image.restoredTopics.get(image.topics.get(name)?.topicId ?? '');
+    if (restored === undefined) throw new Error(`There is no topic ${name} that was restored: somebody deleted it`);
+    return restored;
+  }
+
+  /** Lets go of what is held for topics that have everything, or are gone. Were the cluster lost before its own backup has them, they would come from there again. */
+  async finish(): Promise<void> {
+    const { controller, progress, access, isBackedUp } = this.#options;
+    for (const [topicId, { isComplete, origin }] of controller.image.restoredTopics) {
+      if (isComplete) continue;
+      const topic = controller.image.topicById(topicId);
+      const partitions = topic?.partitions ?? [];
+      const isNeeded =
+        topic !== undefined &&
+        isInBackup(topic) &&
+        !isBackedUp(partitions.map(({ partition }) => ({ topicId, partition })));
+      if (isNeeded || (partitions.length > 0 && !(await progress.isOver(topicId)))) continue;
+      if (!this.#isHeldByOthers(origin)) await access.release(origin, topicHold(topicId));
+      await controller.changes.execute<'topicRestored'>({ kind: 'topicRestored', topicId }, ANSWER_MS);
+    }
+  }
+
+  /** By the cluster whose backup this one was restored from, while it was restoring the topic: unless it was taken over, it may not be done. */
+  #isHeldByOthers({ timeMs }: BackupOrigin): boolean {
+    const { restored, ownership, clusterId } = this.#options.controller.image;
+    if (restored === undefined || timeMs >= restored.timeMs) return false;
+    return !ownership.takenOver.some(
+      (old) => old.clusterId === restored.clusterId && old.owner.clusterId === clusterId,
+    );
+  }
+
+  /** An earlier command may have done it, or be at it. */
+  #begunBefore({ topic, from, clusterId, asOfMs, point: wanted }: TopicWish, name: string): object | undefined {
+    const { image } = this.#options.controller;
+    const existing = image.topics.get(name);
+    if (existing === undefined) return undefined;
+    const restored = image.restoredTopics.get(existing.topicId);
+    const isMeant = ({ name: source, origin }: RestoredTopic): boolean =>
+      source === topic &&
+      origin.address === trimmedAddress(from ?? this.#options.ownBackup ?? origin.address) &&
+      (clusterId === undefined || clusterId === origin.clusterId) &&
+      (wanted === undefined || wanted === origin.point) &&
+      (asOfMs === undefined || origin.pointMs <= asOfMs);
+    if (restored === undefined || !isMeant(restored)) {
+      throw new Error(`There is a topic ${name}: choose another name with --as, or delete it first`);
+    }
+    const { clusterId: source, point, pointMs } = restored.origin;
+    return { isDone: true, isRepeat: true, topic: name, clusterId: source, point, startedMs: pointMs };
+  }
+
+  /** The point with nothing but the topic; `offsets`: with nothing but where groups were. */
+  async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicWish): Promise<{
+    readonly address: string;
+    readonly found: FoundPoint;
+    readonly offsets: Point;
+    /** With nothing but how transactions ended. */
+    readonly decisions: Point;
+    readonly topic: TopicImage;
+  }> {
+    const { openStore, ownBackup, controller } = this.#options;
+    const address = from ?? ownBackup;
+    if (address === undefined) {
+      throw new Error('This cluster has no backup (remote.storage.url): say with --from where there is one');
+    }
+    const { store, prefix } = await openStore(trimmedAddress(address));
+    const wish = {
+      topic: name,
+      asOfMs,
+      point: number,
+      clusterId: clusterId ?? (from ? undefined : controller.image.clusterId),
+    };
+    const { folder, point } = await findPointOfTopic(store, prefix, wish, (metadata) =>
+      decodeMetadataState(metadata).topics.has(name),
+    );
+    const { topics } = decodeMetadataState(point.metadata);
+    const topic = topics.get(name)!;
+    return {
+      address: trimmedAddress(address),
+      found: { folder, point: partOfPoint(point, topic.topicId) },
+      offsets: partOfPoint(point, topics.get(CONSUMER_OFFSETS_TOPIC)?.topicId),
+      decisions: partOfPoint(point, topics.get(TRANSACTION_STATE_TOPIC)?.topicId),
+      topic,
+    };
+  }
+
+  #isLeftOut(config: string): boolean {
+    return config === 'iceberg.enable' || (config === 'remote.storage.enable' && this.#options.ownBackup === undefined);
+  }
+
+  #change(restoring: {
+    readonly address: string;
+    readonly point: Point;
+    readonly topic: TopicImage;
+    readonly name: string;
+    readonly replicationFactor: number;
+  }): RestoreTopicChange {
+    const { address, point, topic, name, replicationFactor } = restoring;
+    const { topicId, partitions, configs } = topic;
+    const origin = originAt(this.#options, address, point);
+    const before = originOf(decodeMetadataState(point.metadata), topicId, partitions[0]!)?.pauseMs ?? 0;
+    return {
+      kind: 'restoreTopic',
+      topic: {
+        name,
+        topicId: newTopicId(this.#options.random),
+        partitionCount: partitions.length,
+        replicationFactor,
+        assignments: [],
+        configs: [...configs]
+          .filter(([config]) => !this.#isLeftOut(config))
+          .map(([config, value]) => ({ name: config, value })),
+      },
+      source: {
+        origin,
+        topicId,
+        name: topic.name,
+        partitions: partitions.length,
+        pauseMs: before + Math.max(0, origin.timeMs - origin.pointMs),
+      },
+      validateOnly: true,
+    };
+  }
+}
+
+function withRowsOf(point: Point, { rows, objects }: Point): Point {
+  return { ...point, rows: [...point.rows, ...rows], objects: new Map([...point.objects, ...objects]) };
+}
+
+function describeTopic(name: string, point: Point, topic: TopicImage): object {
+  const { partitions } = topic;
+  const { clusterId, number, startedMs, gaps, rows } = point;
+  return {
+    topic: name,
+    clusterId,
+    point: number,
+    startedMs,
+    partitions: partitions.length,
+    isInBackup: isInBackup(topic),
+    /** They lack what was written last before the point. */
+    behind: gaps.length,
+    /** Their first records were not uploaded yet. */
+    incomplete: rows.filter(isIncomplete).length,
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * TxnOffsetCommit (28): positions of a group that become its own when the transaction of a producer is committed.
+ *
+ * Behaviour: as OffsetCommit for each partition. Which member of the group commits is asked only from those that say it; of the others the producer's epoch is enough.
+ *
+ * Version notes: 3+ say which member of which generation commits; 4+ may be told TRANSACTION_ABORTABLE; 5 adds
+ * the group to the transaction.
+ */
+
+import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
+import { GROUP, TOPIC, TRANSACTIONAL_ID } from '../../../broker/security/rights.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import {
+  type TxnOffsetCommitResponse,
+  txnOffsetCommitApi,
+} from '../../../kafka-protocol/messages/txn-offset-commit.ts';
+import type { GroupCoordinator } from '../../groups/group-coordinator.ts';
+import { offsetsToCommit, refuseCommit } from '../../groups/handlers/offsets-to-commit.ts';
+import type { ConnectionOrder } from '../connection-order.ts';
+
+const ABORTABLE_SINCE_VERSION = 4;
+const JOINING_SINCE_VERSION = 5;
+
+export function txnOffsetCommitHandler(coordinator: GroupCoordinator, connections: ConnectionOrder): AnyHandler {
+  return defineHandler({
+    api: txnOffsetCommitApi,
+    access: [TRANSACTIONAL_ID.write, GROUP.read, TOPIC.read],
+    handle(request, context) {
+      const { topics, ...commit } = request;
+      if (!context.isAllowed(TRANSACTIONAL_ID.write, commit.transactionalId)) {
+        return refuseCommit(topics, TRANSACTIONAL_ID.write.errorCode);
+      }
+      if (!context.isAllowed(GROUP.read, commit.groupId)) return refuseCommit(topics, GROUP.read.errorCode);
+      const { offsets, respond } = offsetsToCommit(topics, coordinator, context);
+      const shard = coordinator.shardOf(commit.groupId);
+      if (typeof shard === 'number') return respond(shard);
+      if (offsets.length === 0) return respond(shard.availability());
+      const { transactionalId, producerId, producerEpoch } = commit;
+      const identity = { producerId, producerEpoch };
+      if (connections.closeIfLate(transactionalId, identity, context)) return respond(ErrorCode.NOT_COORDINATOR);
+      const isJoining = context.apiVersion >= JOINING_SINCE_VERSION;
+      return new Promise<TxnOffsetCommitResponse>((resolve) => {
+        const { generationId: generation } = commit;
+        shard.commitInTransaction({ ...commit, generation, isJoining, offsets }, (errorCode) => {
+          if (errorCode === ErrorCode.NONE) connections.accept(transactionalId, identity, context);
+          const isUnknown =
+            errorCode === ErrorCode.TRANSACTION_ABORTABLE && context.apiVersion < ABORTABLE_SINCE_VERSION;
+          resolve(respond(isUnknown ? ErrorCode.INVALID_TXN_STATE : errorCode));
+        });
+      });
+    },
+  });
+}

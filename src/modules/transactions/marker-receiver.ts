@@ -1,0 +1,54 @@
+/** Ends transactions in the partitions that this broker leads, when their coordinator says so. */
+
+import type { TransactionEnd } from '../../broker/partition/transaction.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { Timers } from '../../std/environment.ts';
+import { groupBy } from '../../std/group-by.ts';
+import type { TransactionPartition } from './transaction-command.ts';
+import { decodeMarkers, END_SERVICE, encodeOutcomes, type Marker } from './transaction-messages.ts';
+
+/** A partition without a quorum must not hold up the others of the request. */
+const ANSWER_AFTER_MS = 200;
+
+export interface MarkedPartition {
+  hasEnded(transaction: TransactionEnd): boolean;
+  endTransactions(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void;
+}
+
+export interface MarkerReceiverOptions {
+  readonly groups: Pick<RaftGroups, 'serve'>;
+  readonly timers: Timers;
+  /** The replica here, whether it leads or not. */
+  partitionOf(place: TransactionPartition): MarkedPartition | undefined;
+}
+
+export function receiveMarkers(options: MarkerReceiverOptions): void {
+  options.groups.serve(END_SERVICE, async (_, payload) => encodeOutcomes(await apply(decodeMarkers(payload), options)));
+}
+
+async function apply(markers: readonly Marker[], { timers, partitionOf }: MarkerReceiverOptions): Promise<ErrorCode[]> {
+  const outcomes = new Map<Marker, ErrorCode>();
+  const applyToPartition = async (own: readonly Marker[]): Promise<void> => {
+    const partition = partitionOf(own[0]!);
+    // Else a partition that takes longer for an entry than this request waits would never confirm anything.
+    for (const marker of own) if (partition?.hasEnded(marker.end)) outcomes.set(marker, ErrorCode.NONE);
+    const fresh = own.filter((marker) => !outcomes.has(marker));
+    if (fresh.length === 0) return;
+    const errorCode = await new Promise<ErrorCode>((resolve) => {
+      const ends = fresh.map(({ end }) => end);
+      if (partition === undefined) resolve(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      else partition.endTransactions(ends, resolve);
+    });
+    for (const marker of fresh) outcomes.set(marker, errorCode);
+  };
+  const byPartition = groupBy(markers, ({ topicId, partition }) => `${topicId}/${partition}`);
+  await new Promise<void>((resolve) => {
+    const timer = timers.after(ANSWER_AFTER_MS, resolve);
+    void Promise.all([...byPartition.values()].map(applyToPartition)).then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+  return markers.map((marker) => outcomes.get(marker) ?? ErrorCode.REQUEST_TIMED_OUT);
+}

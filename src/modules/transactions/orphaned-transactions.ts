@@ -1,0 +1,145 @@
+/**
+ * Ends transactions that are open in a partition although no coordinator will ever end them, because a recovery lost
+ * the marker or the coordinator's entries. Until then they hold up every `read_committed` consumer.
+ *
+ * Partitions are asked first and coordinators after them. A transaction that ended in between is no longer open, and
+ * ending it again changes nothing, so this is safe beside running producers.
+ */
+
+import type { Cluster } from '../../broker/cluster/cluster.ts';
+import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
+import { Partition } from '../../broker/partition/partition.ts';
+import type { TransactionEnd, TransactionIdentity } from '../../broker/partition/transaction.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { BrokerId, GroupId } from '../../std/brands.ts';
+import type { TransactionCoordinator } from './transaction-coordinator.ts';
+import { isUnfinished, type TransactionalId } from './transactional-id.ts';
+
+const OPEN = 'recovery.openTransactions';
+const KNOWN = 'recovery.knownTransactions';
+const END = 'recovery.endTransactions';
+const TIMEOUT_MS = 10_000;
+
+interface OpenTransaction extends TransactionIdentity {
+  readonly groupId: GroupId;
+}
+
+interface OpenAnswer {
+  readonly led: readonly GroupId[];
+  readonly open: readonly OpenTransaction[];
+}
+
+interface KnownAnswer {
+  /** The partitions of `__transaction_state` whose leadership a quorum confirmed. */
+  readonly shards: readonly number[];
+  readonly unfinished: readonly string[];
+  readonly committed: readonly string[];
+}
+
+export interface OrphanedTransactionsOptions {
+  readonly cluster: Pick<Cluster, 'image' | 'liveBrokers' | 'partitions' | 'partitionByGroup'>;
+  readonly groups: Pick<RaftGroups, 'request' | 'serve' | 'leaderOf'>;
+  readonly coordinator: Pick<TransactionCoordinator, 'shardsByPartition'>;
+}
+
+export class OrphanedTransactions {
+  readonly #options: OrphanedTransactionsOptions;
+
+  constructor(options: OrphanedTransactionsOptions) {
+    this.#options = options;
+    const { groups } = options;
+    groups.serve(OPEN, async () => encodeMessage(this.#open()));
+    groups.serve(KNOWN, async (_, payload) =>
+      encodeMessage(await this.#known(new Set(decodeMessage<string[]>(payload)))),
+    );
+    groups.serve(END, async (_, payload) => {
+      const ends = decodeMessage<(OpenTransaction & TransactionEnd)[]>(payload);
+      const codes = await Promise.all(ends.map((end) => this.#endHere(end)));
+      return encodeMessage({ isDone: codes.every((code) => code === ErrorCode.NONE) });
+    });
+  }
+
+  /** How many it ended. Undefined: a leader changed or did not answer, and the caller has to try again. */
+  async end(): Promise<number | undefined> {
+    const { cluster, groups } = this.#options;
+    const brokers = cluster.liveBrokers();
+    const answers = await Promise.all(brokers.map((broker) => this.#ask<OpenAnswer>(broker, OPEN, {})));
+    const led = new Set(answers.flatMap((answer) => answer?.led ?? []));
+    const placements = [...cluster.image.topics.values()].flatMap(({ partitions }) => partitions);
+    if (placements.some(({ groupId }) => !led.has(groupId) && groups.leaderOf(groupId) !== undefined)) return undefined;
+    const keys = [...new Set(answers.flatMap((answer) => answer?.open.map(keyOf) ?? []))];
+    if (keys.length === 0) return 0;
+
+    const known = await Promise.all(brokers.map((broker) => this.#ask<KnownAnswer>(broker, KNOWN, keys)));
+    const shards = new Set(known.flatMap((answer) => answer?.shards ?? []));
+    if (shards.size !== cluster.image.topics.get(TRANSACTION_STATE_TOPIC)?.partitions.length) return undefined;
+    const unfinished = new Set(known.flatMap((answer) => answer?.unfinished ?? []));
+    const committed = new Set(known.flatMap((answer) => answer?.committed ?? []));
+    const outcomes = await Promise.all(
+      brokers.map(async (broker, at) => {
+        const ends = (answers[at]?.open ?? [])
+          .filter((each) => !unfinished.has(keyOf(each)))
+          .map((each) => ({ ...each, isCommitted: committed.has(keyOf(each)), coordinatorTerm: 0 }));
+        return ends.length === 0 || (await this.#ask<{ isDone: boolean }>(broker, END, ends))?.isDone === true;
+      }),
+    );
+    return outcomes.every(Boolean) ? keys.filter((key) => !unfinished.has(key)).length : undefined;
+  }
+
+  #open(): OpenAnswer {
+    const led = [...this.#options.cluster.partitions()].filter(({ group }) => group.isReady);
+    return {
+      led: led.map(({ groupId }) => groupId),
+      open: led.flatMap((log) =>
+        log instanceof Partition ? log.openTransactions().map((each) => ({ ...each, groupId: log.groupId })) : [],
+      ),
+    };
+  }
+
+  async #known(wanted: ReadonlySet<string>): Promise<KnownAnswer> {
+    const answer = { shards: [] as number[], unfinished: [] as string[], committed: [] as string[] };
+    const note = (known: TransactionalId): void => {
+      // The producer id changes when the epochs run out, and the transaction may belong to the one before.
+      for (const identity of [known.current, known.marker, known.ended?.identity]) {
+        const key = identity && keyOf({ producerId: identity.producerId, number: known.number });
+        if (key === undefined || !wanted.has(key)) continue;
+        if (isUnfinished(known)) answer.unfinished.push(key);
+        else if (known.status === 'committed') answer.committed.push(key);
+      }
+    };
+    const reads = Array.from(
+      this.#options.coordinator.shardsByPartition(),
+      ([partition, shard]) =>
+        new Promise<void>((resolve) =>
+          shard.read((errorCode, state) => {
+            if (errorCode === ErrorCode.NONE) {
+              answer.shards.push(partition);
+              for (const known of state.all()) note(known);
+            }
+            resolve();
+          }),
+        ),
+    );
+    await Promise.all(reads);
+    return answer;
+  }
+
+  #endHere(end: OpenTransaction & TransactionEnd): Promise<ErrorCode> {
+    const log = this.#options.cluster.partitionByGroup(end.groupId);
+    if (!(log instanceof Partition)) return Promise.resolve(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    return new Promise((resolve) => log.endTransactions([end], resolve));
+  }
+
+  #ask<Answer extends object>(broker: BrokerId, service: string, question: object): Promise<Answer | undefined> {
+    return this.#options.groups.request(broker, service, encodeMessage(question), TIMEOUT_MS).then(
+      (payload) => decodeMessage<Answer>(payload),
+      () => undefined,
+    );
+  }
+}
+
+function keyOf({ producerId, number }: Pick<TransactionIdentity, 'producerId' | 'number'>): string {
+  return `${producerId}/${number}`;
+}

@@ -1,0 +1,76 @@
+/**
+ * Tells the leaders of partitions which transaction a producer writes in, and adds them to it where the client relies
+ * on that.
+ *
+ * A yes may come from a broker that coordinates no more: its number is old then, which the partition sees if it knows
+ * the producer. A no is confirmed by a quorum.
+ */
+
+import type { TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { Proposed, TransactionLog } from './transaction-log.ts';
+import { identityRefusal, isIn, type TransactionState } from './transaction-state.ts';
+import { isEnding } from './transactional-id.ts';
+
+const BUSY: TransactionAnswer = { kind: 'busy' };
+/** Producers do not know these codes from Produce. */
+const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE]);
+
+export class PartitionAnswers {
+  readonly #log: TransactionLog;
+  readonly #state: TransactionState;
+  readonly #stampMs: () => number;
+
+  constructor(log: TransactionLog, state: TransactionState, stampMs: () => number) {
+    this.#log = log;
+    this.#state = state;
+    this.#stampMs = stampMs;
+  }
+
+  /** `questions`: of one transactional id and identity, so that one entry adds all of their partitions. */
+  answer(questions: readonly TransactionQuestion[]): Promise<TransactionAnswer>[] {
+    if (this.#log.availability() !== ErrorCode.NONE) return questions.map(() => Promise.resolve(BUSY));
+    const judged = questions.map((question) => this.#judge(question));
+    let added: Promise<TransactionAnswer> | undefined;
+    return questions.map((question, at) => {
+      const answer = judged[at]!;
+      if (answer === 'absent') {
+        added ??= this.#add(questions.filter((_, each) => judged[each] === 'absent'));
+        return added;
+      }
+      const needsQuorum = answer.kind === 'refused' || (answer.kind === 'open' && question.isConfirmed);
+      return needsQuorum ? this.#confirm(question) : Promise.resolve(answer);
+    });
+  }
+
+  /** `absent`: the client relies on the partition being added now. */
+  #judge(question: TransactionQuestion): TransactionAnswer | 'absent' {
+    const known = this.#state.get(question.transactionalId);
+    if (known === undefined) return { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_ID_MAPPING };
+    const errorCode = identityRefusal(known, question);
+    if (errorCode !== ErrorCode.NONE) return { kind: 'refused', errorCode };
+    if (isIn(known, question, [question])) return { kind: 'open', number: known.number };
+    // Also while the last transaction is ending: as a rule the entry that settles it is in the log already.
+    if (question.isJoining) return 'absent';
+    return isEnding(known) ? BUSY : { kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE };
+  }
+
+  #confirm(question: TransactionQuestion): Promise<TransactionAnswer> {
+    return new Promise((resolve) => {
+      this.#log.confirmed((unavailable) => {
+        const answer = unavailable === ErrorCode.NONE ? this.#judge(question) : BUSY;
+        resolve(answer === 'absent' ? BUSY : answer);
+      });
+    });
+  }
+
+  async #add(partitions: readonly TransactionQuestion[]): Promise<TransactionAnswer> {
+    const { transactionalId, producerId, producerEpoch } = partitions[0]!;
+    const join = { transactionalId, identity: { producerId, producerEpoch }, partitions, timeMs: this.#stampMs() };
+    const outcome = await new Promise<Proposed>((resolve) =>
+      this.#log.write(() => ({ kind: 'join', ...join }), resolve),
+    );
+    if (outcome.kind === 'done') return { kind: 'open', number: outcome.number };
+    return outcome.kind === 'unsettled' || UNAVAILABLE.has(outcome.errorCode) ? BUSY : outcome;
+  }
+}

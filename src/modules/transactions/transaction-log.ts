@@ -1,0 +1,56 @@
+/** The replicated log of a shard, as its commands go in: with a fresh producer id where applying one asks for it. */
+
+import { CoordinatorLog, type ReplicatedLog } from '../../broker/coordinator/coordinator-log.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { encodeTransactionCommand, type TransactionCommand } from './transaction-command.ts';
+import type { TransactionOutcome } from './transaction-state.ts';
+
+export interface TransactionReplicatedLog extends ReplicatedLog {
+  readonly term: number;
+}
+
+export type NewProducerId = () => Promise<{ readonly errorCode: ErrorCode; readonly producerId: number }>;
+/** An outcome of apply, or why there is none. */
+export type Proposed = Exclude<TransactionOutcome, { kind: 'needsFreshId' }>;
+/** Asked right before each proposal. Undefined: after a wait it would come too late. */
+export type NextCommand = (freshId: number | undefined) => TransactionCommand | undefined;
+
+export class TransactionLog extends CoordinatorLog {
+  readonly #log: TransactionReplicatedLog;
+  readonly #newProducerId: NewProducerId;
+
+  constructor(log: TransactionReplicatedLog, newProducerId: NewProducerId) {
+    super(log);
+    this.#log = log;
+    this.#newProducerId = newProducerId;
+  }
+
+  get term(): number {
+    return this.#log.term;
+  }
+
+  /** `command` is asked again with an id if the first one needed it. */
+  write(command: NextCommand, done: (outcome: Proposed) => void): void {
+    this.#write(command, undefined, done);
+  }
+
+  /** For a command that needs an id in most cases. */
+  writeWithId(command: NextCommand, done: (outcome: Proposed) => void): void {
+    void this.#newProducerId().then(({ errorCode, producerId }) => {
+      if (errorCode !== ErrorCode.NONE) done({ kind: 'refused', errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
+      // Some clients send 0 where they have none.
+      else if (producerId === 0) this.writeWithId(command, done);
+      else this.#write(command, producerId, done);
+    });
+  }
+
+  #write(command: NextCommand, freshId: number | undefined, done: (outcome: Proposed) => void): void {
+    const next = command(freshId);
+    if (next === undefined) return done({ kind: 'refused', errorCode: ErrorCode.CONCURRENT_TRANSACTIONS });
+    this.propose<TransactionOutcome>(encodeTransactionCommand(next), ErrorCode.INVALID_REQUEST, (outcome) => {
+      if (typeof outcome === 'number') done({ kind: 'refused', errorCode: outcome });
+      else if (outcome.kind === 'needsFreshId') this.writeWithId(command, done);
+      else done(outcome);
+    });
+  }
+}

@@ -1,0 +1,364 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import type { TransactionAnswer } from '../../broker/partition/transaction.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { ProposalOutcome } from '../../raft/raft-group.ts';
+import { logIndex, term } from '../../std/brands.ts';
+import type { DecidedTransaction } from './marker-sender.ts';
+import { decodeTransactionCommand, type ProducerIdentity } from './transaction-command.ts';
+import { type TransactionResult, TransactionShard } from './transaction-shard.ts';
+import { TransactionState } from './transaction-state.ts';
+
+const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
+const PLACE = { topicId: TOPIC_ID, partition: 0 };
+const isGone = () => false;
+
+/** One shard on virtual time; what is proposed is applied one turn later, to the state that a successor takes over. */
+class Harness {
+  readonly time = new SimulatedTime();
+  readonly state = new TransactionState();
+  /** Decided transactions whose partitions have not answered. */
+  markers: DecidedTransaction[] = [];
+  readonly outcomes = { committed: 0, aborted: 0, timed_out: 0 };
+  isReady = true;
+  isLeader = true;
+  term = 1;
+  agreedMs: number | undefined = 1_000_000;
+  refusesProposals = false;
+  confirmsReads = true;
+  index = 0;
+  /** No transactional id gets the first one. */
+  #nextId = 0;
+  shard = this.newShard();
+
+  newShard(): TransactionShard {
+    const harness = this;
+    const shard = new TransactionShard({
+      log: {
+        get isLeader() {
+          return harness.isLeader;
+        },
+        get isReady() {
+          return harness.isReady;
+        },
+        get term() {
+          return harness.term;
+        },
+        propose: (command, done) => this.time.soon(() => done(this.#apply(command, shard))),
+        readBarrier: (done) => this.time.soon(() => done(this.confirmsReads)),
+      },
+      state: this.state,
+      environment: { clock: this.time, timers: this.time },
+      config: { timeoutMaxMs: 60_000, settleWaitMs: 1_000, idExpirationMs: 100_000 },
+      markers: { send: (transaction) => void this.markers.push(transaction) },
+      outcomes: this.outcomes,
+      newProducerId: () => Promise.resolve({ errorCode: ErrorCode.NONE, producerId: this.#nextId++ }),
+      stampMs: () => 1_000_000 + Math.floor(this.time.monotonicMs()),
+      agreedMs: () => this.agreedMs,
+    });
+    shard.leadershipChanged();
+    return shard;
+  }
+
+  #apply(bytes: Uint8Array, shard: TransactionShard): ProposalOutcome {
+    if (!this.isLeader) return { kind: 'unknown' };
+    if (this.refusesProposals) return { kind: 'refused', reason: 'overloaded' };
+    const command = decodeTransactionCommand(bytes);
+    const result = this.state.apply(command, ++this.index);
+    if ('transactionalId' in command) shard.applied(command.transactionalId);
+    return { kind: 'applied', index: logIndex(this.index), term: term(this.term), result };
+  }
+
+  /** What a request was answered so far. */
+  #asked<T>(ask: (done: (answer: T) => void) => void): { answer: T | undefined } {
+    const asked: { answer: T | undefined } = { answer: undefined };
+    ask((answer) => {
+      asked.answer = answer;
+    });
+    return asked;
+  }
+
+  init(identity?: ProducerIdentity) {
+    const request = { transactionalId: 't', identity, timeoutMs: 30_000, isGone };
+    return this.#asked<TransactionResult>((done) => this.shard.init(request, done));
+  }
+
+  join(identity: ProducerIdentity) {
+    const request = { transactionalId: 't', identity, partitions: [PLACE], isGone };
+    return this.#asked<ErrorCode>((done) => this.shard.join(request, done));
+  }
+
+  end(identity: ProducerIdentity, isCommitted: boolean) {
+    const request = { transactionalId: 't', identity, isCommitted, isRenewing: false, isGone };
+    return this.#asked<TransactionResult>((done) => this.shard.end(request, done));
+  }
+
+  async ask(identity: ProducerIdentity, partition: number, isJoining = false): Promise<TransactionAnswer | undefined> {
+    const question = { transactionalId: 't', ...identity, topicId: TOPIC_ID, partition, isJoining, isConfirmed: false };
+    const asked = this.#asked<TransactionAnswer>(
+      (done) => void this.shard.partitionAnswers.answer([question])[0]!.then(done),
+    );
+    await this.time.runFor(0);
+    return asked.answer;
+  }
+
+  /** A producer with an open transaction. */
+  async open(): Promise<void> {
+    this.init();
+    await this.time.runFor(0);
+    this.join(FIRST);
+    await this.time.runFor(0);
+  }
+
+  confirm(): void {
+    const { markers } = this;
+    this.markers = [];
+    for (const transaction of markers) if (!transaction.isDropped()) transaction.confirmed();
+  }
+
+  /** Another broker coordinates, with what was applied. */
+  async moveAway(): Promise<void> {
+    this.isReady = false;
+    this.isLeader = false;
+    this.shard.leadershipChanged();
+    await this.time.runFor(0);
+  }
+
+  async takeOver(): Promise<void> {
+    this.term++;
+    this.isReady = true;
+    this.isLeader = true;
+    this.shard = this.newShard();
+    await this.time.runFor(0);
+  }
+}
+
+const FIRST = { producerId: 1, producerEpoch: 0 };
+const SECOND = { producerId: 1, producerEpoch: 1 };
+let harness: Harness;
+
+beforeEach(() => {
+  harness = new Harness();
+});
+
+describe('TransactionShard', () => {
+  it('answers the end of a transaction when its partitions have it, and begins the next one behind it', async () => {
+    await harness.open();
+    const ended = harness.end(FIRST, true);
+    await harness.time.runFor(100);
+    expect(ended.answer).toBeUndefined();
+    expect(harness.markers).toMatchObject([{ partitions: [PLACE], end: { ...FIRST, number: 2, isCommitted: true } }]);
+    const joined = harness.join(FIRST);
+    await harness.time.runFor(100);
+    expect(joined.answer).toBeUndefined();
+    harness.confirm();
+    await harness.time.runFor(0);
+    expect(ended.answer).toEqual({ errorCode: ErrorCode.NONE, identity: FIRST });
+    expect(joined.answer).toBe(ErrorCode.NONE);
+    expect(harness.state.get('t')).toMatchObject({ status: 'ongoing', number: harness.index });
+  });
+
+  it('does not wait for ever for a partition', async () => {
+    await harness.open();
+    const ended = harness.end(FIRST, true);
+    await harness.time.runFor(999);
+    expect(ended.answer).toBeUndefined();
+    await harness.time.runFor(10);
+    expect(ended.answer).toEqual({ errorCode: ErrorCode.NONE, identity: FIRST });
+    const joined = harness.join(FIRST);
+    await harness.time.runFor(1_010);
+    expect(joined.answer).toBe(ErrorCode.CONCURRENT_TRANSACTIONS);
+    expect(harness.state.get('t')?.status).toBe('committing');
+  });
+
+  it('tells all partitions again after a takeover', async () => {
+    await harness.open();
+    const ended = harness.end(FIRST, true);
+    await harness.time.runFor(10);
+    await harness.moveAway();
+    expect(ended.answer).toEqual({ errorCode: ErrorCode.NONE, identity: FIRST });
+    expect(harness.markers[0]?.isDropped()).toBe(true);
+    await harness.takeOver();
+    expect(harness.markers[1]).toMatchObject({
+      partitions: [PLACE],
+      end: { number: 2, isCommitted: true, coordinatorTerm: 2 },
+    });
+    harness.confirm();
+    await harness.time.runFor(0);
+    expect(harness.state.get('t')?.status).toBe('committed');
+  });
+
+  it('settles a transaction also if that could not be written at first', async () => {
+    await harness.open();
+    const ended = harness.end(FIRST, false);
+    await harness.time.runFor(0);
+    harness.refusesProposals = true;
+    harness.confirm();
+    await harness.time.runFor(0);
+    expect(ended.answer?.errorCode).toBe(ErrorCode.NONE);
+    expect(harness.state.get('t')?.status).toBe('aborting');
+    harness.refusesProposals = false;
+    await harness.time.runFor(100);
+    expect(harness.state.get('t')?.status).toBe('aborted');
+  });
+
+  it('aborts a transaction that takes too long', async () => {
+    await harness.open();
+    await harness.time.runFor(29_990);
+    expect(harness.markers).toEqual([]);
+    harness.refusesProposals = true;
+    await harness.time.runFor(20);
+    harness.refusesProposals = false;
+    await harness.time.runFor(100);
+    expect(harness.markers).toMatchObject([{ end: { ...SECOND, isCommitted: false } }]);
+    expect(harness.outcomes).toEqual({ committed: 0, aborted: 0, timed_out: 1 });
+    const joined = harness.join(FIRST);
+    await harness.time.runFor(0);
+    expect(joined.answer).toBe(ErrorCode.PRODUCER_FENCED);
+  });
+
+  it('gives the producers of a coordinator that is gone time to come back', async () => {
+    await harness.open();
+    harness.agreedMs = 9_000_000;
+    await harness.moveAway();
+    await harness.takeOver();
+    await harness.time.runFor(9_990);
+    expect(harness.markers).toEqual([]);
+    await harness.time.runFor(20);
+    expect(harness.markers).toHaveLength(1);
+  });
+
+  it('lets only the last of several newcomers go on', async () => {
+    await harness.open();
+    const first = harness.init();
+    await harness.time.runFor(0);
+    const second = harness.init();
+    await harness.time.runFor(0);
+    expect(first.answer?.errorCode).toBe(ErrorCode.CONCURRENT_TRANSACTIONS);
+    harness.confirm();
+    await harness.time.runFor(0);
+    expect(second.answer).toEqual({ errorCode: ErrorCode.NONE, identity: { producerId: 1, producerEpoch: 2 } });
+  });
+
+  it('tells a partition whether it is in the transaction, and adds it where the client relies on that', async () => {
+    harness.init();
+    await harness.time.runFor(0);
+    expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE });
+    harness.join(FIRST);
+    await harness.time.runFor(0);
+    expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'open', number: 2 });
+    expect(await harness.ask(FIRST, 1)).toEqual({ kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE });
+    expect(await harness.ask(FIRST, 1, true)).toEqual({ kind: 'open', number: 2 });
+    expect(await harness.ask(SECOND, 0)).toEqual({ kind: 'refused', errorCode: ErrorCode.PRODUCER_FENCED });
+    harness.end(FIRST, true);
+    await harness.time.runFor(0);
+    expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'busy' });
+  });
+
+  it('confirms by a quorum that a no is not old', async () => {
+    harness.init();
+    await harness.time.runFor(0);
+    harness.confirmsReads = false;
+    expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'busy' });
+  });
+
+  it('waits for its own state, and sends clients away when another broker coordinates', async () => {
+    harness.isReady = false;
+    harness.shard = harness.newShard();
+    const waiting = harness.init();
+    await harness.time.runFor(100);
+    expect(waiting.answer).toBeUndefined();
+    harness.isReady = true;
+    harness.shard.leadershipChanged();
+    await harness.time.runFor(0);
+    expect(waiting.answer).toEqual({ errorCode: ErrorCode.NONE, identity: FIRST });
+    await harness.moveAway();
+    expect(harness.join(FIRST).answer).toBe(ErrorCode.NOT_COORDINATOR);
+  });
+
+  it('does not propose a newcomer that was repeated while it waited for a producer id', async () => {
+    const [, second] = [harness.init(), harness.init()];
+    await harness.time.runFor(0);
+    expect(second.answer?.identity).toEqual(harness.state.get('t')?.current);
+    expect(harness.index).toBe(1);
+  });
+
+  it('lets a request go on whose command was just ahead of the one that settles', async () => {
+    await harness.open();
+    harness.end(FIRST, true);
+    await harness.time.runFor(0);
+    const joined = harness.join(FIRST);
+    harness.confirm();
+    await harness.time.runFor(0);
+    expect(joined.answer).toBe(ErrorCode.NONE);
+  });
+
+  it('adds the partitions that ask together with one entry, and has them ask again if that fails', async () => {
+    harness.init();
+    await harness.time.runFor(0);
+    const questions = [0, 1].map((partition) => ({
+      transactionalId: 't',
+      ...FIRST,
+      ...PLACE,
+      partition,
+      isJoining: true,
+      isConfirmed: false,
+    }));
+    const ask = () => harness.time.settle(Promise.all(harness.shard.partitionAnswers.answer(questions)));
+    harness.refusesProposals = true;
+    expect(await ask()).toEqual(new Array(2).fill({ kind: 'busy' }));
+    harness.refusesProposals = false;
+    expect(await ask()).toEqual(new Array(2).fill({ kind: 'open', number: 2 }));
+    expect([harness.index, harness.state.get('t')?.partitions.length]).toEqual([2, 2]);
+  });
+
+  it.each([
+    { waitMs: 100, confirmsReads: true, status: 'ongoing', wasHeld: true },
+    { waitMs: 300, confirmsReads: true, status: 'committing', wasHeld: false },
+    { waitMs: 100, confirmsReads: false, status: 'ongoing', wasHeld: false },
+  ])(
+    'holds a commit back for a backup, and says if that is not certain: %o',
+    async ({ waitMs, confirmsReads, status, wasHeld }) => {
+      await harness.open();
+      await new Promise((resolve) => harness.shard.holdCommits('round', 250, resolve));
+      harness.end(FIRST, true);
+      await harness.time.runFor(waitMs);
+      expect(harness.state.get('t')?.status).toBe(status);
+      harness.confirmsReads = confirmsReads;
+      expect(await harness.time.settle(new Promise((resolve) => harness.shard.releaseCommits('round', resolve)))).toBe(
+        wasHeld,
+      );
+      expect(harness.state.get('t')?.status).toBe('committing');
+    },
+  );
+
+  it('takes no more than 20,000 ids until some were idle for an hour, and expires any number in one round', async () => {
+    for (let freshId = 1; freshId <= 20_000; freshId++) {
+      const init = { transactionalId: `${freshId}`, identity: undefined, timeoutMs: 1, freshId, timeMs: 1_000_000 };
+      harness.state.apply({ kind: 'init', ...init }, ++harness.index);
+    }
+    const init = async () => {
+      const asked = harness.init();
+      await harness.time.runFor(0);
+      return [asked.answer?.errorCode, harness.state.size];
+    };
+    expect(await init()).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE, 20_000]);
+    harness.agreedMs = 5_000_000;
+    expect(await init()).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE, 19_000]);
+    expect(await init()).toEqual([ErrorCode.NONE, 19_001]);
+    harness.shard.expire(5_000_000);
+    await harness.time.runFor(0);
+    expect(harness.state.size).toBe(0);
+  });
+
+  it('forgets transactional ids that nobody used for long', async () => {
+    harness.init();
+    await harness.time.runFor(0);
+    harness.shard.expire(1_099_000);
+    await harness.time.runFor(0);
+    expect(harness.state.size).toBe(1);
+    harness.shard.expire(1_101_000);
+    await harness.time.runFor(0);
+    expect(harness.state.size).toBe(0);
+  });
+});

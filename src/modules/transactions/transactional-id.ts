@@ -1,0 +1,119 @@
+/** What the coordinator remembers of one transactional id, and the bytes of all of them in a checkpoint. */
+
+import { snapshotPieces } from '../../broker/coordinator/snapshot-pieces.ts';
+import { Message } from '../../kafka-protocol/codec.ts';
+import { array, bool, int8, int32, int64, string } from '../../kafka-protocol/schema.ts';
+import { assert } from '../../std/assert.ts';
+import {
+  identityFields,
+  type ProducerIdentity,
+  partitionFields,
+  type TransactionPartition,
+} from './transaction-command.ts';
+
+/** From "committing" and "aborting" on the decision is for ever; "committed" and "aborted": all partitions have it. */
+export type TransactionStatus = 'empty' | 'ongoing' | 'committing' | 'aborting' | 'committed' | 'aborted';
+
+/** How the last transaction of an identity ended, for a client that did not hear it. */
+export interface EndedTransaction {
+  readonly identity: ProducerIdentity;
+  readonly isCommitted: boolean;
+  readonly isTimedOut: boolean;
+}
+
+export interface TransactionalId {
+  readonly transactionalId: string;
+  /** The one that the client must use now. */
+  readonly current: ProducerIdentity;
+  readonly status: TransactionStatus;
+  /** Of the last transaction: the log index of the entry that opened it. 0 before there was one. */
+  readonly number: number;
+  readonly partitions: readonly TransactionPartition[];
+  readonly startedMs: number;
+  readonly timeoutMs: number;
+  /** What the partitions are told while the transaction ends. */
+  readonly marker: ProducerIdentity | undefined;
+  /** Undefined once a newcomer fenced it. */
+  readonly ended: EndedTransaction | undefined;
+  /** The one that its owner replaced with its last InitProducerId. */
+  readonly before: ProducerIdentity | undefined;
+  /** Cluster time of the last change. */
+  readonly touchedMs: number;
+}
+
+export function isEnding({ status }: Pick<TransactionalId, 'status'>): boolean {
+  return status === 'committing' || status === 'aborting';
+}
+
+/** Its transaction is open, or some partition may not know yet that it ended. */
+export function isUnfinished(known: Pick<TransactionalId, 'status'>): boolean {
+  return known.status === 'ongoing' || isEnding(known);
+}
+
+export function isCommit({ status }: Pick<TransactionalId, 'status'>): boolean {
+  return status === 'committing' || status === 'committed';
+}
+
+export function isSameIdentity(one: ProducerIdentity, other: ProducerIdentity | undefined): boolean {
+  return one.producerId === other?.producerId && one.producerEpoch === other.producerEpoch;
+}
+
+/** Numbers on disk: never reused. */
+const STATUS: readonly TransactionStatus[] = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'];
+const FORMAT = 0;
+const VERSIONS = { min: 0, max: 0 };
+
+const snapshot = new Message('TransactionalIds', VERSIONS, VERSIONS, {
+  formatVersion: int8('0+'),
+  transactionalIds: array('0+', {
+    transactionalId: string('0+'),
+    current: array('0+', identityFields),
+    status: int8('0+'),
+    number: int64('0+'),
+    partitions: array('0+', partitionFields),
+    startedMs: int64('0+'),
+    timeoutMs: int32('0+'),
+    marker: array('0+', identityFields),
+    ended: array('0+', { ...identityFields, isCommitted: bool('0+'), isTimedOut: bool('0+') }),
+    before: array('0+', identityFields),
+    touchedMs: int64('0+'),
+  }),
+});
+
+export function encodeTransactionalIds(transactionalIds: readonly TransactionalId[]): Uint8Array {
+  const flat = transactionalIds.map(({ current, status, marker, ended, before, ...rest }) => ({
+    ...rest,
+    current: [current],
+    status: STATUS.indexOf(status),
+    marker: listOf(marker),
+    ended: listOf(ended && { ...ended.identity, isCommitted: ended.isCommitted, isTimedOut: ended.isTimedOut }),
+    before: listOf(before),
+  }));
+  return Buffer.concat(snapshot.encode({ formatVersion: FORMAT, transactionalIds: flat }, FORMAT));
+}
+
+export function transactionalIdPieces(transactionalIds: readonly TransactionalId[]): Iterable<Uint8Array> {
+  const format = { version: FORMAT, isFlexible: snapshot.isFlexible(FORMAT), itemsPerPiece: 500 };
+  return snapshotPieces(transactionalIds, { ...format, encode: encodeTransactionalIds });
+}
+
+export function decodeTransactionalIds(encoded: Uint8Array): TransactionalId[] {
+  const { formatVersion, transactionalIds } = snapshot.decodeOwn(encoded, FORMAT);
+  assert(formatVersion === FORMAT, `Unknown format ${formatVersion} of transactional ids`);
+  return transactionalIds.map(({ current, status, marker, ended, before, ...rest }) => {
+    const known = STATUS[status];
+    assert(known !== undefined, `Unknown status ${status} of a transactional id`);
+    return {
+      ...rest,
+      current: current[0]!,
+      status: known,
+      marker: marker[0],
+      ended: ended.map(({ isCommitted, isTimedOut, ...identity }) => ({ identity, isCommitted, isTimedOut }))[0],
+      before: before[0],
+    };
+  });
+}
+
+function listOf<T>(value: T | undefined): T[] {
+  return value === undefined ? [] : [value];
+}

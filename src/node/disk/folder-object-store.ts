@@ -1,0 +1,373 @@
+/**
+ * {@link ObjectStore} in a folder, for one machine or a shared file system: keys are paths, objects are plain files that
+ * everybody may read where they are. Several processes may use it.
+ *
+ * An object is written aside, flushed, and then gets its name, so nobody ever sees or lists a part of one. As the names are
+ * those of a file system, `a` and `a/b` can not both exist.
+ */
+import type { Dirent } from 'node:fs';
+import { chmod, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { toHex } from '../../std/hex.ts';
+import { checkObjectKey, compareObjectKeys } from '../../std/object-key.ts';
+import { resolveRange } from '../../std/object-range.ts';
+import {
+  type ByteRange,
+  OBJECTS_PER_PAGE,
+  type ObjectPage,
+  type ObjectStore,
+  ObjectStoreError,
+  type ObjectStoreErrorKind,
+  READ_BYTES_MAX,
+  type StoredObject,
+} from '../../std/object-store.ts';
+import { nodeRandom } from '../node-random.ts';
+import { nodeClock, nodeTimers } from '../node-time.ts';
+import { makeFolders } from './make-folders.ts';
+import { ThreadPoolGate } from './thread-pool-gate.ts';
+
+/** Holds what is being written. */
+const UNFINISHED = '.unfinished';
+/** What a process left there when it died is removed after so long. */
+const ABANDONED_MS = 86_400_000;
+/** Leaves two calls at a time, each with one thread: the pool is the WAL's too. */
+const GATE_POOL_SIZE = 4;
+/** A file system on the network may never answer. */
+const CALL_MS = 300_000;
+/** How often a folder may vanish, because its last object was removed, before an object is in it. */
+const FOLDER_TRIES = 20;
+
+const KINDS: Record<string, ObjectStoreErrorKind> = {
+  EACCES: 'denied',
+  EPERM: 'denied',
+  EROFS: 'denied',
+  EISDIR: 'refused',
+  ENOTDIR: 'refused',
+  EEXIST: 'refused',
+  ENOTEMPTY: 'refused',
+  ENAMETOOLONG: 'refused',
+  EINVAL: 'refused',
+};
+const FULL = ['ENOSPC', 'EDQUOT'];
+const NO_LINKS = ['EPERM', 'ENOSYS', 'ENOTSUP', 'EOPNOTSUPP', 'EMLINK', 'EXDEV'];
+
+/** One call; what it began goes on when its time is over, but nothing gets a name any more. */
+interface Call {
+  expired: boolean;
+}
+
+export class FolderObjectStore implements ObjectStore {
+  readonly location: string;
+  readonly #root: string;
+  readonly #callMs: number;
+  readonly #gate = new ThreadPoolGate(GATE_POOL_SIZE);
+  /** The folder as the file system knows it, from the first use on. */
+  #rootNumber: number | undefined;
+
+  readonly #isShared: boolean;
+  /** The permissions of the root for its group and for others, if it is shared. */
+  #sharedMode = 0;
+
+  private constructor(root: string, callMs: number, isShared: boolean) {
+    this.#isShared = isShared;
+    this.#root = root;
+    this.#callMs = callMs;
+    this.location = `file://${root}`;
+  }
+
+  /** The first use makes the folder if there is none: a file system that is away must not keep a process from starting. With `isShared`, those who may read the folder may read what is written into it, whatever the umask. */
+  static async open(folder: string, options: { callMs?: number; isShared?: boolean } = {}): Promise<FolderObjectStore> {
+    if (!isAbsolute(folder)) throw new ObjectStoreError('refused', `The folder must be an absolute path: ${folder}`);
+    return new FolderObjectStore(resolve(folder), options.callMs ?? CALL_MS, options.isShared ?? false);
+  }
+
+  create(key: string, content: readonly Uint8Array[]): Promise<'created' | 'exists'> {
+    return this.#write(key, content, linkOnce);
+  }
+
+  async put(key: string, content: readonly Uint8Array[]): Promise<void> {
+    await this.#write(key, content, rename);
+  }
+
+  read(key: string, range?: ByteRange, memory?: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.#run('reading', key, async (path) => {
+      const file = await open(path, 'r');
+      try {
+        const stats = await file.stat();
+        if (!stats.isFile()) return undefined;
+        const { from, to } = resolveRange(range, stats.size);
+        if (to - from > READ_BYTES_MAX) {
+          throw new ObjectStoreError('refused', `${path} has ${stats.size} bytes, which must be read in ranges`);
+        }
+        const isRoomy = memory !== undefined && memory.length >= to - from;
+        const bytes = isRoomy ? memory.subarray(0, to - from) : new Uint8Array(to - from);
+        let done = 0;
+        while (done < bytes.length) {
+          const { bytesRead } = await file.read(bytes, done, bytes.length - done, from + done);
+          if (bytesRead === 0) throw new Error('the file was cut while it was read');
+          done += bytesRead;
+        }
+        return bytes;
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  sizeOf(key: string): Promise<number | undefined> {
+    return this.#run('looking at', key, async (path) => {
+      const stats = await stat(path);
+      return stats.isFile() ? stats.size : undefined;
+    });
+  }
+
+  async list(prefix: string, after = ''): Promise<ObjectPage> {
+    const objects: StoredObject[] = [];
+    const isLast = await this.#run('listing', undefined, async () => {
+      await this.#checkRoot();
+      for await (const object of this.#walk('', prefix, after)) {
+        if (objects.length === OBJECTS_PER_PAGE) return false;
+        objects.push(object);
+      }
+      // A folder that was unmounted meanwhile looks empty.
+      await this.#checkRoot();
+      return true;
+    });
+    return { objects, isLast: isLast ?? true };
+  }
+
+  async remove(keys: readonly string[]): Promise<void> {
+    for (const key of keys) {
+      await this.#run('removing', key, async (path) => {
+        await unlink(path).catch(unless('EISDIR'));
+        let folder = dirname(path);
+        while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
+        await syncFolders(folder, folder);
+      });
+    }
+  }
+
+  /** `name` gives the finished file its path, and fails with ENOENT where the folder is missing. */
+  async #write<T>(
+    key: string,
+    content: readonly Uint8Array[],
+    name: (temporary: string, path: string) => Promise<T>,
+  ): Promise<T> {
+    const result = await this.#run('writing', key, async (path, call) => {
+      await this.#checkRoot();
+      const unfinished = join(this.#root, UNFINISHED);
+      const temporary = join(unfinished, toHex(nodeRandom.bytes(16)));
+      await mkdir(unfinished).catch(unless('EEXIST'));
+      try {
+        const file = await open(temporary, 'wx');
+        try {
+          if (this.#sharedMode !== 0) await file.chmod(0o600 | (this.#sharedMode & 0o044)).catch(() => undefined);
+          await writeFile(file, content);
+          await file.sync();
+        } finally {
+          await file.close();
+        }
+        const named = await this.#nameIt(path, call, () => name(temporary, path));
+        // All of them: another process may have made one and not have synced it yet.
+        await syncFolders(dirname(path), this.#root);
+        return { named };
+      } finally {
+        await rm(temporary, { force: true });
+      }
+    });
+    if (result === undefined) throw new ObjectStoreError('unavailable', `The folder ${this.#root} is gone`);
+    return result.named;
+  }
+
+  async #nameIt<T>(path: string, call: Call, name: () => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      await this.#makeFolder(dirname(path));
+      if (call.expired) throw new Error('its time is over');
+      try {
+        return await name();
+      } catch (error) {
+        if (codeOf(error) !== 'ENOENT' || tries === FOLDER_TRIES) throw error;
+      }
+    }
+  }
+
+  /** Objects below `folder` (a key prefix that is empty or ends with a slash) in the order of their keys. */
+  async *#walk(folder: string, prefix: string, after: string): AsyncGenerator<StoredObject> {
+    let entries: Dirent[];
+    try {
+      entries = await readdir(join(this.#root, folder), { withFileTypes: true });
+    } catch (error) {
+      // Removed with its last object.
+      if (codeOf(error) === 'ENOENT' && folder !== '') return;
+      throw error;
+    }
+    const names = entries
+      .filter((entry) => (entry.isDirectory() && folder + entry.name !== UNFINISHED) || entry.isFile())
+      .map((entry) => (entry.isDirectory() ? `${folder}${entry.name}/` : folder + entry.name))
+      .filter((name) => name.startsWith(prefix) || (name.endsWith('/') && prefix.startsWith(name)))
+      .filter((name) => compareObjectKeys(name, after) > 0 || (name.endsWith('/') && after.startsWith(name)))
+      .sort(compareObjectKeys);
+    for (const name of names) {
+      if (name.endsWith('/')) {
+        yield* this.#walk(name, prefix, after);
+        continue;
+      }
+      const stats = await stat(join(this.#root, name)).catch(unless('ENOENT'));
+      if (stats?.isFile()) yield { key: name, sizeBytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) };
+    }
+  }
+
+  /** Undefined if there is no such file. Rejects with an {@link ObjectStoreError}, and in time. */
+  async #run<T>(
+    action: string,
+    key: string | undefined,
+    work: (path: string, call: Call) => Promise<T>,
+  ): Promise<T | undefined> {
+    const path = key === undefined ? this.#root : this.#pathOf(key);
+    const call: Call = { expired: false };
+    const result = new Promise<T>((settle, reject) => {
+      const timer = nodeTimers.after(this.#callMs, () => {
+        call.expired = true;
+        reject(new Error(`the file system did not answer within ${this.#callMs} ms`));
+      });
+      this.#gate.enter('bulk', (ended) => {
+        const end = (): void => {
+          timer.cancel();
+          ended();
+        };
+        if (call.expired) end();
+        else
+          this.#prepare()
+            .then(() => work(path, call))
+            .then(settle, reject)
+            .finally(end);
+      });
+    });
+    try {
+      return await result;
+    } catch (error) {
+      const isAbsent = codeOf(error) === 'ENOENT' || (codeOf(error) === 'ENOTDIR' && action !== 'writing');
+      if (!isAbsent || key === undefined) throw toStoreError(error, action, path);
+      // Else everything would seem to be deleted.
+      await this.#checkRoot();
+      return undefined;
+    }
+  }
+
+  /** Rejects where the folder of the first use is gone, or another one is in its place: its file system was probably unmounted. */
+  async #checkRoot(): Promise<void> {
+    const found = await stat(this.#root).catch(unless('ENOENT'));
+    if (found !== undefined && found.ino === this.#rootNumber) return;
+    const what = found === undefined ? 'ENOENT' : 'another one is in its place';
+    throw new ObjectStoreError('unavailable', `The folder ${this.#root} is gone: ${what}`);
+  }
+
+  /** With those above it, but never the root itself. */
+  async #makeFolder(folder: string): Promise<void> {
+    if (folder === this.#root) return;
+    try {
+      await mkdir(folder);
+    } catch (error) {
+      if (codeOf(error) === 'EEXIST') return;
+      if (codeOf(error) !== 'ENOENT' || dirname(folder) === this.#root) throw error;
+      await this.#makeFolder(dirname(folder));
+      await mkdir(folder).catch(unless('EEXIST'));
+    }
+    // Some network file systems have no modes.
+    if (this.#sharedMode !== 0) await chmod(folder, 0o700 | this.#sharedMode).catch(() => undefined);
+  }
+
+  async #prepare(): Promise<void> {
+    if (this.#rootNumber !== undefined) return;
+    try {
+      const made = await makeFolders(this.#root);
+      if (made !== undefined) await syncFolders(this.#root, dirname(made));
+      await removeAbandoned(join(this.#root, UNFINISHED));
+      const { ino, mode } = await stat(this.#root);
+      // With the bit by which files get the folder's group.
+      if (this.#isShared) this.#sharedMode = mode & 0o2055;
+      this.#rootNumber = ino;
+    } catch (error) {
+      throw toStoreError(error, 'opening', this.#root);
+    }
+  }
+
+  #pathOf(key: string): string {
+    checkObjectKey(key);
+    if (key.split('/', 1)[0] === UNFINISHED) {
+      throw new ObjectStoreError('refused', `The key ${key} is in ${UNFINISHED}/, where objects are being written`);
+    }
+    return join(this.#root, key);
+  }
+}
+
+/** Only one of many gets the name. */
+async function linkOnce(temporary: string, path: string): Promise<'created' | 'exists'> {
+  try {
+    await link(temporary, path);
+    return 'created';
+  } catch (error) {
+    if (NO_LINKS.includes(codeOf(error) ?? '')) {
+      const why = 'The file system has no hard links, without which an object can not be created only once';
+      throw new ObjectStoreError('refused', `${why}: ${path}`, { cause: error });
+    }
+    if (codeOf(error) !== 'EEXIST') throw error;
+    const holder = await lstat(path).catch(unless('ENOENT'));
+    if (holder?.isDirectory()) throw error;
+    // On a network file system the answer may have got lost, and the second try have met the first.
+    return (await stat(temporary)).nlink > 1 ? 'created' : 'exists';
+  }
+}
+
+/** Makes names durable, from `folder` up to `top`. */
+async function syncFolders(folder: string, top: string): Promise<void> {
+  for (let at = folder; ; at = dirname(at)) {
+    const handle = await open(at, 'r').catch(unless('ENOENT'));
+    try {
+      await handle?.sync();
+    } finally {
+      await handle?.close();
+    }
+    if (at === top || at === dirname(at)) return;
+  }
+}
+
+async function removeIfEmpty(folder: string): Promise<boolean> {
+  try {
+    await rmdir(folder);
+    return true;
+  } catch (error) {
+    return codeOf(error) === 'ENOENT';
+  }
+}
+
+async function removeAbandoned(unfinished: string): Promise<void> {
+  const names = (await readdir(unfinished).catch(unless('ENOENT'))) ?? [];
+  for (const name of names) {
+    const path = join(unfinished, name);
+    const stats = await stat(path).catch(unless('ENOENT'));
+    if (stats !== undefined && stats.mtimeMs < nodeClock.wallMs() - ABANDONED_MS) await rm(path, { force: true });
+  }
+}
+
+function toStoreError(error: unknown, action: string, path: string): ObjectStoreError {
+  if (error instanceof ObjectStoreError) return error;
+  const code = codeOf(error) ?? (error instanceof Error ? error.message : String(error));
+  const isFull = FULL.includes(code);
+  return new ObjectStoreError(KINDS[code] ?? 'unavailable', `${action} ${path} failed: ${code}`, {
+    cause: error,
+    isFull,
+  });
+}
+
+/** For `catch`: undefined for errors of that code. */
+function unless(code: string): (error: unknown) => undefined {
+  return (error) => {
+    if (codeOf(error) !== code) throw error;
+    return undefined;
+  };
+}
+
+function codeOf(error: unknown): string | undefined {
+  return error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
+}

@@ -1,0 +1,216 @@
+/**
+ * {@link Disk} on a directory of the machine.
+ *
+ * Node does file operations on a pool of threads. The WAL's go ahead of all others: `bulk` operations leave at least two threads free, so a flush never waits behind a read of
+ * a cold segment or a checkpoint.
+ */
+import * as fs from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { assert } from '../../std/assert.ts';
+import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
+import { OpenDescriptors } from '../open-descriptors.ts';
+import { AlignedMemory } from './aligned-memory.ts';
+import { blockBytesOf } from './block-size.ts';
+import { GradualRelease } from './gradual-release.ts';
+import { NodeFile } from './node-file.ts';
+import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
+import { ThreadPoolGate } from './thread-pool-gate.ts';
+
+/** How Node reports the end of a file operation. */
+export type DiskCallback<Result> = (error: NodeJS.ErrnoException | null, result?: Result) => void;
+type Operation<Result> = (callback: DiskCallback<Result>) => void;
+
+const { O_RDWR, O_RDONLY, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
+/** Linux only; elsewhere direct files are ordinary ones. */
+const O_DIRECT = fs.constants.O_DIRECT ?? 0;
+
+/** A look-up that takes longer went to a disk, on which the next ones are likely to wait as well: many at the same time, and nobody else with them. */
+const QUICK_LOOKUP_MS = 2;
+const SLOW_LOOKUPS = 200;
+
+export class NodeDisk implements Disk {
+  readonly #root: string;
+  #blockBytes: Promise<number> | undefined;
+  readonly #gate = new ThreadPoolGate();
+  readonly #memory = new AlignedMemory();
+  readonly #descriptors = new OpenDescriptors();
+  readonly #release = new GradualRelease({
+    freeBytes: async () => (await this.space()).freeBytes,
+    whenUnused: (inode) => this.#descriptors.whenClosed(inode),
+  });
+  /** So many more are done on the thread pool. */
+  #slowLookups = 0;
+
+  private constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** The disk below `directory`, which is made if absent. What is made is its owner's alone. */
+  static async open(directory: string): Promise<NodeDisk> {
+    await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
+    return new NodeDisk(directory);
+  }
+
+  async openFile(path: string, options: OpenOptions = {}): Promise<DiskFile> {
+    const { create = false, exclusive = false, direct = false, priority = 'bulk' } = options;
+    const flags = O_RDWR | (create || exclusive ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
+    const open = (extra: number): Promise<number> =>
+      this.run<number>(priority, 'open', path, (callback) =>
+        fs.open(this.#absolute(path), flags | extra, PRIVATE_FILE, callback),
+      );
+    const make = async (extra: number): Promise<NodeFile> =>
+      new NodeFile(this, this.#memory, {
+        fd: await this.#descriptors.add(open(extra)),
+        path,
+        priority,
+        direct,
+        isWrittenThrough: (extra & O_DSYNC) !== 0,
+      });
+    if (!direct || O_DIRECT === 0) return make(0);
+    try {
+      // The WAL syncs after each write. The system does both in one operation: a thread and a turn less for each flush.
+      return await make(priority === 'wal' ? O_DIRECT | O_DSYNC : O_DIRECT);
+    } catch (error) {
+      // The file system has no O_DIRECT (tmpfs, some network file systems).
+      if (codeOf(error) !== 'EINVAL') throw error;
+      return make(0);
+    }
+  }
+
+  async list(directory: string): Promise<string[]> {
+    try {
+      const names = await this.run<string[]>('bulk', 'list', directory, (callback) =>
+        fs.readdir(this.#absolute(directory), 'utf8', callback),
+      );
+      return names.sort();
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return [];
+      throw error;
+    }
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    await this.run('bulk', 'makeDirectory', path, (callback) =>
+      fs.mkdir(this.#absolute(path), { recursive: true, mode: PRIVATE_DIRECTORY }, (error) => callback(error)),
+    );
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    await this.run('bulk', 'rename', from, (callback) => fs.rename(this.#absolute(from), this.#absolute(to), callback));
+  }
+
+  async removeFile(path: string): Promise<void> {
+    try {
+      await this.#remove(path, [path], 'removeFile', (callback) => fs.unlink(this.#absolute(path), callback));
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT') throw error;
+    }
+  }
+
+  async removeDirectory(path: string): Promise<void> {
+    const files = (await this.list(path).catch(() => [])).map((name) => `${path}/${name}`);
+    const remove =
+      (maxRetries: number): Operation<void> =>
+      (callback) =>
+        fs.rm(this.#absolute(path), { recursive: true, force: true, maxRetries }, callback);
+    try {
+      await this.#remove(path, files, 'removeDirectory', remove(0));
+    } catch (error) {
+      // NFS keeps a name for a removed file until it is closed, and large files were held open.
+      if (codeOf(error) !== 'ENOTEMPTY' && codeOf(error) !== 'EBUSY') throw error;
+      await this.run('bulk', 'removeDirectory', path, remove(10));
+    }
+  }
+
+  async #remove(path: string, files: readonly string[], operation: string, start: Operation<void>): Promise<void> {
+    const sizes = await Promise.all(files.map((file) => this.sizeOf(file).catch(() => undefined)));
+    await this.#release.around(
+      files.map((file, at) => ({ path: this.#absolute(file), sizeBytes: sizes[at] ?? 0 })),
+      () => this.run('bulk', operation, path, start),
+      () => this.syncDirectory(dirname(path)),
+    );
+  }
+
+  async syncDirectory(path: string): Promise<void> {
+    const fd = await this.run<number>('bulk', 'syncDirectory', path, (callback) =>
+      fs.open(this.#absolute(path), O_RDONLY, callback),
+    );
+    try {
+      await this.run('bulk', 'syncDirectory', path, (callback) => fs.fsync(fd, callback));
+    } finally {
+      await this.run('bulk', 'close', path, (callback) => fs.close(fd, (error) => callback(error ?? null)));
+    }
+  }
+
+  async sizeOf(path: string): Promise<number | undefined> {
+    try {
+      const stats = this.#slowLookups > 0 ? await this.#lookUp(path) : this.#lookUpNow(path);
+      return stats?.isFile() ? stats.size : undefined;
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return undefined;
+      throw error;
+    }
+  }
+
+  #lookUp(path: string): Promise<fs.Stats> {
+    this.#slowLookups--;
+    return this.run('bulk', 'sizeOf', path, (callback) => fs.stat(this.#absolute(path), callback));
+  }
+
+  /** What the system has in memory it tells in microseconds, of which a turn of the thread pool takes a hundred. */
+  #lookUpNow(path: string): fs.Stats | undefined {
+    const startMs = performance.now();
+    try {
+      return fs.statSync(this.#absolute(path), { throwIfNoEntry: false });
+    } catch (error) {
+      throw new DiskError('sizeOf', path, (error as NodeJS.ErrnoException).code ?? 'UNKNOWN', { cause: error });
+    } finally {
+      if (performance.now() - startMs > QUICK_LOOKUP_MS) this.#slowLookups = SLOW_LOOKUPS;
+    }
+  }
+
+  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
+    const stats = await this.run<fs.StatsFs>('bulk', 'space', '.', (callback) => fs.statfs(this.#root, callback));
+    this.#blockBytes ??= blockBytesOf(this.#root, stats);
+    const blockBytes = await this.#blockBytes;
+    return { freeBytes: stats.bavail * blockBytes, totalBytes: stats.blocks * blockBytes };
+  }
+
+  allocateAligned(length: number): Uint8Array {
+    return this.#memory.allocate(length);
+  }
+
+  /** For {@link NodeFile}. */
+  closeFile(fd: number, priority: 'wal' | 'bulk', path: string): Promise<void> {
+    this.#descriptors.delete(fd);
+    return this.run(priority, 'close', path, (callback) => fs.close(fd, (error) => callback(error ?? null)));
+  }
+
+  /** One operation on the thread pool, when its priority lets it. Rejects with a {@link DiskError}. */
+  run<Result = void>(
+    priority: 'wal' | 'bulk',
+    operation: string,
+    path: string,
+    start: Operation<Result>,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#gate.enter(priority, (ended) => {
+        start((error, result) => {
+          ended();
+          if (error) reject(new DiskError(operation, path, error.code ?? 'UNKNOWN', { cause: error }));
+          else resolve(result as Result);
+        });
+      });
+    });
+  }
+
+  #absolute(path: string): string {
+    assert(!path.startsWith('/') && !path.split('/').includes('..'), `A path stays inside the data directory: ${path}`);
+    return join(this.#root, path);
+  }
+}
+
+function codeOf(error: unknown): string | undefined {
+  return error instanceof DiskError ? error.code : undefined;
+}

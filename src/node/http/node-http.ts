@@ -1,0 +1,126 @@
+/** {@link HttpServer} on Node: GET, HEAD and POST, bounded headers and time, nothing kept of a request's body. */
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { TLSSocket } from 'node:tls';
+import type { HttpReply, HttpRequest, HttpServer } from '../../std/http.ts';
+import { type Log, SILENT_LOG } from '../../std/log.ts';
+import type { Listener, ListenerAddress } from '../../std/network.ts';
+import type { TlsSettings } from '../../std/tls-settings.ts';
+import { serverOptions } from '../tls/server-options.ts';
+import { TlsFiles } from '../tls/tls-files.ts';
+import { HttpStreams } from './http-streams.ts';
+
+type Answer = (request: HttpRequest) => Promise<HttpReply>;
+
+const LIMITS = { requestTimeout: 10_000, headersTimeout: 5_000, keepAliveTimeout: 5_000, maxHeaderSize: 8192 };
+const HANDSHAKE_MS_MAX = 5_000;
+const CONNECTIONS_MAX = 256;
+
+export class NodeHttpServer implements HttpServer {
+  readonly #connectionsMax: number;
+  readonly #log: Log;
+  #files: TlsFiles | undefined;
+
+  constructor(connectionsMax = CONNECTIONS_MAX, log: Log = SILENT_LOG) {
+    this.#connectionsMax = connectionsMax;
+    this.#log = log;
+  }
+
+  async listen({ host, port, tls }: ListenerAddress, answer: Answer): Promise<Listener> {
+    const streams = new HttpStreams(this.#connectionsMax);
+    const handle = (request: IncomingMessage, response: ServerResponse): void =>
+      void serve(request, response, answer, streams);
+    const files = tls === undefined ? undefined : await TlsFiles.open(tls, this.#log);
+    this.#files = files;
+    const server = files === undefined ? createServer(LIMITS, handle) : createSecureServer(files, handle);
+    server.maxConnections = this.#connectionsMax;
+    await new Promise<void>((resolve, reject) => {
+      server.once('error', reject);
+      server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
+        server.off('error', reject);
+        resolve();
+      });
+    });
+    const bound = server.address();
+    return {
+      port: typeof bound === 'object' && bound !== null ? bound.port : 0,
+      certificate: files,
+      close: () =>
+        new Promise((closed) => {
+          files?.close();
+          server.close(() => closed());
+          server.closeAllConnections();
+        }),
+    };
+  }
+
+  /** Looks for a new certificate now. */
+  async checkCertificate(): Promise<void> {
+    await this.#files?.check();
+  }
+}
+
+function createSecureServer(
+  files: TlsFiles,
+  handle: (request: IncomingMessage, response: ServerResponse) => void,
+): Server {
+  const options = (settings: TlsSettings, material: TlsFiles['material']) => ({
+    ...serverOptions(settings, material, { resumes: false }),
+    // Health is shown to all, so that whoever asks for it needs no certificate.
+    rejectUnauthorized: false,
+  });
+  const server = createTlsServer(
+    { ...LIMITS, handshakeTimeout: HANDSHAKE_MS_MAX, ...options(files.settings, files.material) },
+    handle,
+  );
+  files.watch((material, changed) => {
+    server.setSecureContext(options(files.settings, material));
+    if (changed.trust) server.closeAllConnections();
+  });
+  return server;
+}
+
+async function serve(
+  request: IncomingMessage,
+  response: ServerResponse,
+  answer: Answer,
+  streams: HttpStreams,
+): Promise<void> {
+  request.resume();
+  const method = request.method === 'HEAD' ? 'GET' : request.method;
+  let reply: HttpReply;
+  if (method !== 'GET' && method !== 'POST') {
+    reply = { status: 405, contentType: 'text/plain', body: 'Only GET and POST are served\n' };
+  } else {
+    try {
+      reply = await answer(toHttpRequest(request, method));
+    } catch (error) {
+      reply = { status: 500, contentType: 'text/plain', body: `${error instanceof Error ? error.message : error}\n` };
+    }
+  }
+  if (reply.stream !== undefined && request.method !== 'HEAD') {
+    if (streams.hasRoom) return streams.send(response, { ...reply, stream: reply.stream });
+    reply = { status: 503, contentType: 'text/plain', body: 'Too many streams are open: close one\n' };
+  }
+  response.writeHead(reply.status, {
+    'content-type': reply.contentType,
+    'content-length': Buffer.byteLength(reply.body),
+    ...(reply.status === 401 ? { 'www-authenticate': 'Bearer' } : {}),
+  });
+  response.end(request.method === 'HEAD' ? undefined : reply.body);
+}
+
+function toHttpRequest({ url = '/', headers, socket }: IncomingMessage, method: 'GET' | 'POST'): HttpRequest {
+  return {
+    method,
+    path: url.split('?', 1)[0]!,
+    isLocal: /^(::ffff:)?127\.|^::1$/.test(socket.localAddress ?? ''),
+    host: headers.host,
+    origin: headers.origin,
+    fetchSite: headers['sec-fetch-site']?.toString(),
+    userAgent: headers['user-agent'],
+    authorization: headers.authorization,
+    lastEventId: headers['last-event-id']?.toString(),
+    hasCertificate: (socket as TLSSocket).authorized === true,
+  };
+}

@@ -1,0 +1,25 @@
+import { readFile } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
+import { clientTlsOf } from '../tls/client-tls-properties.ts';
+import { NodeHttpClient } from './node-http-client.ts';
+
+const TIMEOUT_MS = 10_000;
+
+/** The bytes at an `https:`, `http:` or `file:` address. `sslOptions` name the CAs to trust and a key to show, as for a Kafka client. */
+export async function readKeySet(
+  address: string,
+  sslOptions: Readonly<Record<string, string>> = {},
+): Promise<Uint8Array> {
+  const url = new URL(address);
+  if (url.protocol === 'file:') return readFile(url);
+  const hasOptions = Object.keys(sslOptions).length > 0;
+  const client = new NodeHttpClient(hasOptions ? { secureContext: createSecureContext(clientTlsOf(sslOptions)) } : {});
+  try {
+    const headers = { accept: 'application/jwk-set+json, application/json' };
+    const { status, body } = await client.send({ method: 'GET', url: address, headers, timeoutMs: TIMEOUT_MS });
+    if (status !== 200) throw new Error(`${url.host} answers with status ${status}`);
+    return body;
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * {@link Socket} on Node's TCP and TLS sockets.
+ *
+ * Writes of one turn are corked into one writev: when a flush commits a hundred requests of a connection, their answers leave in one system call.
+ */
+import type { OnReadOpts, Socket as TcpSocket } from 'node:net';
+import type { PeerCertificate, Socket, SocketHandlers } from '../../std/network.ts';
+import type { TlsAcceptor } from '../tls/tls-acceptor.ts';
+import { readInto } from '../tuning/read-into.ts';
+
+const NO_HANDLERS: SocketHandlers = { data() {}, closed() {} };
+/** Shared by all sockets: what was read into it is copied before the next read. */
+const SHARED_SPACE = Buffer.allocUnsafeSlow(64 * 1024);
+
+export class NodeSocket implements Socket {
+  readonly remoteAddress: string;
+  handlers: SocketHandlers = NO_HANDLERS;
+  certificate: PeerCertificate | undefined;
+  secure: Socket['secure'];
+  #socket: TcpSocket;
+  #corked = false;
+  #isPaused = false;
+  /** Its bytes come by {@link #onread}. */
+  #readsInPlace = false;
+
+  private constructor(socket: TcpSocket) {
+    this.#socket = socket;
+    this.remoteAddress = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
+  }
+
+  static connected(socket: TcpSocket): NodeSocket {
+    const connected = new NodeSocket(socket);
+    connected.#listenTo(socket);
+    return connected;
+  }
+
+  /** `socket` comes from a server with `pauseOnConnect`. With `acceptor` nothing is read before {@link secure}. */
+  static accepted(socket: TcpSocket, acceptor: TlsAcceptor | undefined): NodeSocket {
+    const accepted = new NodeSocket(socket);
+    if (acceptor !== undefined) accepted.secure = accepted.#secureWith(acceptor);
+    else {
+      accepted.#socket = readInto(socket, accepted.#onread());
+      accepted.#readsInPlace = accepted.#socket !== socket;
+      accepted.#listenTo(accepted.#socket);
+    }
+    return accepted;
+  }
+
+  write(pieces: readonly Uint8Array[], written: () => void): void {
+    const socket = this.#socket;
+    if (!this.#corked) {
+      this.#corked = true;
+      socket.cork();
+      process.nextTick(() => {
+        this.#corked = false;
+        socket.uncork();
+      });
+    }
+    const last = pieces.length - 1;
+    for (let index = 0; index < last; index++) socket.write(pieces[index]!);
+    socket.write(pieces[last]!, () => written());
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    // It would stop reading at once, and so not notice a client that leaves without another word.
+    if (!this.#readsInPlace) this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#socket.resume();
+  }
+
+  end(): void {
+    this.#socket.end();
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  #onread(): OnReadOpts {
+    return {
+      buffer: () => this.handlers.space ?? SHARED_SPACE,
+      callback: (length, space) => {
+        const chunk = space.subarray(0, length);
+        this.handlers.data(space === SHARED_SPACE ? Buffer.from(chunk) : chunk);
+        return !this.#isPaused;
+      },
+    };
+  }
+
+  #listenTo(socket: TcpSocket): void {
+    socket.on('data', (chunk: Buffer) => this.handlers.data(chunk));
+    // An error is always followed by close, which is what is acted on: how a client went away makes no difference.
+    socket.on('error', () => {});
+    socket.on('close', () => this.handlers.closed());
+    socket.on('end', () => socket.end());
+  }
+
+  #secureWith(acceptor: TlsAcceptor): NonNullable<Socket['secure']> {
+    const plain = this.#socket;
+    const closed = (): void => this.handlers.closed();
+    plain.on('error', () => {});
+    plain.on('close', closed);
+    return (done) =>
+      acceptor.secure(plain, (result) => {
+        if (typeof result === 'string') {
+          done(result);
+          return;
+        }
+        plain.off('close', closed);
+        this.#socket = result.socket;
+        this.certificate = result.certificate;
+        this.#listenTo(result.socket);
+        done(undefined);
+      });
+  }
+}

@@ -1,0 +1,304 @@
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { connect as connectPlain } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type Issued, issueCertificate, issueRevocationList } from '../../../scripts/cluster/issue-certificate.ts';
+import type { Listener, Socket } from '../../std/network.ts';
+import { Secret } from '../../std/secret.ts';
+import type { TlsSettings } from '../../std/tls-settings.ts';
+import { NodeHttpServer } from '../http/node-http.ts';
+import { readClientTls } from '../tls/client-tls.ts';
+import { readTlsMaterial } from '../tls/tls-material.ts';
+import { connectSocket, NodeNetwork } from './node-network.ts';
+
+const DAY_MS = 86_400_000;
+const nowMs = Date.now();
+const span = { validFromMs: nowMs - DAY_MS, validToMs: nowMs + 30 * DAY_MS };
+const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
+const otherCa = issueCertificate({ subject: [['CN', 'Other CA']], ...span });
+const issue = (name: string, options = {}) =>
+  issueCertificate({
+    subject: [
+      ['O', 'Flotilla'],
+      ['CN', name],
+    ],
+    hosts: ['localhost'],
+    issuer: ca,
+    ...span,
+    ...options,
+  });
+const broker = issue('broker');
+const alice = issue('alice');
+
+let directory: string;
+let keyFile: string;
+let settings: TlsSettings;
+const network = new NodeNetwork();
+let listener: Listener;
+const lines: string[] = [];
+
+beforeAll(() => {
+  directory = mkdtempSync(join(tmpdir(), 'flotilla-tls-'));
+  keyFile = join(directory, 'broker.pem');
+  writeFileSync(keyFile, broker.key + broker.certificate);
+  writeFileSync(join(directory, 'ca.pem'), ca.certificate);
+  writeFileSync(
+    join(directory, 'crl.pem'),
+    issueRevocationList(ca, [alice], { updatedMs: nowMs - DAY_MS, expiresMs: nowMs + DAY_MS }),
+  );
+  settings = {
+    keyStore: { kind: 'file', path: keyFile, password: undefined },
+    keyPassword: undefined,
+    trustStore: { kind: 'file', path: join(directory, 'ca.pem'), password: undefined },
+    clientAuth: 'required',
+    protocols: ['TLSv1.2', 'TLSv1.3'],
+    cipherSuites: ['TLS_AES_128_GCM_SHA256', 'ECDHE-ECDSA-AES128-GCM-SHA256'],
+    revocationList: undefined,
+    allowedChanges: { subject: false, hosts: false },
+  };
+});
+afterEach(() => listener.close());
+afterAll(() => rmSync(directory, { recursive: true }));
+
+/** Answers each client with its subject, or notes why it can not. */
+async function listen(changes: Partial<TlsSettings> = {}): Promise<Socket[]> {
+  const sockets: Socket[] = [];
+  lines.length = 0;
+  listener = await network.listen({ host: '127.0.0.1', port: 0, tls: { ...settings, ...changes } }, (socket) =>
+    socket.secure!((failure) => {
+      if (failure !== undefined) lines.push(failure);
+      else {
+        sockets.push(socket);
+        socket.write([Buffer.from('you are '), Buffer.from(socket.certificate?.subject ?? 'nobody')], () => {});
+      }
+    }),
+  );
+  return sockets;
+}
+
+/** What the broker says, or that it closed. */
+function ask(options: ConnectionOptions = {}): Promise<{ answer: string; socket: TLSSocket }> {
+  const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...options });
+  return new Promise((resolve) => {
+    socket.on('error', () => {});
+    socket.once('data', (bytes) => {
+      resolve({ answer: bytes.toString(), socket });
+      socket.end();
+    });
+    socket.once('close', () => resolve({ answer: 'closed', socket }));
+  });
+}
+
+const as = ({ key, certificate }: { key: string; certificate: string }): ConnectionOptions => ({
+  key,
+  cert: certificate,
+});
+
+/** OpenSSL keeps to the real time. */
+function setWallClock(timeMs: number): void {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(timeMs);
+  onTestFinished(() => now.mockRestore());
+}
+
+describe('NodeNetwork with TLS', () => {
+  test('knows clients by their certificates, also those that take up a session again', async () => {
+    const sockets = await listen();
+    const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...as(alice) });
+    const session = await new Promise<Buffer>((resolve) => socket.once('session', resolve));
+    socket.destroy();
+    const second = await ask({ ...as(alice), session });
+    expect(second.answer).toBe('you are CN=alice,O=Flotilla');
+    expect(second.socket.isSessionReused()).toBe(true);
+    expect(sockets[1]!.certificate!.expiresMs).toBe(Math.floor(span.validToMs / 1000) * 1000);
+  });
+
+  test('refuses certificates that are missing, of another CA, expired or revoked, and says why', async () => {
+    await listen({ revocationList: join(directory, 'crl.pem') });
+    const strangers = [
+      {},
+      as(issue('eve', { issuer: otherCa })),
+      as(issue('old', { validToMs: nowMs - 1000 })),
+      as(alice),
+    ];
+    for (const stranger of strangers) expect((await ask(stranger)).answer).toBe('closed');
+    const bob = await ask(as(issue('bob')));
+    expect(bob.answer).toBe('you are CN=bob,O=Flotilla');
+    expect(lines).toEqual([
+      expect.stringContaining('It shows no certificate'),
+      'Its certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+      'Its certificate is not accepted: CERT_HAS_EXPIRED',
+      'Its certificate is not accepted: CERT_REVOKED',
+    ]);
+  });
+
+  test('lets clients without a certificate in where it is only requested, but none with a bad one', async () => {
+    await listen({ clientAuth: 'requested' });
+    expect((await ask()).answer).toBe('you are nobody');
+    expect((await ask(as(issue('eve', { issuer: otherCa })))).answer).toBe('closed');
+    expect(lines).toEqual(['Its certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE']);
+  });
+
+  test('names clients that do not speak TLS, or only what is switched off', async () => {
+    await listen({ clientAuth: 'none', protocols: ['TLSv1.3'] });
+    const plain = connectPlain({ port: listener.port }, () =>
+      plain.write(Buffer.from([0, 0, 0, 9, 0, 18, 0, 0, 0, 0, 0, 1, 0])),
+    );
+    plain.on('error', () => {});
+    await new Promise((resolve) => plain.once('close', resolve));
+    await ask({ maxVersion: 'TLSv1.2' });
+    const probe = connectPlain({ port: listener.port }, () => probe.destroy());
+    while (lines.length < 3) await new Promise((resolve) => setImmediate(resolve));
+    expect(lines.pop()).toBe('');
+    expect(lines).toEqual([expect.stringContaining('does not speak TLS'), expect.stringContaining('versions of TLS')]);
+  });
+
+  test('takes a new certificate without a restart, but none that is for other hosts or can not be read', async () => {
+    const sockets = await listen();
+    const shown = async () => (await ask(as(alice))).socket.getPeerX509Certificate()?.serialNumber;
+    const first = await shown();
+    const replace = async (text: string) => {
+      writeFileSync(`${keyFile}.new`, text);
+      renameSync(`${keyFile}.new`, keyFile);
+      await network.checkCertificates();
+    };
+    const before = readFileSync(keyFile, 'utf8');
+    const renewed = issue('broker', { validToMs: nowMs + 60 * DAY_MS });
+    await replace(renewed.key + renewed.certificate);
+    const second = await shown();
+    expect(second).not.toBe(first);
+    expect(listener.certificate).toMatchObject({ isRefused: false });
+    expect(listener.certificate!.expiresMs).toBeGreaterThan(span.validToMs);
+    for (const bad of ['half a fi', (({ key, certificate }) => key + certificate)(issue('broker', { hosts: ['b'] }))]) {
+      await replace(bad);
+      expect(await shown()).toBe(second);
+      expect(listener.certificate).toMatchObject({ isRefused: true });
+    }
+    await replace(before);
+    expect(await shown()).toBe(first);
+    expect(sockets.length).toBe(5);
+  });
+
+  test('wants certificates shown again within a minute when others are trusted', async () => {
+    const sockets = await listen();
+    const trust = join(directory, 'ca.pem');
+    const client = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...as(alice) });
+    await new Promise((resolve) => client.once('data', resolve));
+    writeFileSync(trust, otherCa.certificate);
+    await network.checkCertificates();
+    expect(sockets[0]!.certificate!.expiresMs).toBeLessThanOrEqual(Date.now() + 60_000);
+    expect((await ask(as(alice))).answer).toBe('closed');
+    client.destroy();
+    writeFileSync(trust, ca.certificate);
+  });
+
+  test('is spoken by our own clients, who look at the certificate of the broker', async () => {
+    await listen();
+    const { port } = listener;
+    const tls = { ca: ca.certificate, key: alice.key, cert: alice.certificate };
+    const socket = await connectSocket({ host: 'localhost', port }, 5_000, tls);
+    const answer = await new Promise<string>((resolve) => {
+      socket.handlers = { data: (chunk) => resolve(Buffer.from(chunk).toString()), closed() {} };
+    });
+    expect(answer).toBe('you are CN=alice,O=Flotilla');
+    socket.destroy();
+    await expect(connectSocket({ host: '127.0.0.1', port }, 5_000, tls)).rejects.toThrow(/IP: 127.0.0.1 is not in/);
+    await expect(
+      connectSocket({ host: 'localhost', port }, 5_000, { ...tls, ca: otherCa.certificate }),
+    ).rejects.toThrow();
+  });
+
+  test('says what is wrong with the files before it listens', async () => {
+    await listen();
+    const file = { kind: 'file', path: join(directory, 'absent'), password: undefined } as const;
+    const tls = { ...settings, keyStore: file };
+    await expect(network.listen({ host: '127.0.0.1', port: 0, tls }, () => {})).rejects.toThrow(
+      /ssl.keystore.location=.*absent can not be read: there is no such file/,
+    );
+  });
+
+  test('resumes no session whose certificate has expired since', async () => {
+    await listen();
+    const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...as(alice) });
+    const [session] = await once(socket, 'session');
+    socket.destroy();
+    setWallClock(span.validToMs + 1);
+    expect((await ask({ ...as(alice), session })).answer).toBe('closed');
+    expect(lines).toEqual(['Its certificate is not accepted: CERT_HAS_EXPIRED']);
+  });
+
+  test('does not finish a handshake by a trust store that was replaced since it began', async () => {
+    const path = join(directory, 'replaced-ca.pem');
+    writeFileSync(path, ca.certificate);
+    await listen({ trustStore: { kind: 'file', path, password: undefined } });
+    const socket = connectPlain({ port: listener.port });
+    await once(socket, 'connect');
+    await ask(as(alice));
+    writeFileSync(path, otherCa.certificate);
+    await network.checkCertificates();
+    expect((await ask({ ...as(alice), socket })).answer).toBe('closed');
+  });
+
+  test('takes a certificate that came before its time once it is valid', async () => {
+    const path = join(directory, 'early.pem');
+    writeFileSync(path, broker.key + broker.certificate);
+    await listen({ keyStore: { kind: 'file', path, password: undefined } });
+    const early = issue('broker', { validFromMs: nowMs + DAY_MS });
+    writeFileSync(path, `${early.key}\n${early.certificate}`);
+    await network.checkCertificates();
+    expect(listener.certificate).toMatchObject({ isRefused: true });
+    setWallClock(nowMs + DAY_MS);
+    await network.checkCertificates();
+    expect(listener.certificate).toMatchObject({ isRefused: false });
+  });
+});
+
+test('NodeHttpServer does not take a resumed session for a certificate', async () => {
+  listener = await new NodeHttpServer().listen({ host: '127.0.0.1', port: 0, tls: settings }, ({ hasCertificate }) =>
+    Promise.resolve({ status: hasCertificate ? 200 : 401, contentType: 'text/plain', body: '' }),
+  );
+  const sessions: Buffer[] = [];
+  const get = async (options: ConnectionOptions) => {
+    const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...options });
+    socket.write('GET /metrics HTTP/1.0\r\n\r\n');
+    socket.on('session', (ticket) => sessions.push(ticket));
+    return `${await once(socket, 'data')}`.split(' ')[1];
+  };
+  expect(await get({})).toBe('401');
+  expect(await get({ session: sessions[0] })).toBe('401');
+  expect(await get(as(alice))).toBe('200');
+});
+
+describe('a trust store with only an intermediate CA', () => {
+  const [ours, theirs] = ['ours', 'theirs'].map((name) => issue(name, { isCa: true })) as [Issued, Issued];
+  const [app, stranger] = [ours, theirs].map((issuer): Issued => {
+    const { key, certificate } = issue('app', { issuer });
+    return { key, certificate: certificate + issuer.certificate };
+  }) as [Issued, Issued];
+  const trustStore = { kind: 'pem', pieces: [{ text: new Secret(ours.certificate) }] } as const;
+
+  test('lets the clients of that CA in, and neither those of its sibling nor of the root', async () => {
+    await listen({ trustStore });
+    const answers = await Promise.all([app, stranger, alice].map(async (client) => (await ask(as(client))).answer));
+    expect(answers).toEqual(['you are CN=app,O=Flotilla', 'closed', 'closed']);
+  });
+
+  test('serves our own clients too', async () => {
+    const keyStore = { kind: 'pem', pieces: [{ text: new Secret(app.key + app.certificate) }] } as const;
+    await listen({ keyStore, clientAuth: 'none' });
+    const connectTrusting = ({ certificate: source }: Issued) => {
+      const tls = readClientTls({ trustStore: { source, isText: true, password: undefined }, keyStore: undefined });
+      return connectSocket({ host: 'localhost', port: listener.port }, 60_000, tls);
+    };
+    (await connectTrusting(ours)).destroy();
+    await expect(connectTrusting(theirs)).rejects.toThrow('issuer certificate');
+  });
+
+  test('is refused beside revocation lists, which OpenSSL checks up to the root', async () => {
+    await listen();
+    const revocationList = join(directory, 'crl.pem');
+    await expect(readTlsMaterial({ ...settings, trustStore, revocationList })).rejects.toThrow('Add the root');
+  });
+});

@@ -1,0 +1,37 @@
+/** Requests to services of AWS other than S3, with the signature that proves who sends them. */
+import { createHash } from 'node:crypto';
+import type { HttpClientRequest } from '../../std/http-client.ts';
+import { nodeClock } from '../node-time.ts';
+import type { CredentialsSource } from './credentials.ts';
+import { encodePath, encodeQuery, signRequest } from './sign-request.ts';
+
+export interface AwsService {
+  readonly credentials: CredentialsSource;
+  readonly region: string;
+  /** `s3tables`, `glue`, … */
+  readonly service: string;
+}
+
+export async function signForAws(
+  request: HttpClientRequest,
+  service: AwsService,
+  clock = nodeClock,
+): Promise<HttpClientRequest> {
+  const url = new URL(request.url);
+  const headers = Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]);
+  const signed = signRequest(
+    {
+      method: request.method,
+      // encoded once more than it is sent, which only S3 does without
+      path: encodePath(url.pathname),
+      query: encodeQuery(Object.fromEntries(url.searchParams)),
+      headers: { ...Object.fromEntries(headers), host: url.host },
+      payloadHash: createHash('sha256')
+        .update(request.body ?? '')
+        .digest('hex'),
+    },
+    await service.credentials(),
+    { region: service.region, service: service.service, timeMs: clock.wallMs() },
+  );
+  return { ...request, headers: signed };
+}

@@ -1,0 +1,5 @@
+/** The program of the thread that makes a table's files; a file of its own in the package too. */
+import { answerEncoder } from '../../modules/lake/export/encoding/thread-encoder.ts';
+import { serveThread } from '../../node/serve-thread.ts';
+
+serveThread(answerEncoder);

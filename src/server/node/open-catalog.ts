@@ -1,0 +1,118 @@
+/** The REST catalog that a broker's properties name, with whom it is asked as, and the stores that it puts tables into. */
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { storeSettings } from '../../broker/config/store-settings.ts';
+import type { Catalog } from '../../iceberg/catalog.ts';
+import { TableError } from '../../iceberg/export-table.ts';
+import {
+  bearerToken,
+  NO_AUTHENTICATION,
+  OAuthAuthentication,
+  type RestAuthentication,
+  signedRequests,
+} from '../../iceberg/rest-authentication.ts';
+import { RestCatalog, type TableAccess } from '../../iceberg/rest-catalog.ts';
+import { NodeHttpClient } from '../../node/http/node-http-client.ts';
+import { nodeClock } from '../../node/node-time.ts';
+import { openObjectStore } from '../../node/open-object-store.ts';
+import { signForAws } from '../../node/s3/aws-signature.ts';
+import { type CredentialsSource, renewedCredentials, toCredentials } from '../../node/s3/credentials.ts';
+import { type AwsSurroundings, findAwsAccess } from '../../node/s3/find-aws-access.ts';
+import type { HttpClient } from '../../std/http-client.ts';
+import { type ObjectStore, ObjectStoreError } from '../../std/object-store.ts';
+
+/** Of one request; some catalogs write and check files before they answer. */
+const REQUEST_TIMEOUT_MS = 20_000;
+
+export async function openCatalog(config: BrokerConfig, uri: string, surroundings: AwsSurroundings): Promise<Catalog> {
+  const http = new NodeHttpClient();
+  const settings = storeSettings(config);
+  // Who has credentials for the files needs none from the catalog.
+  const isServed = config['s3.access-key-id'] !== undefined || config['s3.profile'] !== undefined;
+  return new RestCatalog({
+    uri,
+    warehouse: config['iceberg.catalog.warehouse'] ?? config['iceberg.warehouse'],
+    http,
+    authentication: await authenticationOf(config, { uri, http, surroundings }),
+    headers: isServed ? {} : { 'x-iceberg-access-delegation': 'vended-credentials' },
+    timeoutMs: REQUEST_TIMEOUT_MS,
+    clock: nodeClock,
+    settings,
+    storeOf: (location, access) => openTableStore(location, access, surroundings),
+  });
+}
+
+async function authenticationOf(
+  config: BrokerConfig,
+  { uri, http, surroundings }: { uri: string; http: HttpClient; surroundings: AwsSurroundings },
+): Promise<RestAuthentication> {
+  const token = config['iceberg.catalog.token'];
+  if (token !== undefined) return bearerToken(token.reveal());
+  const credential = config['iceberg.catalog.credential'];
+  if (credential !== undefined) {
+    const [clientId = '', ...secret] = credential.reveal().split(':');
+    return new OAuthAuthentication(
+      {
+        tokenUrl: config['iceberg.catalog.oauth2-server-uri'] ?? `${uri}/v1/oauth/tokens`,
+        clientId,
+        clientSecret: secret.join(':'),
+        scope: config['iceberg.catalog.scope'],
+        timeoutMs: REQUEST_TIMEOUT_MS,
+      },
+      { http, clock: nodeClock },
+    );
+  }
+  if (!config['iceberg.catalog.rest.sigv4-enabled']) return NO_AUTHENTICATION;
+  const signingRegion = config['iceberg.catalog.rest.signing-region'];
+  const settings = { ...storeSettings(config), ...(signingRegion && { 's3.region': signingRegion }) };
+  const { region, credentials } = await findAwsAccess(settings, surroundings);
+  if (!region) {
+    throw new ObjectStoreError('refused', 'iceberg.catalog.rest.signing-region is missing: the region of the catalog');
+  }
+  const service = config['iceberg.catalog.rest.signing-name'];
+  return signedRequests((request) => signForAws(request, { credentials, region, service }));
+}
+
+async function openTableStore(
+  location: string,
+  access: TableAccess,
+  surroundings: AwsSurroundings,
+): Promise<ObjectStore> {
+  const address = location.replace(/^s3[an]:/, 's3:').replace(/^file:\/*(?=\/)/, '');
+  const credentials = access.settings['s3.session-token'] ? temporaryCredentials(access) : undefined;
+  const { store } = await openObjectStore(
+    address,
+    access.settings,
+    { ...surroundings, credentials },
+    { isShared: true },
+  );
+  return store;
+}
+
+/** The catalog gives out others before they end: a table may be written to for months without being loaded again. */
+function temporaryCredentials({ settings, renew }: TableAccess): CredentialsSource {
+  let first: TableAccess['settings'] | undefined = settings;
+  return renewedCredentials(async () => {
+    const current = first ?? (await renew().catch(rethrow));
+    first = undefined;
+    const expiresMs = Number(current['s3.session-token-expires-at-ms'] ?? Number.NaN);
+    return toCredentials(
+      {
+        accessKeyId: current['s3.access-key-id'],
+        secretAccessKey: current['s3.secret-access-key'],
+        sessionToken: current['s3.session-token'],
+      },
+      {
+        accessKeyId: 's3.access-key-id',
+        secretAccessKey: 's3.secret-access-key',
+        sessionToken: 's3.session-token',
+      },
+      Number.isNaN(expiresMs) ? undefined : expiresMs,
+    );
+  });
+}
+
+function rethrow(error: unknown): never {
+  if (!(error instanceof TableError)) throw error;
+  const kind = error.kind === 'unavailable' ? 'unavailable' : 'denied';
+  throw new ObjectStoreError(kind, `The catalog gives no credentials for files: ${error.message}`, { cause: error });
+}
