@@ -1,9 +1,12 @@
 /**
- * `npm run canaries [-- --only NAME[,NAME]] [--seeds N] [--first N] [--minutes M] [--jobs N]`: puts each known bug into a bundle of the sources and runs the simulation on it until a check finds it. Prints a
- * table: which check, and at which seed. The seed that caught a canary last time is tried first. Exit code 1 if one was not caught, or does not fit the code any more.
+ * `npm run canaries`: puts each known bug into a bundle of the sources, and runs the simulation until a check finds it.
+ * Exits with 1 if a canary was not caught or no longer fits the code.
+ *
+ * seeds.json has the seed that last caught each canary, unless that was seed 1. It is tried first, and `--save-seeds`
+ * updates the file. The high seeds were chosen for the faults in their plans.
  */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
@@ -24,6 +27,7 @@ const command = new Command('npm run canaries --')
   )
   .option('--minutes <M>', 'most time that a canary gets', positiveNumber, 10)
   .option('--jobs <N>', 'canaries at a time', wholeNumber(1), 1)
+  .option('--save-seeds', 'record the catching seeds in test/canaries/seeds.json', false)
   .allowExcessArguments(false)
   .parse();
 const options = command.opts<{
@@ -32,9 +36,11 @@ const options = command.opts<{
   first: number;
   minutes: number;
   jobs: number;
+  saveSeeds: boolean;
 }>();
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const SEEDS_FILE = join(ROOT, 'test/canaries/seeds.json');
 const SIMULATION = 'test/simulation/run.ts';
 /** The program, and its options. */
 const COMMANDS: Record<Canary['harness'], readonly [string, ...string[]]> = {
@@ -64,7 +70,7 @@ type Outcome =
   | { readonly kind: 'caught'; readonly seed: number; readonly check: string }
   | { readonly kind: 'missed'; readonly why: string };
 
-const lastSeeds = lastCatchingSeeds(readFileSync(join(ROOT, 'docs/data/canaries.md'), 'utf8'));
+const lastSeeds = JSON.parse(readFileSync(SEEDS_FILE, 'utf8')) as Record<string, number>;
 const chosen = options.only?.map(canaryNamed) ?? CANARIES;
 // What takes longest comes first, so that no job is left alone with it at the end.
 const waiting = chosen.toSorted((some, other) => RANKS[some.harness] - RANKS[other.harness]);
@@ -74,11 +80,12 @@ console.log('| canary | bug | harness | seed | caught by |\n|---|---|---|---|---
 await Promise.all(Array.from({ length: options.jobs }, work));
 const caught = chosen.length - missed;
 console.log(`\n${caught} of ${chosen.length} caught in ${secondsSince(startedMs)} s`);
+if (options.saveSeeds) saveSeeds();
 process.exit(missed === 0 ? 0 : 1);
 
-function lastCatchingSeeds(table: string): Map<string, number> {
-  const rows = table.matchAll(/^\| (\S+) \|.*\| [a-z]+ \| (\d+) \|/gm);
-  return new Map([...rows].map(([, name, seed]) => [name!, Number(seed)]));
+function saveSeeds(): void {
+  const names = CANARIES.map(({ name }) => name).filter((name) => (lastSeeds[name] ?? 1) !== 1);
+  writeFileSync(SEEDS_FILE, `${JSON.stringify(lastSeeds, names.sort(), 2)}\n`);
 }
 
 function canaryNamed(name: string): Canary {
@@ -95,6 +102,7 @@ async function work(): Promise<void> {
     const outcome = await release(canary);
     console.error(`${canary.name}: ${secondsSince(beganMs)} s`);
     if (outcome.kind === 'missed') missed++;
+    else lastSeeds[canary.name] = outcome.seed;
     const result =
       outcome.kind === 'caught' ? `${outcome.seed} | ${outcome.check}` : `– | **not caught**: ${outcome.why}`;
     console.log(`| ${canary.name} | ${canary.bug} | ${canary.harness} | ${result} |`);
@@ -121,7 +129,7 @@ async function release(canary: Canary): Promise<Outcome> {
 }
 
 async function search(canary: Canary, program: string): Promise<Outcome> {
-  const lastSeed = lastSeeds.get(canary.name);
+  const lastSeed = lastSeeds[canary.name];
   if (lastSeed !== undefined && lastSeed !== options.first && command.getOptionValueSource('first') !== 'cli') {
     const outcome = await hunt(canary, program, lastSeed, 1);
     if (outcome.kind === 'caught') return outcome;
