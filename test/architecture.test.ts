@@ -112,11 +112,11 @@ function brokenRules(files: readonly SourceFile[], parent: string, rules: Rules)
     });
 }
 
-function foldersInCircles(rules: Rules): string[] {
-  return Object.keys(rules).filter((folder) => {
-    const reached = new Set(rules[folder]);
+function inCircles(rules: Rules): string[] {
+  return Object.keys(rules).filter((name) => {
+    const reached = new Set(rules[name]);
     for (const next of reached) for (const further of rules[next] ?? []) reached.add(further);
-    return reached.has(folder);
+    return reached.has(name);
   });
 }
 
@@ -158,7 +158,12 @@ describe('source tree', () => {
   });
 
   it('allows no circle between folders', () => {
-    expect([MAY_IMPORT, BROKER_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(foldersInCircles)).toEqual([]);
+    expect([MAY_IMPORT, BROKER_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(inCircles)).toEqual([]);
+  });
+
+  it('has no circle between files, not even of types, except around the context of the Raft driver', () => {
+    const imports = Object.fromEntries(files.map((file) => [file.path, importsOf(file)]));
+    expect(inCircles(imports).filter((path) => !path.startsWith('src/raft/driver/'))).toEqual([]);
   });
 
   it('keeps the Raft core pure: it imports its own files, std, and types of the WAL only', () => {

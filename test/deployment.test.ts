@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { parseBrokerConfig } from '../src/broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../src/broker/config/parse-broker-config.ts';
 import { kubernetesProperties } from './support/kubernetes-properties.ts';
 
 const parse = (text: string, environment: Record<string, string> = {}) =>

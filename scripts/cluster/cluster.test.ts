@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'dot-properties';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
 import { REPLICATION_FACTORS, replicationFactor } from '../../src/broker/config/replication-factor.ts';
 import { brokers, type Column, table } from '../../src/cli/terminal.ts';
 import { DirectoryLock } from '../../src/node/disk/directory-lock.ts';

@@ -7,8 +7,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
-import { BrokerConfigError, parseBrokerConfig } from '../broker/config/broker-config.ts';
+import { BrokerConfigError } from '../broker/config/broker-property.ts';
 import { hasLake } from '../broker/config/lake-properties.ts';
+import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
 import { remoteStoreSettings } from '../broker/config/store-settings.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { DataDirectoryError, dataDirectory } from '../node/disk/data-directory.ts';
@@ -32,6 +33,7 @@ import { BrokerInstance, StoreError } from '../server/broker-instance.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
 import { openPeerSecurity } from '../server/node/open-peer-security.ts';
 import { brokerId } from '../std/brands.ts';
+import { messageOf } from '../std/message-of.ts';
 import { VERSION } from '../std/version.ts';
 import { parseCommandLine, USAGE } from './command-line.ts';
 
@@ -265,10 +267,6 @@ function exitCodeOf(error: unknown): number {
     error instanceof StoreError ||
     error instanceof TlsFilesError;
   return isRefusal ? EXIT.refused : EXIT.failed;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** A stack is for what nobody expected. */

@@ -1,7 +1,6 @@
 /** The console on a real machine. */
 
 import { fileURLToPath } from 'node:url';
-import { isLoopback } from '../broker/config/endpoint.ts';
 import { readListenerSecurity } from '../cli/client-properties.ts';
 import { createClient } from '../cli/connection-options.ts';
 import type { ConsoleOptions, RunningConsole } from '../cli/console.ts';
@@ -11,6 +10,7 @@ import { Sessions } from '../console/server/sessions.ts';
 import { readSite, serveSite } from '../node/http/serve-site.ts';
 import { nodeRandom } from '../node/node-random.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
+import { isLoopback } from '../std/is-loopback.ts';
 
 export async function serveConsole(options: ConsoleOptions): Promise<RunningConsole> {
   const { commandConfig, host, readOnly, url: urls = [] } = options;

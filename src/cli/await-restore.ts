@@ -2,6 +2,7 @@ import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeTimers } from '../node/node-time.ts';
+import { sleep } from '../std/sleep.ts';
 import { print, printError, progress } from './terminal.ts';
 
 interface Status {
@@ -45,7 +46,7 @@ export async function untilRestored(
       replicas === undefined && problem !== undefined;
     if (isServing === true && brokers.every((broker) => broker.replicas === 0 || isAway(broker))) break;
     said = text;
-    await new Promise<void>((resolve) => nodeTimers.after(LOOK_MS, resolve));
+    await sleep(nodeTimers, LOOK_MS);
   }
   progress('');
 }

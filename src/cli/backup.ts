@@ -5,9 +5,9 @@ import type { KafkaClient } from '../client/kafka-client.ts';
 import { backupApi } from '../kafka-protocol/messages/backup.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { sizeText } from '../std/size-text.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber, wholeNumber } from './option-values.ts';
-import { sizeText } from './size-text.ts';
 import { type Column, print, progress, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };

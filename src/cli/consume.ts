@@ -8,11 +8,12 @@ import type { ReadRange } from '../client/read-partitions.ts';
 import { partitionsOf, type TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { partitionList, someText, timeOf, wholeNumber } from './option-values.ts';
 import { recordToJson } from './record-json.ts';
 import { recordLine } from './record-line.ts';
-import { counted, hint, isTerminal, printableLines, printError } from './terminal.ts';
+import { hint, isTerminal, printableLines, printError } from './terminal.ts';
 
 type Bound = Place | { readonly offset: number };
 

@@ -2,8 +2,9 @@
 import type { Command } from 'commander';
 import { diagnoseCluster } from '../client/diagnose-cluster.ts';
 import type { Problem } from '../client/examine-cluster.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
-import { counted, print, printable, style } from './terminal.ts';
+import { print, printable, style } from './terminal.ts';
 
 const COLORS = { critical: 'red', warning: 'yellow', notice: 'cyan' } as const;
 

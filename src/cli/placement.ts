@@ -8,9 +8,11 @@ import { areMoving, startMoves } from '../client/move-partitions.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { type BrokerPlacement, type PlacementStatus, placementApi } from '../kafka-protocol/messages/placement.ts';
 import { nodeTimers } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
+import { sleep } from '../std/sleep.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList, wholeNumber } from './option-values.ts';
-import { brokers, capital, counted, print, progress } from './terminal.ts';
+import { brokers, capital, print, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
 
 const LOOK_MS = 500;
@@ -145,7 +147,7 @@ async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefi
       if (obstacle === undefined) unhinderedMs = nowMs;
       else if (nowMs - unhinderedMs >= client.timeoutMs) throw new Error(obstacle);
       progress(pending.waitsFor);
-      await new Promise<void>((resolve) => nodeTimers.after(LOOK_MS, resolve));
+      await sleep(nodeTimers, LOOK_MS);
     }
   } finally {
     progress('');

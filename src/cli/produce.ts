@@ -4,11 +4,12 @@ import type { KafkaClient } from '../client/kafka-client.ts';
 import type { OutgoingRecord, Stored } from '../client/producer.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { inputLines } from './input-lines.ts';
 import { keyAndValue, someText, wholeNumber } from './option-values.ts';
 import { recordFromJson } from './record-json.ts';
-import { counted, hint, print } from './terminal.ts';
+import { hint, print } from './terminal.ts';
 
 interface ProduceOptions extends ConnectionOptions {
   readonly input: 'lines' | 'json' | 'whole';

@@ -7,9 +7,10 @@ import { isLossy, isRecovery, type RecoveryOutcome, recoverCluster } from '../cl
 import { byName, nameOf } from '../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../kafka-protocol/messages/recovery.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList } from './option-values.ts';
-import { brokers, type Column, capital, counted, print, printable, progress, table } from './terminal.ts';
+import { brokers, type Column, capital, print, printable, progress, table } from './terminal.ts';
 
 interface RecoverOptions extends ConnectionOptions {
   readonly lost?: readonly number[];

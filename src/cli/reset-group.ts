@@ -11,9 +11,10 @@ import {
 } from '../client/reset-plan.ts';
 import { partitionsOf } from '../client/topic-partition.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { partitionList, positiveNumber, signedNumber, timeOf, wholeNumber } from './option-values.ts';
-import { type Column, counted, hint, print, table } from './terminal.ts';
+import { type Column, hint, print, table } from './terminal.ts';
 
 interface ResetOptions extends ConnectionOptions {
   readonly topic?: string;

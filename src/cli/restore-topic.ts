@@ -4,11 +4,11 @@ import { askController } from '../client/ask-controller.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { restoreApi } from '../kafka-protocol/messages/restore.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { sizeText } from '../std/size-text.ts';
 import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
 import { type Hole, printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
-import { sizeText } from './size-text.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
 
 export interface RestoreTopicOptions {

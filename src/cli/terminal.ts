@@ -87,11 +87,6 @@ export function show<Row>(options: { json: boolean }, rows: readonly Row[], colu
   print(options.json ? JSON.stringify(rows) : table(columns, rows));
 }
 
-/** 1 → "1 record", 1200 → "1,200 records". Without Intl, which takes longer to load than a command to run. */
-export function counted(count: number, noun: string): string {
-  return `${`${count}`.replace(/\B(?=(\d{3})+$)/g, ',')} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 /** For the person at the terminal, and no part of the output. */
 export function hint(text: string): void {
   if (isTerminal) printError(style('dim', text));

@@ -6,10 +6,11 @@ import type { KafkaClient, Metadata } from '../client/kafka-client.ts';
 import { expectNone, RequestError } from '../client/request-error.ts';
 import { createTopic, deleteTopics, setPartitionCount } from '../client/topics.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
+import { counted } from '../std/counted.ts';
 import { confirmDeletion, type DeletionOptions, YES_OPTION } from './confirm-deletion.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { collectConfig, wholeNumber } from './option-values.ts';
-import { type Column, counted, print, show, style, table } from './terminal.ts';
+import { type Column, print, show, style, table } from './terminal.ts';
 
 type Topic = Metadata['topics'][number];
 type Partition = Topic['partitions'][number];

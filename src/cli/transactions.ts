@@ -11,9 +11,10 @@ import {
   type Transaction,
 } from '../client/transactions.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { partitionList } from './option-values.ts';
-import { type Column, counted, print, show, table } from './terminal.ts';
+import { type Column, print, show, table } from './terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly json: boolean;

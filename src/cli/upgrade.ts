@@ -4,6 +4,7 @@ import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts'
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { nodeClock, nodeTimers } from '../node/node-time.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
+import { sleep } from '../std/sleep.ts';
 import { VERSION } from '../std/version.ts';
 import { viewBrokers } from './broker-views.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
@@ -59,7 +60,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       restart: (broker) => restartBroker(command, broker),
       say: print,
       nowMs: () => nodeClock.monotonicMs(),
-      pause: () => new Promise((resolve) => nodeTimers.after(LOOK_MS, resolve)),
+      pause: () => sleep(nodeTimers, LOOK_MS),
       waitMs: options.wait * 1000,
     });
     if (restarted.length === 0) print(`All brokers run version ${VERSION}. To restart them all the same: --all`);

@@ -10,6 +10,7 @@ import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import type { VersionRange } from '../kafka-protocol/schema.ts';
 import type { Clock, Random, TimerHandle, Timers } from '../std/environment.ts';
 import type { Socket } from '../std/network.ts';
+import { sleep } from '../std/sleep.ts';
 import { Connection, isConnectionRefused } from './connection.ts';
 import { type Credentials, logIn } from './log-in.ts';
 import { RequestError } from './request-error.ts';
@@ -90,7 +91,7 @@ export class KafkaClient {
   /** The wait between two attempts. */
   async pause(): Promise<void> {
     this.#expectOpen();
-    await new Promise<void>((resolve) => this.#options.timers.after(RETRY_MS, resolve));
+    await sleep(this.#options.timers, RETRY_MS);
   }
 
   /** Asks any broker, first the one that answered last. */

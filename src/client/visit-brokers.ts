@@ -1,6 +1,7 @@
 /** Asks each broker once, at its own address, what it says of itself and of the cluster. */
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
 import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
+import { LEVEL } from '../std/feature-level.ts';
 import { isConnectionRefused, NO_ANSWER } from './connection.ts';
 import { doctorResult, type Problem } from './examine-cluster.ts';
 import { featureLevelsIn, SOFTWARE } from './feature-level.ts';
@@ -30,9 +31,6 @@ export interface Visit extends Endpoint {
   readonly problems: readonly Problem[];
 }
 
-/** Older versions close the connection when they are asked for a diagnosis. */
-const DOCTOR_LEVEL = 7;
-
 /** Visits the `listed` brokers, and then those that these miss. */
 export async function visitBrokers(client: KafkaClient, listed: Metadata['brokers']): Promise<readonly Visit[]> {
   const visits = await Promise.all(listed.map(({ nodeId, host, port }) => visit(client, nodeId, { host, port })));
@@ -55,7 +53,7 @@ async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promi
   try {
     const versions = await client.askOnce(endpoint, { api: apiVersionsApi, body: SOFTWARE }, client.timeoutMs);
     const highestLevel = featureLevelsIn(versions).highest;
-    if (highestLevel < DOCTOR_LEVEL) return { ...silent, highestLevel };
+    if (highestLevel < LEVEL.doctor) return { ...silent, highestLevel };
     const status = await ask<BrokerStatus>('status');
     if (status.nodeId !== id) return { ...silent, failure: `Broker ${status.nodeId} answers at its address` };
     const { problems } = await ask<{ problems: readonly Problem[] }>('problems');

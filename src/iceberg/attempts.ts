@@ -1,5 +1,6 @@
 /** Trying again until a deadline, with growing pauses that differ between those who wait for the same thing. */
 import type { Environment } from '../std/environment.ts';
+import { sleep } from '../std/sleep.ts';
 
 const PAUSE_MIN_MS = 50;
 const PAUSE_MAX_MS = 5_000;
@@ -19,7 +20,7 @@ export class Attempts {
     const { clock, timers, random } = this.#environment;
     const pauseMs = Math.min(PAUSE_MIN_MS * 2 ** this.#count++, PAUSE_MAX_MS) * (0.5 + random.next() / 2);
     if (clock.monotonicMs() + pauseMs >= this.#endMs) return false;
-    await new Promise<void>((resolve) => timers.after(pauseMs, resolve));
+    await sleep(timers, pauseMs);
     return true;
   }
 }

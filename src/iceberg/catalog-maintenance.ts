@@ -5,7 +5,7 @@ import { type Catalog, type LoadedTable, type TableIdentifier, tableName } from 
 import type { DataFile } from './data-file.ts';
 import type { Long } from './exact-json.ts';
 import { expiredSnapshots, filesOfExpired } from './expired-snapshots.ts';
-import { TableError, type TableMaintenance } from './export-table.ts';
+import type { TableMaintenance } from './export-table.ts';
 import { newSnapshotId, newUuid } from './identities.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import { manifestsToMerge, mergeManifests } from './merge-manifests.ts';
@@ -29,6 +29,7 @@ import {
   writeSnapshot,
 } from './snapshot-writer.ts';
 import type { Requirement, Update } from './table-change.ts';
+import { TableError } from './table-error.ts';
 import { snapshotById } from './table-metadata.ts';
 import { positionOf, type WatermarkPlace, watermarkSummary } from './watermark.ts';
 

@@ -5,14 +5,7 @@ import { type Catalog, type LoadedTable, type NewTable, type TableIdentifier, ta
 import type { DataFile } from './data-file.ts';
 import { writeDataManifest } from './data-manifest.ts';
 import type { Long } from './exact-json.ts';
-import {
-  type AppendOutcome,
-  type AppendRequest,
-  type ExportTable,
-  type NewColumn,
-  TableError,
-  type Watermark,
-} from './export-table.ts';
+import type { AppendOutcome, AppendRequest, ExportTable, NewColumn, Watermark } from './export-table.ts';
 import { newSnapshotId } from './identities.ts';
 import { descends } from './lineage.ts';
 import { ADDED, toManifestDataFile } from './manifest.ts';
@@ -28,6 +21,7 @@ import { isDeletedFrom, planReplacements, replaceFiles, replacementCounts } from
 import { exportedSchema, whyUnfit, withColumns } from './schema-changes.ts';
 import { mainChange, manifestsOf, type NewManifest, type SnapshotContent, writeSnapshot } from './snapshot-writer.ts';
 import type { Requirement, Update } from './table-change.ts';
+import { TableError } from './table-error.ts';
 import type { TableFiles } from './table-files.ts';
 import { currentSchema, MAIN, refIdOf, snapshotById } from './table-metadata.ts';
 import type { Field, TableSchema } from './table-schema.ts';

@@ -2,10 +2,10 @@
 
 import type { LoadedTable } from './catalog.ts';
 import type { Long } from './exact-json.ts';
-import { TableError } from './export-table.ts';
 import { DELETED, readManifestPaths } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import { decodeFile, manifestsOfSnapshot } from './snapshot-writer.ts';
+import { TableError } from './table-error.ts';
 import { ancestorsOf, MAIN, refIdOf, type Snapshot, type SnapshotRef, type TableMetadata } from './table-metadata.ts';
 
 export interface Retention {

@@ -19,11 +19,11 @@ import {
   tableName,
 } from './catalog.ts';
 import { parseJson } from './exact-json.ts';
-import { TableError } from './export-table.ts';
 import { newUuid } from './identities.ts';
 import { MetadataEncoder } from './metadata-encoder.ts';
 import { newTableMetadata } from './new-table-metadata.ts';
 import { applyUpdates, isMet, type TableChange } from './table-change.ts';
+import { TableError } from './table-error.ts';
 import { callStore, TableFiles, toTableError } from './table-files.ts';
 import type { TableMetadata } from './table-metadata.ts';
 

@@ -2,11 +2,11 @@
 import type { Environment } from '../std/environment.ts';
 import { breathe } from './attempts.ts';
 import type { LoadedTable } from './catalog.ts';
-import { TableError } from './export-table.ts';
 import { ADDED, DELETED, type ManifestEntry, readManifest } from './manifest.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import { isTimeSpec, type PartitionSpec } from './partition-spec.ts';
 import { decodeFile } from './snapshot-writer.ts';
+import { TableError } from './table-error.ts';
 
 /** The spec of a manifest of data files whose entries can be read and written again; undefined for others. */
 export function specOf({ metadata }: LoadedTable, manifest: ManifestFile): PartitionSpec | undefined {

@@ -1,7 +1,7 @@
 /** How requests to a REST catalog say who sends them. */
 import type { Clock } from '../std/environment.ts';
 import type { HttpClient, HttpClientRequest } from '../std/http-client.ts';
-import { TableError } from './export-table.ts';
+import { TableError } from './table-error.ts';
 
 export interface RestAuthentication {
   /** The request with what proves the sender. */

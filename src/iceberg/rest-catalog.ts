@@ -10,7 +10,6 @@ import {
   tableName,
 } from './catalog.ts';
 import { compareLongs } from './exact-json.ts';
-import { TableError } from './export-table.ts';
 import { mergeSettings } from './merge-settings.ts';
 import {
   errorOf,
@@ -22,6 +21,7 @@ import {
   toError,
 } from './rest-client.ts';
 import type { TableChange } from './table-change.ts';
+import { TableError } from './table-error.ts';
 import { callStore, TableFiles } from './table-files.ts';
 import type { TableMetadata } from './table-metadata.ts';
 

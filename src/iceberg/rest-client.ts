@@ -1,9 +1,9 @@
 /** Requests to a REST catalog: addresses, authentication, and what its errors mean. */
 import type { HttpClient, HttpClientReply, HttpClientRequest } from '../std/http-client.ts';
 import { parseJson, stringifyJson } from './exact-json.ts';
-import { TableError } from './export-table.ts';
 import { mergeSettings } from './merge-settings.ts';
 import type { RestAuthentication } from './rest-authentication.ts';
+import { TableError } from './table-error.ts';
 
 export interface RestClientOptions {
   /** Up to where `/v1/…` follows. */

@@ -1,5 +1,6 @@
 /** What may happen to a table's columns: what the exporter asks for, and what others did that it can not live with. */
-import { type NewColumn, TableError } from './export-table.ts';
+import type { NewColumn } from './export-table.ts';
+import { TableError } from './table-error.ts';
 import { currentSchema, type TableMetadata } from './table-metadata.ts';
 import {
   type Field,

@@ -5,11 +5,11 @@ import { SeededRandom } from '../std/seeded-random.ts';
 import { CatalogMaintenance } from './catalog-maintenance.ts';
 import { type CatalogTable, openExportTable } from './catalog-table.ts';
 import type { DataFile } from './data-file.ts';
-import { TableError } from './export-table.ts';
 import { FolderCatalog } from './folder-catalog.ts';
 import { readManifestPaths } from './manifest.ts';
 import type { FileRewrite } from './rewrite-files.ts';
 import { manifestsOf } from './snapshot-writer.ts';
+import { TableError } from './table-error.ts';
 
 const PLACE = {
   namespace: ['kafka'],

@@ -2,11 +2,11 @@
 import type { Environment } from '../std/environment.ts';
 import type { LoadedTable } from './catalog.ts';
 import { compareLongs, type Long } from './exact-json.ts';
-import { TableError } from './export-table.ts';
 import { newUuid } from './identities.ts';
 import { type ManifestFile, readManifestList, writeManifestList } from './manifest-list.ts';
 import { rowCountSummary } from './row-count.ts';
 import type { Requirement, Update } from './table-change.ts';
+import { TableError } from './table-error.ts';
 import { MAIN, refIdOf, type Snapshot, snapshotOf, type TableMetadata } from './table-metadata.ts';
 
 /** A manifest that was just written; the snapshot that it is committed with gives it the numbers that lack. */

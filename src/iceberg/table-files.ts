@@ -1,7 +1,7 @@
 /** Files by their full addresses, as a table's metadata names them, in the object store that holds the table. */
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
 import type { DataFile } from './data-file.ts';
-import { TableError, type TableErrorKind } from './export-table.ts';
+import { TableError, type TableErrorKind } from './table-error.ts';
 
 const KINDS: Readonly<Record<ObjectStoreError['kind'], TableErrorKind>> = {
   unavailable: 'unavailable',

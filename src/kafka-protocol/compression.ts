@@ -7,6 +7,7 @@
  */
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
+import { messageOf } from '../std/message-of.ts';
 import { decompressLz4 } from './lz4.ts';
 import { ProtocolError } from './protocol-error.ts';
 import { decompressSnappy } from './snappy.ts';
@@ -58,7 +59,7 @@ function guarded(action: () => Uint8Array): Uint8Array {
   try {
     return action();
   } catch (error) {
-    throw new ProtocolError(`Decompression failed: ${error instanceof Error ? error.message : String(error)}`);
+    throw new ProtocolError(`Decompression failed: ${messageOf(error)}`);
   }
 }
 

@@ -2,6 +2,7 @@
 import { getPriority, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../std/assert.ts';
+import { messageOf } from '../std/message-of.ts';
 import type { ThreadMessage } from '../std/thread.ts';
 import type { ThreadAnswer } from './node-thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
@@ -20,7 +21,7 @@ export function serveThread(answer: (message: ThreadMessage) => Promise<ThreadMe
       const packed = await pack(await answer(unpack(message)), true);
       port.postMessage({ kind: 'answered', message: packed.message } satisfies ThreadAnswer, packed.transfer);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       port.postMessage({ kind: 'failed', reason } satisfies ThreadAnswer);
     }
   });

@@ -6,18 +6,17 @@
  * Stop: no new requests → leaderships move away → checkpoints → links, WAL and files close.
  */
 
-import { BackgroundTask } from '../broker/cluster/background-task.ts';
 import type { Cluster } from '../broker/cluster/cluster.ts';
 import { ClusterServices } from '../broker/cluster/cluster-services.ts';
 import { ClusterTime } from '../broker/cluster/cluster-time.ts';
 import { InternalTopic } from '../broker/cluster/internal-topic.ts';
+import { securityLevelRefusal } from '../broker/cluster/level-refusals.ts';
 import { MetadataFreshness } from '../broker/cluster/metadata-freshness.ts';
 import type { MetadataState } from '../broker/cluster/metadata-state.ts';
 import { MetadataStateMachine } from '../broker/cluster/metadata-state-machine.ts';
 import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/peer-directory.ts';
 import { registeredBrokers } from '../broker/cluster/registered-brokers.ts';
 import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';
-import { securityLevelRefusal } from '../broker/cluster/security-level.ts';
 import { StoreClaims } from '../broker/cluster/store-claims.ts';
 import { refuseStore } from '../broker/cluster/store-policy.ts';
 import { createAuthorizer } from '../broker/config/authorizer-properties.ts';
@@ -70,7 +69,7 @@ import type { TopicExportsOptions } from '../modules/lake/topic-exports.ts';
 import { serveTopicSources } from '../modules/lake/topic-source.ts';
 import type { RemoteStorage, RemoteStorageOptions } from '../modules/remote/remote-storage.ts';
 import { tieredTopics } from '../modules/remote/tiered-topics.ts';
-import { type OpenStore, RestoreSource } from '../modules/restore/restore-source.ts';
+import { RestoreSource } from '../modules/restore/restore-source.ts';
 import { Restores } from '../modules/restore/restores.ts';
 import { UncopiedRecords } from '../modules/restore/uncopied-records.ts';
 import { OrphanedTransactions } from '../modules/transactions/orphaned-transactions.ts';
@@ -88,6 +87,7 @@ import type { PeerNetwork } from '../raft/peer-network.ts';
 import type { RaftGroup } from '../raft/raft-group.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { isSamePlace } from '../raft/transport.ts';
+import { BackgroundTask } from '../std/background-task.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID, replicaId } from '../std/brands.ts';
 import type { Disk } from '../std/disk.ts';
 import type { Environment } from '../std/environment.ts';
@@ -97,8 +97,10 @@ import type { HttpReply, HttpRequest, HttpServer } from '../std/http.ts';
 import type { Log } from '../std/log.ts';
 import type { MemoryPool } from '../std/memory-pool.ts';
 import type { Listener, Network } from '../std/network.ts';
+import type { OpenStore } from '../std/object-store.ts';
 import { Pace } from '../std/pace.ts';
 import { releasedEntryBytesMax } from '../std/size-limits.ts';
+import { sleep } from '../std/sleep.ts';
 import { usualSegmentBytes } from '../wal/segment-size.ts';
 import { Wal } from '../wal/wal.ts';
 import { ClientFront } from './client-front.ts';
@@ -456,10 +458,10 @@ export class BrokerInstance {
     this.#driver = driver;
     const events = new EventLog(store.session, clock);
     const tell = events.add.bind(events);
-    new ClusterObserver({ groups: driver, image: () => stateMachine.image, clock, tell }).start();
+    new ClusterObserver({ raft: driver, image: () => stateMachine.image, clock, tell }).start();
     const time = new ClusterTime({
       brokerId: id,
-      groups: driver,
+      raft: driver,
       clock,
       committedMs: () => stateMachine.image.clusterTimeMs,
       registeredBrokers: () => stateMachine.image.brokers.values(),
@@ -514,7 +516,7 @@ export class BrokerInstance {
         raftPort: config.raftAdvertised.port,
         rack: config['broker.rack'] ?? null,
       },
-      groups: driver,
+      raft: driver,
       stateMachine,
       time,
       clock,
@@ -573,7 +575,7 @@ export class BrokerInstance {
     });
     const coordinator = new GroupCoordinator({
       cluster: controller,
-      groups: driver,
+      raft: driver,
       timers: this.#machine.timers,
       config: {
         initialRebalanceDelayMs: config['group.initial.rebalance.delay.ms'],
@@ -588,7 +590,7 @@ export class BrokerInstance {
     });
     this.#coordinator = coordinator;
     const environment = this.#machine;
-    const options = { cluster: controller, groups: driver, partitions, environment, time, config };
+    const options = { cluster: controller, raft: driver, partitions, environment, time, config };
     this.#transactions = createTransactionCoordinator(options);
     partitions.useCoordinators([
       groupTopic({ coordinator, environment, time, image: () => stateMachine.image }),
@@ -644,10 +646,10 @@ export class BrokerInstance {
     const cluster = services.controller;
     serveTopicSources(driver, cluster);
     this.#recovery = new Recovery({
-      groups: driver,
+      raft: driver,
       stateMachine,
       changes: cluster.changes,
-      transactions: new OrphanedTransactions({ cluster, groups: driver, coordinator: this.#transactions! }),
+      transactions: new OrphanedTransactions({ cluster, raft: driver, coordinator: this.#transactions! }),
       lostStoreIds: this.#config['recovery.lost.directory.ids'] ?? [],
       timers,
       log,
@@ -657,7 +659,7 @@ export class BrokerInstance {
     this.#restores = this.#createRestores(replicas, services);
     this.#lake = this.#machine.createExports?.({
       cluster,
-      groups: driver,
+      raft: driver,
       config: this.#config,
       environment: this.#machine,
       log,
@@ -667,7 +669,7 @@ export class BrokerInstance {
     this.#remote?.start({
       cluster,
       openStore: this.#machine.openStore,
-      groups: driver,
+      raft: driver,
       time: replicas.time,
       metadata: () => stateMachine.image,
       partitions: () => partitions.tierable(),
@@ -707,7 +709,7 @@ export class BrokerInstance {
     if (this.#isStopping) return;
     const listener = this.#front.prepare({
       services,
-      groups: replicas.driver,
+      raft: replicas.driver,
       forwarding: replicas.driver.forwarding,
       isDiskWorking: () => !replicas.driver.diskFull && !replicas.driver.isDiskStalled,
       authorizer: this.#authorizer,
@@ -786,7 +788,7 @@ export class BrokerInstance {
       }
       const hasUsers = image.security.secret !== undefined || securityLevelRefusal(image) !== undefined;
       if (isCurrent && (hasUsers || !needsFirstUsers)) return;
-      await new Promise<void>((resolve) => timers.after(METADATA_RETRY_MS, resolve));
+      await sleep(timers, METADATA_RETRY_MS);
     }
   }
 
@@ -881,7 +883,7 @@ export class BrokerInstance {
       records: this.#front.records,
       gateway: this.#front.gatewayMetrics,
       cluster: services.controller,
-      groups: driver,
+      raft: driver,
       driver: driver.metrics,
       plaintextLinks: () =>
         sumOf(driver.peers.values(), ({ link }) => (link === undefined || link.isEncrypted === true ? 0 : 1)),
@@ -911,7 +913,7 @@ export class BrokerInstance {
     const registry = createMetricsRegistry(sources);
     return new AdminHttp({
       cluster: services.controller,
-      groups: driver,
+      raft: driver,
       session: this.#session,
       // Whoever restarts brokers one by one waits for this one to be able to lead at once.
       isServing: () => this.#isServing && !driver.isReplaying,

@@ -60,7 +60,7 @@ export interface ClientFrontOptions {
 /** What requests are answered with. */
 export interface ServedParts {
   readonly services: ClusterServices;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly forwarding: ForwardChannel;
   readonly isDiskWorking: () => boolean;
   readonly authorizer: Authorizer;
@@ -148,7 +148,7 @@ export class ClientFront {
   #createListener(parts: ServedParts): ClientListener {
     const { config, machine, onFailure } = this.#options;
     const { clock, timers, random, log, network, disk } = machine;
-    const { services, groups, authorizer, quotas, coordinator, transactions, lake, restores, remote } = parts;
+    const { services, raft, authorizer, quotas, coordinator, transactions, lake, restores, remote } = parts;
     const cluster = services.controller;
     const sasl = new SaslServers({
       config,
@@ -164,7 +164,7 @@ export class ClientFront {
     this.#sasl = sasl;
     const handlerServices: HandlerServices = {
       cluster: services.controller,
-      groups,
+      raft,
       elections: services.elections,
       config,
       clock,

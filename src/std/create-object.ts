@@ -1,5 +1,6 @@
 import type { Environment } from './environment.ts';
 import { type ObjectStore, ObjectStoreError } from './object-store.ts';
+import { sleep } from './sleep.ts';
 
 const ATTEMPTS = 5;
 const PAUSE_MS = 200;
@@ -17,7 +18,7 @@ export async function createObject(
       const isPassing = error instanceof ObjectStoreError && error.kind === 'unavailable';
       if (!isPassing || attempt === ATTEMPTS) throw error;
       const pauseMs = PAUSE_MS * 2 ** attempt * (0.5 + random.next() / 2);
-      await new Promise<void>((resolve) => void timers.after(pauseMs, resolve));
+      await sleep(timers, pauseMs);
     }
   }
 }

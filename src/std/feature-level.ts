@@ -1,2 +1,42 @@
-/** The highest feature level that this version knows. What a level adds is in docs/replication.md. */
-export const HIGHEST_FEATURE_LEVEL = 10;
+/**
+ * The feature level from which all brokers know each capability. Below it, commands, checkpoints and config values keep
+ * their older form. docs/upgrades.md describes the levels for operators.
+ */
+export const LEVEL = {
+  /** Raft entries that are larger than one message. */
+  largeEntries: 2,
+  /** An idempotent producer continues in a topic that was created again. */
+  resumingProducers: 2,
+  lake: 3,
+  restore: 4,
+  topicRestore: 5,
+  tier: 5,
+  /** Partitions record which tiered objects were removed. */
+  tierRemovals: 6,
+  /** Recovery points refer to tiered objects instead of copying them. */
+  tierInBackup: 6,
+  /** A restored cluster takes the place of the original. */
+  takeOver: 6,
+  /** Users, ACLs and quotas. */
+  security: 6,
+  compaction: 6,
+  reassignment: 7,
+  /** Older brokers close the connection when they are asked for a diagnosis. */
+  doctor: 7,
+  transactions: 8,
+  /** kafkajs clients get a gateway, and their batches are deduplicated by content. */
+  gateway: 9,
+  /** Compaction keeps batches compressed and includes the last record. */
+  compactionRules2: 10,
+  producerEviction: 10,
+  recovery: 10,
+  /** Every topic config and value that Kafka accepts is stored. */
+  kafkaConfigs: 10,
+} as const;
+
+export const HIGHEST_FEATURE_LEVEL: number = Math.max(...Object.values(LEVEL));
+
+/** The message that rejects `subject` while the cluster is below the level that it needs. */
+export function needsLevel(subject: string, needed: number, current: number): string {
+  return `${subject} needs feature level ${needed}, the cluster is at ${current}: flotilla cluster raise`;
+}

@@ -54,6 +54,9 @@ export const READ_BYTES_MAX = 2 ** 30;
  */
 export type ObjectStoreErrorKind = 'unavailable' | 'denied' | 'refused';
 
+/** Opens the address of backups, with the credentials of this broker. `prefix`: in front of all keys; empty, or with a slash at its end. */
+export type OpenStore = (address: string) => Promise<{ readonly store: ObjectStore; readonly prefix: string }>;
+
 export class ObjectStoreError extends Error {
   override name = 'ObjectStoreError';
   readonly kind: ObjectStoreErrorKind;

@@ -1,5 +1,6 @@
 /** Spreads bytes over time for all who move them: so many a second on average, whoever asks. */
 import type { Environment } from './environment.ts';
+import { sleep } from './sleep.ts';
 
 /** Nothing to wait for. */
 const WAIT_MS_MIN = 1;
@@ -25,6 +26,6 @@ export class Pace {
     const nowMs = clock.monotonicMs();
     const waitMs = this.#pacedMs - nowMs;
     this.#pacedMs = Math.max(this.#pacedMs, nowMs) + (1000 * sizeBytes) / this.#bytesPerSecond();
-    if (waitMs >= WAIT_MS_MIN) await new Promise<void>((resolve) => void timers.after(waitMs, resolve));
+    if (waitMs >= WAIT_MS_MIN) await sleep(timers, waitMs);
   }
 }

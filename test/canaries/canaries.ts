@@ -1201,8 +1201,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'stalledAdministration',
     file: 'src/broker/cluster/cluster-controller.ts',
-    find: '!isRevoking && groups.isBrokerStalled(id)',
-    replace: 'groups.isBrokerStalled(id)',
+    find: '!isRevoking && raft.isBrokerStalled(id)',
+    replace: 'raft.isBrokerStalled(id)',
   },
   {
     name: 'acls-of-yesterday',

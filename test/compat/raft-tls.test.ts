@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Issued, issueCertificate, issueRevocationList } from '../../scripts/cluster/issue-certificate.ts';
-import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
 import { checkKeys } from '../../src/server/node/check-keys.ts';
 import { TestCluster, until } from './test-cluster.ts';
 

@@ -1,13 +1,15 @@
 /** A cluster of topics in memory for tests of handlers: what a handler asks is answered at once, and what happens is decided by the test. */
 
+import type { Outcome } from '../../src/broker/cluster/change-outcomes.ts';
+import type { ConfigChange, NewTopic, NewTopicOutcome } from '../../src/broker/cluster/change-requests.ts';
 import type { PlanContext } from '../../src/broker/cluster/changes/plan.ts';
-import type { Cluster, ConfigChange, NewTopic, NewTopicOutcome, Outcome } from '../../src/broker/cluster/cluster.ts';
+import type { Cluster } from '../../src/broker/cluster/cluster.ts';
 import { commandDefinition } from '../../src/broker/cluster/metadata-command.ts';
 import type { BrokerRegistration, MetadataImage, TopicImage } from '../../src/broker/cluster/metadata-image.ts';
 import { MetadataState } from '../../src/broker/cluster/metadata-state.ts';
 import { planChange } from '../../src/broker/cluster/plan-change.ts';
 import { NO_SECURITY, type SecurityState } from '../../src/broker/cluster/security-state.ts';
-import { parseBrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
 import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
 import type { RequestContext } from '../../src/broker/network/dispatch.ts';
 import { MemoryBudget } from '../../src/broker/network/memory-budget.ts';
@@ -17,8 +19,8 @@ import type {
   ProduceOptions,
   ProduceResult,
   ReadResult,
-  TimestampAndOffset,
 } from '../../src/broker/partition/partition-log.ts';
+import type { TimestampAndOffset } from '../../src/broker/partition/timestamp-lookup.ts';
 import { AuditLog } from '../../src/broker/security/audit-log.ts';
 import { type Authorizer, type Client, NO_AUTHORIZER } from '../../src/broker/security/authorizer.ts';
 import { ANONYMOUS, type Principal } from '../../src/broker/security/principal.ts';
@@ -254,7 +256,7 @@ export class FakeBroker {
     this.services = {
       cluster,
       transactions: fakeTransactions({ cluster, clock: this.machine, timers: this.machine }),
-      groups: { leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
+      raft: { leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
       elections: {
         elect: (groupIds) => {
           this.elected.push(...groupIds);

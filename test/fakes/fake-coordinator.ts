@@ -21,10 +21,10 @@ const CONFIG = {
 };
 
 export function fakeCoordinator(broker: FakeBroker, random = new SeededRandom(1)): GroupCoordinator {
-  const { cluster, groups, timers, clock } = broker.services;
+  const { cluster, raft, timers, clock } = broker.services;
   const coordinator = new GroupCoordinator({
     cluster,
-    groups,
+    raft,
     timers,
     config: CONFIG,
     ensureTopic: () => Promise.resolve(ErrorCode.NONE),

@@ -27,7 +27,7 @@ export interface FakeBroker {
   readonly id: BrokerId;
   readonly endpoints: BrokerEndpoints;
   readonly machine: SimulatedMachineTime;
-  readonly groups: FakeRaftGroups;
+  readonly raft: FakeRaftGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly services: ClusterServices;
   readonly registry: PartitionRegistry;
@@ -85,8 +85,8 @@ export class FakeMetadataCluster {
     const voters = cluster.brokers.map(
       ({ id, endpoints }): Member => ({ replicaId: replicaId(id), brokerId: id, storeId: endpoints.storeId }),
     );
-    for (const { id, groups } of cluster.brokers) {
-      groups.create({
+    for (const { id, raft } of cluster.brokers) {
+      raft.create({
         groupId: METADATA_GROUP_ID,
         replicaId: replicaId(id),
         membership: { voters, votersOutgoing: [], learners: [] },
@@ -134,7 +134,7 @@ export class FakeMetadataCluster {
 
   /** The broker is started with this version, without a gap in which it is missed. */
   upgrade(id: number): void {
-    this.broker(id).groups.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
+    this.broker(id).raft.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
   }
 
   async register(broker: FakeBroker): Promise<void> {
@@ -147,8 +147,8 @@ export class FakeMetadataCluster {
 
   #add(number: number, storeId: string): FakeBroker {
     const id = brokerId(number);
-    const groups = this.network.addBroker(id);
-    groups.highestFeatureLevel = this.#options.levels?.[number - 1] ?? HIGHEST_FEATURE_LEVEL;
+    const raft = this.network.addBroker(id);
+    raft.highestFeatureLevel = this.#options.levels?.[number - 1] ?? HIGHEST_FEATURE_LEVEL;
     const machine = this.time.machine();
     const disk = new SimulatedDisk(this.time).mount();
     const stateMachine = new MetadataStateMachine({ clusterId: 'fake', disk, timers: this.time });
@@ -165,14 +165,14 @@ export class FakeMetadataCluster {
     };
     const time = new ClusterTime({
       brokerId: id,
-      groups,
+      raft,
       clock: machine,
       committedMs: () => stateMachine.image.clusterTimeMs,
       registeredBrokers: () => stateMachine.image.brokers.values(),
     });
     const services = new ClusterServices({
       broker: endpoints,
-      groups,
+      raft,
       stateMachine,
       time,
       clock: machine,
@@ -205,7 +205,7 @@ export class FakeMetadataCluster {
       fail: (error) => failures.push(error),
     });
     const { registry, controller } = services;
-    const broker = { id, endpoints, machine, groups, stateMachine, services, registry, controller, failures };
+    const broker = { id, endpoints, machine, raft, stateMachine, services, registry, controller, failures };
     this.brokers[number - 1] = broker;
     return broker;
   }

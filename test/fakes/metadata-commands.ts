@@ -4,11 +4,8 @@ import { applyMetadataCommand } from '../../src/broker/cluster/apply-metadata-co
 import type { MetadataCommand } from '../../src/broker/cluster/metadata-command.ts';
 import { MetadataState } from '../../src/broker/cluster/metadata-state.ts';
 import { encodeMetadataState } from '../../src/broker/cluster/metadata-state-codec.ts';
-import { RESTORE_FEATURE_LEVEL } from '../../src/broker/cluster/restored-from.ts';
-import { TOPIC_RESTORE_FEATURE_LEVEL } from '../../src/broker/cluster/restored-topic.ts';
-import { SECURITY_FEATURE_LEVEL } from '../../src/broker/cluster/security-state.ts';
 import { type BrokerId, brokerId, groupId, logIndex, replicaId, term } from '../../src/std/brands.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../src/std/feature-level.ts';
 
 const topicIds = Array.from({ length: 8 }, (_, i) => Buffer.alloc(16, i + 1).toString('base64url'));
 const arbitraryTopicId = fc.constantFrom(...topicIds);
@@ -254,12 +251,12 @@ export const arbitraryHistory: fc.Arbitrary<MetadataCommand[]> = fc
 
 /** From which feature level on there are such commands. */
 const SINCE: { readonly [Kind in MetadataCommand['kind']]?: number } = {
-  restoreCluster: RESTORE_FEATURE_LEVEL,
-  restoreTopic: TOPIC_RESTORE_FEATURE_LEVEL,
-  alterAcls: SECURITY_FEATURE_LEVEL,
-  alterQuotas: SECURITY_FEATURE_LEVEL,
-  alterScramCredentials: SECURITY_FEATURE_LEVEL,
-  foundSecurity: SECURITY_FEATURE_LEVEL,
+  restoreCluster: LEVEL.restore,
+  restoreTopic: LEVEL.topicRestore,
+  alterAcls: LEVEL.security,
+  alterQuotas: LEVEL.security,
+  alterScramCredentials: LEVEL.security,
+  foundSecurity: LEVEL.security,
 };
 
 function withoutUnplanned(commands: readonly MetadataCommand[]): MetadataCommand[] {

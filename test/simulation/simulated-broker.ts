@@ -229,7 +229,7 @@ export class SimulatedBroker {
     if (machines.resources !== undefined) {
       this.#scrubber = new Scrubber({
         brokerId,
-        groups: driver,
+        raft: driver,
         resources: machines.resources,
         clock: machine,
         timers: machine,

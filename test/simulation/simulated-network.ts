@@ -5,7 +5,7 @@
  * A dead process refuses connections; one behind a partition does not answer at all. A paused process answers nothing and hears everything when it goes on.
  */
 
-import { isPart, PARTS_FEATURE_LEVEL, sizeOf } from '../../src/raft/driver/message-parts.ts';
+import { isPart, sizeOf } from '../../src/raft/driver/message-parts.ts';
 import {
   CHANNEL,
   type Channel,
@@ -18,6 +18,7 @@ import {
 } from '../../src/raft/transport.ts';
 import { assert } from '../../src/std/assert.ts';
 import type { BrokerId } from '../../src/std/brands.ts';
+import { LEVEL } from '../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { EventHash } from './event-hash.ts';
 import type { SimulatedMachineTime, SimulatedTime } from './simulated-clock.ts';
@@ -341,7 +342,7 @@ export class SimulatedNetwork {
     }
     if (this.isFull(from, to, channel)) return false;
     const bytes = Buffer.concat(pieces);
-    const knowsParts = (this.#processes.get(to)?.info.featureLevel ?? PARTS_FEATURE_LEVEL) >= PARTS_FEATURE_LEVEL;
+    const knowsParts = (this.#processes.get(to)?.info.featureLevel ?? LEVEL.largeEntries) >= LEVEL.largeEntries;
     assert(knowsParts || !isPart(bytes), 'A broker of the first release takes no parts');
     this.onSend(from, to, channel, bytes);
     this.onWire(from, to, channel, bytes);

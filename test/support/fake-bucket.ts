@@ -2,9 +2,9 @@
 import type { LogRead } from '../../src/broker/partition/log/segmented-log.ts';
 import { storedMaxTimestampMs } from '../../src/broker/partition/log/stored-batch.ts';
 import { encodeTierCommand } from '../../src/broker/partition/partition-command.ts';
-import type { TimestampAndOffset } from '../../src/broker/partition/partition-log.ts';
 import type { ColdLog, ColdReader } from '../../src/broker/partition/tier/cold-reader.ts';
 import { type TieredExtent, tieredKey } from '../../src/broker/partition/tier/tiered-extent.ts';
+import type { TimestampAndOffset } from '../../src/broker/partition/timestamp-lookup.ts';
 import { findInStoredBatch } from '../../src/broker/partition/timestamp-lookup.ts';
 import { ObjectStoreError } from '../../src/std/object-store.ts';
 import { type PartitionFixture, type StoredBatch, splitBatches } from './partition-fixture.ts';

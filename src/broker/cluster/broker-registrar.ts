@@ -6,10 +6,10 @@
 import type { Membership } from '../../raft/core/types.ts';
 import { claimProblem, StoreRefusedError } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import { eraOf } from '../../std/term-era.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import { type ChangeClient, SERVICE } from './change-client.ts';
 import { decodeMessage, encodeMessage } from './metadata-change.ts';
@@ -35,7 +35,7 @@ export interface BrokerRegistrarOptions {
   readonly broker: BrokerEndpoints;
   /** replaced.directory.id */
   readonly replaces?: string | undefined;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly timers: Timers;
@@ -49,15 +49,15 @@ export class BrokerRegistrar {
 
   constructor(options: BrokerRegistrarOptions) {
     this.#options = options;
-    const { groups, timers } = options;
+    const { raft, timers } = options;
     this.task = new BackgroundTask({
       timers,
       intervalMs: INTERVAL_MS,
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    groups.serve(SERVICE.membership, () => {
-      const group = groups.get(METADATA_GROUP_ID);
+    raft.serve(SERVICE.membership, () => {
+      const group = raft.get(METADATA_GROUP_ID);
       const membership = group?.role === 'leader' ? group.membership : null;
       const brokers = group?.isReady ? [...options.stateMachine.image.brokers.keys()] : undefined;
       return Promise.resolve(encodeMessage({ membership, brokers }));
@@ -72,9 +72,9 @@ export class BrokerRegistrar {
   }
 
   async #run(): Promise<void> {
-    const { broker, replaces, groups, stateMachine, changes } = this.#options;
+    const { broker, replaces, raft, stateMachine, changes } = this.#options;
     if (stateMachine.image.retiredStores.has(broker.storeId)) throw this.#replaced();
-    const hasReplica = groups.get(METADATA_GROUP_ID) !== undefined;
+    const hasReplica = raft.get(METADATA_GROUP_ID) !== undefined;
     if (hasReplica && this.isRegistered) return this.#checkStillKnown();
     const change = { kind: 'registerBroker', broker, ...(replaces === undefined ? {} : { replaces }) } as const;
     const executed = await changes.execute<'registerBroker'>(change, TIMEOUT_MS);
@@ -94,9 +94,9 @@ export class BrokerRegistrar {
 
   /** Metadata that was recovered from an old replica may lack this broker, and then never reaches it. */
   async #checkStillKnown(): Promise<void> {
-    const { broker, groups } = this.#options;
-    const { term = 0 } = groups.leaderOf(METADATA_GROUP_ID) ?? {};
-    if (eraOf(term) <= eraOf(groups.get(METADATA_GROUP_ID)!.currentTerm)) return;
+    const { broker, raft } = this.#options;
+    const { term = 0 } = raft.leaderOf(METADATA_GROUP_ID) ?? {};
+    if (eraOf(term) <= eraOf(raft.get(METADATA_GROUP_ID)!.currentTerm)) return;
     const brokers = (await this.#askLeader())?.brokers;
     if (brokers === undefined || brokers.includes(broker.brokerId)) return;
     throw new StoreReplacedError(
@@ -106,10 +106,10 @@ export class BrokerRegistrar {
 
   /** Undefined if the leader died or the link broke: the next run asks again. */
   async #askLeader(): Promise<LeaderView | undefined> {
-    const { groups, changes, broker } = this.#options;
+    const { raft, changes, broker } = this.#options;
     const { leader } = changes;
     if (leader === undefined || leader === broker.brokerId) return undefined;
-    return groups.request(leader, SERVICE.membership, encodeMessage({}), TIMEOUT_MS).then(
+    return raft.request(leader, SERVICE.membership, encodeMessage({}), TIMEOUT_MS).then(
       (payload) => decodeMessage<LeaderView>(payload),
       () => undefined,
     );
@@ -117,11 +117,11 @@ export class BrokerRegistrar {
 
   /** Creates the local replica once the leader's configuration has it: from then on the log comes by itself. */
   async #join(replicaId: ReplicaId): Promise<void> {
-    const { groups } = this.#options;
+    const { raft } = this.#options;
     const { membership = null } = (await this.#askLeader()) ?? {};
     const isMember = membership?.learners.concat(membership.voters).some((member) => member.replicaId === replicaId);
     if (membership === null || isMember !== true) return;
-    groups.create({
+    raft.create({
       groupId: METADATA_GROUP_ID,
       replicaId,
       membership,

@@ -7,7 +7,7 @@ import type { BrokerStanding } from './next-moves.ts';
 
 export interface BrokerStandingsOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
+  readonly raft: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
   readonly image: () => Pick<MetadataImage, 'brokers' | 'drained' | 'retiredStores'>;
   readonly clock: Clock;
   /** auto.replace.after.ms */
@@ -22,7 +22,7 @@ export class BrokerStandings {
 
   constructor(options: BrokerStandingsOptions) {
     this.#options = options;
-    options.groups.onBrokerLivenessChanged((broker) => this.#sinceMs.set(broker, options.clock.monotonicMs()));
+    options.raft.onBrokerLivenessChanged((broker) => this.#sinceMs.set(broker, options.clock.monotonicMs()));
   }
 
   all(): readonly BrokerStanding[] {
@@ -36,7 +36,7 @@ export class BrokerStandings {
   }
 
   #isLive(broker: BrokerId): boolean {
-    return broker === this.#options.brokerId || this.#options.groups.isBrokerLive(broker);
+    return broker === this.#options.brokerId || this.#options.raft.isBrokerLive(broker);
   }
 
   /** How long a broker has been as it is, alive or away. */

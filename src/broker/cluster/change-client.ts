@@ -48,7 +48,7 @@ export type Executed<Kind extends ChangeKind> =
 
 export interface ChangeClientOptions {
   readonly brokerId: BrokerId;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly executor: ChangeExecutor;
   /** Checked whenever the image or leaders change. */
@@ -62,19 +62,19 @@ export class ChangeClient {
 
   constructor(options: ChangeClientOptions) {
     this.#options = options;
-    const { groups, executor } = options;
-    groups.serve(SERVICE.change, async (_, payload) =>
+    const { raft, executor } = options;
+    raft.serve(SERVICE.change, async (_, payload) =>
       encodeMessage(await executor.execute(decodeMessage<ChangeRequest>(payload))),
     );
-    groups.serve(SERVICE.readIndex, async () => encodeMessage({ index: (await this.#readHere()) ?? -1 }));
+    raft.serve(SERVICE.readIndex, async () => encodeMessage({ index: (await this.#readHere()) ?? -1 }));
   }
 
   /** Leader of the metadata group; undefined during an election. */
   get leader(): BrokerId | undefined {
-    const { groups, brokerId } = this.#options;
-    const group = groups.get(METADATA_GROUP_ID);
+    const { raft, brokerId } = this.#options;
+    const group = raft.get(METADATA_GROUP_ID);
     if (group?.role === 'leader') return brokerId;
-    return groups.leaderOf(METADATA_GROUP_ID)?.leader ?? group?.leader;
+    return raft.leaderOf(METADATA_GROUP_ID)?.leader ?? group?.leader;
   }
 
   async execute<Kind extends ChangeKind>(
@@ -130,9 +130,9 @@ export class ChangeClient {
     message: object,
     timeoutMs: number,
   ): Promise<Message | string> {
-    const { groups, waiters } = this.#options;
+    const { raft, waiters } = this.#options;
     let answer: Message | string | undefined;
-    groups.request(leader, service, encodeMessage(message), timeoutMs).then(
+    raft.request(leader, service, encodeMessage(message), timeoutMs).then(
       (payload) => {
         answer = decodeMessage<Message>(payload);
         waiters.check();
@@ -149,7 +149,7 @@ export class ChangeClient {
 
   /** Index up to which this leader had applied when a quorum confirmed it; undefined if it does not lead. */
   #readHere(): Promise<number | undefined> {
-    const group = this.#options.groups.get(METADATA_GROUP_ID);
+    const group = this.#options.raft.get(METADATA_GROUP_ID);
     if (group === undefined || group.role !== 'leader') return Promise.resolve(undefined);
     return new Promise((resolve) => {
       group.readBarrier((confirmed) => resolve(confirmed ? this.#options.stateMachine.image.appliedIndex : undefined));

@@ -45,7 +45,7 @@ export type JudgeStore = (store: {
 }) => StoreClaim | undefined;
 
 export interface ChangeExecutorOptions {
-  readonly groups: Pick<RaftGroups, 'get'>;
+  readonly raft: Pick<RaftGroups, 'get'>;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
   readonly random: Random;
@@ -85,9 +85,9 @@ export class ChangeExecutor {
   }
 
   async #executeNow(request: ChangeRequest, expiresAtMs: number): Promise<ChangeReply> {
-    const { groups, stateMachine, clock } = this.#options;
+    const { raft, stateMachine, clock } = this.#options;
     if (clock.monotonicMs() > expiresAtMs) return { kind: 'refused', reason: 'The change waited too long' };
-    const group = groups.get(METADATA_GROUP_ID);
+    const group = raft.get(METADATA_GROUP_ID);
     if (group === undefined || group.role !== 'leader') {
       return { kind: 'refused', reason: 'This broker does not lead the metadata group' };
     }

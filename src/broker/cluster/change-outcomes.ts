@@ -2,9 +2,15 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Right } from '../security/rights.ts';
 import type { ApplyResult, ItemOutcome } from './changes/applied.ts';
-import type { Outcome } from './cluster.ts';
 
 export const OK: Outcome = { errorCode: ErrorCode.NONE, errorMessage: null };
+
+export interface Outcome {
+  readonly errorCode: ErrorCode;
+  readonly errorMessage: string | null;
+  /** By its quota the client has to wait for so long. */
+  readonly waitMs?: number | undefined;
+}
 
 /** A refusal with its sentence for people. */
 export function refuse(errorCode: ErrorCode, errorMessage: string): Outcome {

@@ -4,10 +4,10 @@
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import { BackgroundTask } from './background-task.ts';
 import { type ChangeClient, SERVICE } from './change-client.ts';
 import type { ClusterTime } from './cluster-time.ts';
 import { encodeMessage } from './metadata-change.ts';
@@ -22,7 +22,7 @@ const DISAGREEMENT_WARN_MS = 60_000;
 const OWN_OFFSET_WARN_MS = 60_000;
 
 export interface ClusterClockOptions {
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly time: ClusterTime;
@@ -45,7 +45,7 @@ export class ClusterClock {
 
   constructor(options: ClusterClockOptions) {
     this.#options = options;
-    const { groups, stateMachine, clock, timers } = options;
+    const { raft, stateMachine, clock, timers } = options;
     this.task = new BackgroundTask({
       timers,
       intervalMs: INTERVAL_MS,
@@ -53,7 +53,7 @@ export class ClusterClock {
       fail: (error) => options.fail(error),
     });
     // Leaders of earlier versions ask for it.
-    groups.serve(SERVICE.wallClock, () => Promise.resolve(encodeMessage({ wallMs: clock.wallMs() })));
+    raft.serve(SERVICE.wallClock, () => Promise.resolve(encodeMessage({ wallMs: clock.wallMs() })));
     stateMachine.onImageChanged(() => this.#observe());
   }
 
@@ -66,8 +66,8 @@ export class ClusterClock {
 
   async #run(): Promise<void> {
     this.#warn();
-    const { groups, stateMachine, changes, time, clock, isNeeded } = this.#options;
-    const group = groups.get(METADATA_GROUP_ID);
+    const { raft, stateMachine, changes, time, clock, isNeeded } = this.#options;
+    const group = raft.get(METADATA_GROUP_ID);
     if (group === undefined || group.role !== 'leader' || !group.isReady || !isNeeded(stateMachine.image)) return;
     this.#observe();
     const agreedMs = time.agreedMs();

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { FakeMetadataCluster } from '../../../test/fakes/fake-metadata-cluster.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { NewTopic, NewTopicOutcome } from './cluster.ts';
+import type { NewTopic, NewTopicOutcome } from './change-requests.ts';
 
 function newTopic(name: string, changes: Partial<NewTopic> = {}): NewTopic {
   return { name, partitionCount: 3, replicationFactor: 3, assignments: [], configs: [], ...changes };
@@ -27,12 +27,12 @@ describe('ClusterController.createTopics()', () => {
     const cluster = await FakeMetadataCluster.start();
     const [outcome] = await create(cluster, [newTopic('orders')]);
     expect(outcome).toMatchObject({ errorCode: ErrorCode.NONE, partitionCount: 3, replicationFactor: 3 });
-    for (const { controller, groups, registry } of cluster.brokers) {
+    for (const { controller, raft, registry } of cluster.brokers) {
       const topic = controller.image.topics.get('orders');
       expect(topic?.topicId).toBe(outcome?.topicId);
       expect(controller.image.topicById(topic!.topicId)).toBe(topic);
       for (const { groupId, partition, replicas } of topic!.partitions) {
-        expect(groups.leaderOf(groupId)).toMatchObject({ ready: true, leader: replicas[0]?.brokerId });
+        expect(raft.leaderOf(groupId)).toMatchObject({ ready: true, leader: replicas[0]?.brokerId });
         expect(registry.get('orders', partition)?.groupId).toBe(groupId);
       }
     }
@@ -172,7 +172,7 @@ describe('ClusterController.createTopics()', () => {
   test('waits for a live broker that applies late, but not for one that died', async () => {
     const cluster = await FakeMetadataCluster.start();
     const slow = cluster.broker(3);
-    slow.groups.isStuck = true;
+    slow.raft.isStuck = true;
     const isStuck = cluster.broker(2).controller.createTopics([newTopic('late')], { ...OPTIONS, timeoutMs: 500 });
     expect((await cluster.time.settle(isStuck))[0]?.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
     const onOthers = { partitionCount: -1, replicationFactor: -1, assignments: [{ partition: 0, brokerIds: [1, 2] }] };
@@ -198,7 +198,7 @@ describe('ClusterController.deleteTopics()', () => {
     for (const broker of cluster.brokers) {
       expect(broker.controller.partition('orders', 0)).toBeUndefined();
       await cluster.time.runFor(10);
-      expect([...broker.groups.removed].sort()).toEqual(
+      expect([...broker.raft.removed].sort()).toEqual(
         before.partitions.map((p) => p.replicas.find((replica) => replica.brokerId === broker.id)!.replicaId).sort(),
       );
     }
@@ -309,14 +309,14 @@ describe('ClusterController', () => {
   test('a leader decides nothing before it has applied what earlier leaders committed', async () => {
     const cluster = await FakeMetadataCluster.start();
     const late = cluster.broker(2);
-    late.groups.isStuck = true;
+    late.raft.isStuck = true;
     await cluster.time.settle(
       cluster.broker(1).controller.createTopics([newTopic('orders')], { ...OPTIONS, timeoutMs: 100 }),
     );
     cluster.network.elect(METADATA_GROUP_ID, brokerId(2));
     const validation = late.controller.createTopics([newTopic('orders')], { validateOnly: true, timeoutMs: 10_000 });
     cluster.time.after(300, () => {
-      late.groups.isStuck = false;
+      late.raft.isStuck = false;
       cluster.network.applyEverywhere(cluster.network.sharedGroup(METADATA_GROUP_ID));
     });
     expect((await cluster.time.settle(validation))[0]?.errorCode).toBe(ErrorCode.TOPIC_ALREADY_EXISTS);
@@ -386,12 +386,12 @@ describe('ClusterController', () => {
   test('refresh() brings the local image up to what was committed before', async () => {
     const cluster = await FakeMetadataCluster.start();
     const late = cluster.broker(3);
-    late.groups.isStuck = true;
+    late.raft.isStuck = true;
     const creation = cluster.broker(2).controller.createTopics([newTopic('orders')], { ...OPTIONS, timeoutMs: 100 });
     await cluster.time.settle(creation);
     const refreshed = late.controller.refresh(10_000);
     cluster.time.after(300, () => {
-      late.groups.isStuck = false;
+      late.raft.isStuck = false;
       cluster.network.applyEverywhere(cluster.network.sharedGroup(METADATA_GROUP_ID));
     });
     expect(await cluster.time.settle(refreshed)).toBe(true);
@@ -423,7 +423,7 @@ describe('ClusterController.alterConfigs()', () => {
 
   test('does not answer from the state of a leader that no quorum confirms', async () => {
     const cluster = await FakeMetadataCluster.start();
-    cluster.broker(1).groups.get(METADATA_GROUP_ID)!.readBarrier = (done) => done(false);
+    cluster.broker(1).raft.get(METADATA_GROUP_ID)!.readBarrier = (done) => done(false);
     const outcomes = await cluster.time.settle(alter(cluster, 'retention.ms', 'set', '1'));
     expect(outcomes).toMatchObject([{ errorCode: ErrorCode.NOT_CONTROLLER }]);
   });

@@ -14,18 +14,11 @@ import { type Authorizer, NO_AUTHORIZER } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import { ChangeClient, type Executed, SERVICE } from './change-client.ts';
 import { ChangeExecutor, type ClusterDefaults, type JudgeStore } from './change-executor.ts';
+import type { Outcome } from './change-outcomes.ts';
 import { OK, refuse } from './change-outcomes.ts';
+import type { ConfigChange, NewTopic, NewTopicOutcome } from './change-requests.ts';
 import type { NewPartitions } from './changes/create-partitions.ts';
-import type {
-  BrokerAddress,
-  Changed,
-  ChangeOptions,
-  Cluster,
-  ConfigChange,
-  NewTopic,
-  NewTopicOutcome,
-  Outcome,
-} from './cluster.ts';
+import type { BrokerAddress, Changed, ChangeOptions, Cluster } from './cluster.ts';
 import { ConditionWaiters } from './condition-waiters.ts';
 import { type ChangeKind, type ChangeOf, decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
@@ -42,7 +35,7 @@ const REPEAT_PAUSE_MS = 50;
 
 export interface ClusterControllerOptions {
   readonly brokerId: BrokerId;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly registry: PartitionRegistry;
   readonly clock: Clock;
@@ -81,10 +74,10 @@ export class ClusterController implements Cluster {
   constructor(options: ClusterControllerOptions) {
     this.#options = options;
     this.brokerId = options.brokerId;
-    const { brokerId, groups, stateMachine, registry, clock, timers, random, defaults } = options;
+    const { brokerId, raft, stateMachine, registry, clock, timers, random, defaults } = options;
     this.#waiters = new ConditionWaiters(timers);
     const executor = new ChangeExecutor({
-      groups,
+      raft,
       stateMachine,
       clock,
       random,
@@ -94,11 +87,11 @@ export class ClusterController implements Cluster {
       quotas: options.quotas,
       liveBrokers: () =>
         this.liveBrokers().map((id) => ({ brokerId: id, rack: stateMachine.image.brokers.get(id)?.rack ?? null })),
-      highestLevelOf: (broker) => groups.featureLevelOf(broker),
+      highestLevelOf: (broker) => raft.featureLevelOf(broker),
     });
     this.changes = new ChangeClient({
       brokerId,
-      groups,
+      raft,
       stateMachine,
       executor,
       waiters: this.#waiters,
@@ -114,13 +107,13 @@ export class ClusterController implements Cluster {
       this.#waiters.check();
     });
     stateMachine.leadershipChanged = () => this.#waiters.check();
-    groups.onLeadersChanged(() => {
+    raft.onLeadersChanged(() => {
       this.#topicList.noteFinished();
       this.#waiters.check();
     });
-    groups.onBrokerLivenessChanged(() => this.#waiters.check());
-    groups.onBrokerStalled(() => this.#waiters.check());
-    groups.serve(SERVICE.awaitApplied, async (_, payload) => {
+    raft.onBrokerLivenessChanged(() => this.#waiters.check());
+    raft.onBrokerStalled(() => this.#waiters.check());
+    raft.serve(SERVICE.awaitApplied, async (_, payload) => {
       const { index, topicIds, timeoutMs } = decodeMessage<AwaitRequest>(payload);
       const isMet = await this.#awaitHere(index, topicIds, Math.min(timeoutMs, TIMEOUT_MAX_MS));
       return encodeMessage({ isMet });
@@ -150,7 +143,7 @@ export class ClusterController implements Cluster {
     const registration = this.image.brokers.get(broker);
     if (registration === undefined) return undefined;
     const { rack } = registration;
-    const addresses = this.#options.groups.clientAddressesOf(broker);
+    const addresses = this.#options.raft.clientAddressesOf(broker);
     // A broker of the first release says nothing, and has one listener.
     const address = addresses === undefined ? registration : addresses.find(({ name }) => name === listener);
     return address === undefined ? undefined : { host: address.host, port: address.port, rack };
@@ -319,7 +312,7 @@ export class ClusterController implements Cluster {
   ): Promise<Outcome> {
     const endMs = this.#endMs(timeoutMs);
     const leader = this.controllerId;
-    if (leader !== undefined && this.#options.groups.featureLevelOf(leader) === 1) {
+    if (leader !== undefined && this.#options.raft.featureLevelOf(leader) === 1) {
       return refuse(
         ErrorCode.UNSUPPORTED_VERSION,
         `Broker ${leader}, which leads the cluster's metadata, runs a version that does not know this request. Start it with a newer version`,
@@ -367,8 +360,8 @@ export class ClusterController implements Cluster {
     endMs: number,
     isRevoking = false,
   ): Promise<boolean> {
-    const { groups } = this.#options;
-    const isExcused = (id: BrokerId): boolean => !this.#isLive(id) || (!isRevoking && groups.isBrokerStalled(id));
+    const { raft } = this.#options;
+    const isExcused = (id: BrokerId): boolean => !this.#isLive(id) || (!isRevoking && raft.isBrokerStalled(id));
     const others = this.liveBrokers().filter((id) => id !== this.brokerId && !isExcused(id));
     const answers = await Promise.all([
       this.#awaitHere(index, topicIds, this.#leftMs(endMs)),
@@ -387,7 +380,7 @@ export class ClusterController implements Cluster {
     for (;;) {
       const timeoutMs = this.#leftMs(endMs);
       let answer: boolean | undefined;
-      this.#options.groups
+      this.#options.raft
         .request(broker, SERVICE.awaitApplied, encodeMessage({ ...awaited, timeoutMs }), timeoutMs)
         .then(
           (payload) => {
@@ -425,14 +418,14 @@ export class ClusterController implements Cluster {
   }
 
   #hasReadyLeader(groupId: GroupId): boolean {
-    const { groups } = this.#options;
-    const group = groups.get(groupId);
+    const { raft } = this.#options;
+    const group = raft.get(groupId);
     if (group?.role === 'leader') return group.isReady;
-    return groups.leaderOf(groupId)?.ready ?? false;
+    return raft.leaderOf(groupId)?.ready ?? false;
   }
 
   #isLive(broker: BrokerId): boolean {
-    return broker === this.brokerId || this.#options.groups.isBrokerLive(broker);
+    return broker === this.brokerId || this.#options.raft.isBrokerLive(broker);
   }
 
   #endMs(timeoutMs: number): number {

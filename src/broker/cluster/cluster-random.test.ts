@@ -134,7 +134,7 @@ describe('a cluster under faults', () => {
         const placed = [...image.topics.values()].flatMap((topic) =>
           topic.partitions.filter(({ replicas }) => replicas.some((replica) => replica.brokerId === broker.id)),
         );
-        const groups = [...broker.groups.all()].map(({ groupId }) => groupId).filter((id) => id !== METADATA_GROUP_ID);
+        const groups = [...broker.raft.all()].map(({ groupId }) => groupId).filter((id) => id !== METADATA_GROUP_ID);
         expect(groups.sort(), context).toEqual(placed.map(({ groupId }) => groupId).sort());
         expect([...broker.registry.all()].length, context).toBe(placed.length);
       }

@@ -65,10 +65,10 @@ describe('ClusterServices', () => {
     ]);
     await deleteTopic(cluster, 'orders');
     await cluster.time.runFor(5000);
-    for (const { controller, groups } of cluster.brokers) {
+    for (const { controller, raft } of cluster.brokers) {
       expect(controller.image.tombstones.size).toBe(0);
-      expect(groups.removed).toHaveLength(2);
-      expect([...groups.all()]).toHaveLength(1);
+      expect(raft.removed).toHaveLength(2);
+      expect([...raft.all()]).toHaveLength(1);
     }
     expectNoFailures(cluster);
   });
@@ -81,10 +81,10 @@ describe('ClusterServices', () => {
     await cluster.time.runFor(30_000);
     const { controller } = cluster.broker(1);
     expect([...controller.image.tombstones.values()].map((tombstone) => tombstone.brokerId)).toEqual([3]);
-    expect(cluster.broker(3).groups.removed).toHaveLength(0);
+    expect(cluster.broker(3).raft.removed).toHaveLength(0);
     cluster.network.setLive(brokerId(3), true);
     await cluster.time.runFor(5000);
-    expect(cluster.broker(3).groups.removed).toHaveLength(1);
+    expect(cluster.broker(3).raft.removed).toHaveLength(1);
     expect(controller.image.tombstones.size).toBe(0);
     expectNoFailures(cluster);
   });
@@ -95,8 +95,8 @@ describe('ClusterServices', () => {
     cluster.network.loses = (from, _, service) => from === 3 && service === 'metadata.change';
     await deleteTopic(cluster, 'orders');
     await cluster.time.runFor(30_000);
-    const { controller, groups } = cluster.broker(3);
-    expect(groups.removed).toHaveLength(1);
+    const { controller, raft } = cluster.broker(3);
+    expect(raft.removed).toHaveLength(1);
     expect(controller.image.tombstones.size).toBe(1);
     cluster.network.loses = () => false;
     await cluster.time.runFor(30_000);
@@ -105,19 +105,19 @@ describe('ClusterServices', () => {
 
   test('a replica that is merely absent from the image is never deleted', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
-    const { groups } = cluster.broker(2);
+    const { raft } = cluster.broker(2);
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
     const stranger = placement(cluster.broker(1), 'orders');
-    groups.create({
+    raft.create({
       groupId: (stranger.groupId + 1000) as typeof stranger.groupId,
       replicaId: (stranger.replicas[0]!.replicaId + 1000) as (typeof stranger.replicas)[0]['replicaId'],
       membership: { voters: [], votersOutgoing: [], learners: [] },
-      descriptor: groups.get(stranger.groupId)!.descriptor,
+      descriptor: raft.get(stranger.groupId)!.descriptor,
     });
     await deleteTopic(cluster, 'orders');
     await cluster.time.runFor(5000);
-    expect(groups.removed).toHaveLength(1);
-    expect([...groups.all()]).toHaveLength(2);
+    expect(raft.removed).toHaveLength(1);
+    expect([...raft.all()]).toHaveLength(2);
   });
 
   test('make a broker beyond the first voters a learner that can hold partitions', async () => {
@@ -125,7 +125,7 @@ describe('ClusterServices', () => {
     const joined = cluster.join(4);
     await cluster.time.runFor(5000);
     expectEqualImages(cluster);
-    const { membership } = joined.groups.get(METADATA_GROUP_ID)!;
+    const { membership } = joined.raft.get(METADATA_GROUP_ID)!;
     expect(membership.voters.map((voter) => voter.brokerId)).toEqual([1, 2, 3]);
     expect(membership.learners).toEqual([
       {
@@ -160,7 +160,7 @@ describe('ClusterServices', () => {
     expect(after.removing).toEqual([]);
     const { membership } = cluster.network.sharedGroup(before.groupId);
     expect(membership).toEqual({ voters: after.replicas, votersOutgoing: [], learners: [] });
-    expect(cluster.broker(3).groups.removed).toEqual([before.replicas[2]!.replicaId]);
+    expect(cluster.broker(3).raft.removed).toEqual([before.replicas[2]!.replicaId]);
     expect(cluster.broker(3).registry.get('orders', 0)).toBeUndefined();
     expect(cluster.broker(4).registry.get('orders', 0)).toBeDefined();
     expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
@@ -184,7 +184,7 @@ describe('ClusterServices', () => {
       expect(lost).not.toContain(replicas[2]!.replicaId);
       expect(cluster.network.sharedGroup(groupId).membership.voters).toEqual(replicas);
       // It starts as a learner: an empty replica must not take part in an election.
-      expect(replaced.groups.get(groupId)!.createdWith.voters.map((voter) => voter.brokerId)).not.toContain(3);
+      expect(replaced.raft.get(groupId)!.createdWith.voters.map((voter) => voter.brokerId)).not.toContain(3);
     }
     const { voters } = cluster.network.sharedGroup(METADATA_GROUP_ID).membership;
     expect(voters.map((voter) => voter.storeId)).toEqual(['store-1', 'store-2', 'new-store']);
@@ -210,8 +210,8 @@ describe('ClusterServices', () => {
   test('create nothing from an image older than what their store acted on before', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
-    const { groups, registry, controller } = cluster.broker(3);
-    groups.get(METADATA_GROUP_ID)!.commitIndexAtStart = logIndex(controller.image.appliedIndex + 3);
+    const { raft, registry, controller } = cluster.broker(3);
+    raft.get(METADATA_GROUP_ID)!.commitIndexAtStart = logIndex(controller.image.appliedIndex + 3);
     await createTopic(cluster, 'placed', [[1, 2, 3]]);
     await createTopic(cluster, 'removed', [[1, 2, 3]]);
     const { groupId } = placement(cluster.broker(1), 'removed');
@@ -221,7 +221,7 @@ describe('ClusterServices', () => {
     await deleteTopic(cluster, 'removed');
     await cluster.time.runFor(10_000);
     expect(registry.get('placed', 0)).toBeDefined();
-    expect(groups.get(groupId)).toBeUndefined();
+    expect(raft.get(groupId)).toBeUndefined();
     expect(controller.image.tombstones.size).toBe(0);
     expectEqualImages(cluster);
   });
@@ -234,8 +234,8 @@ describe('ClusterServices', () => {
     const { replicaId } = replicas[2]!;
     await deleteTopic(cluster, 'gone');
     await cluster.time.runFor(5_000);
-    const { groups } = cluster.broker(3);
-    expect(groups.removed).toEqual([replicaId]);
+    const { raft } = cluster.broker(3);
+    expect(raft.removed).toEqual([replicaId]);
     // What a WAL shows that lost the frame of the removal.
     const membership = { voters: replicas, votersOutgoing: [], learners: [] };
     const descriptor = encodeReplicaDescriptor({
@@ -245,17 +245,17 @@ describe('ClusterServices', () => {
       partition: 0,
       isInternal: false,
     });
-    groups.create({ groupId, replicaId, membership, descriptor });
+    raft.create({ groupId, replicaId, membership, descriptor });
     const whole = placement(cluster.broker(1), 'orders', 0);
     const placed = { groupId: whole.groupId, replicaId: whole.replicas[2]!.replicaId };
     cluster.damaged.set(3, [
       { groupId, replicaId, kind: 'entries' },
       { ...placed, kind: 'entries' },
     ]);
-    await cluster.time.runUntilTrue(() => groups.removed.length === 2, 20_000);
+    await cluster.time.runUntilTrue(() => raft.removed.length === 2, 20_000);
     cluster.damaged.delete(3);
     await cluster.time.runFor(5_000);
-    expect(groups.removed).toEqual([replicaId, replicaId]);
+    expect(raft.removed).toEqual([replicaId, replicaId]);
     expectEqualImages(cluster);
     expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
   });
@@ -276,15 +276,15 @@ describe('ClusterServices', () => {
     // Who only lost entries is repaired by its leader.
     const entries = { groupId: before[2]!.groupId, replicaId: before[2]!.replicas[2]!.replicaId };
     cluster.damaged.set(3, [...damaged, { ...entries, kind: 'entries' }]);
-    const { services, groups, registry } = cluster.broker(3);
+    const { services, raft, registry } = cluster.broker(3);
     await cluster.time.runUntilTrue(() => services.replacement.replaced === 1, 20_000);
     await cluster.time.runFor(1_000);
-    expect(groups.removed).toEqual([damaged[0]!.replicaId]);
+    expect(raft.removed).toEqual([damaged[0]!.replicaId]);
     cluster.damaged.set(3, damaged.slice(1));
     await cluster.time.runFor(30_000);
     expectEqualImages(cluster);
     expect(services.replacement.replaced).toBe(2);
-    expect(groups.removed).toEqual(damaged.map(({ replicaId }) => replicaId));
+    expect(raft.removed).toEqual(damaged.map(({ replicaId }) => replicaId));
     for (const [partition, { replicas: lost, groupId }] of before.entries()) {
       const { replicas, removing } = placement(cluster.broker(1), 'orders', partition);
       expect(removing).toEqual([]);
@@ -292,7 +292,7 @@ describe('ClusterServices', () => {
       expect(replicas[2]!.replicaId === lost[2]!.replicaId).toBe(partition === 2);
       expect(cluster.network.sharedGroup(groupId).membership.voters).toEqual(replicas);
       expect(registry.get('orders', partition)).toBeDefined();
-      expect(groups.get(groupId)!.replicaId).toBe(replicas[2]!.replicaId);
+      expect(raft.get(groupId)!.replicaId).toBe(replicas[2]!.replicaId);
     }
     expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
     expectNoFailures(cluster);
@@ -313,7 +313,7 @@ describe('ClusterServices', () => {
     expect(replicas.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3, 4, 5]);
     expect(replicas.slice(0, 3)).toEqual(before.replicas.slice(0, 3));
     for (const { brokerId: id, replicaId } of lost) {
-      expect(cluster.broker(id).groups.removed).toEqual([replicaId]);
+      expect(cluster.broker(id).raft.removed).toEqual([replicaId]);
       expect(cluster.broker(id).services.replacement.replaced).toBe(1);
     }
     expectNoFailures(cluster);
@@ -352,10 +352,10 @@ describe('ClusterServices', () => {
 
   test('give a new group its first leader although other brokers create their replicas late', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
-    for (const id of [2, 3]) cluster.broker(id).groups.isStuck = true;
+    for (const id of [2, 3]) cluster.broker(id).raft.isStuck = true;
     const creation = createTopic(cluster, 'orders', [[1, 2, 3]]);
     cluster.time.after(100, () => {
-      for (const id of [2, 3]) cluster.broker(id).groups.isStuck = false;
+      for (const id of [2, 3]) cluster.broker(id).raft.isStuck = false;
       cluster.network.applyEverywhere(cluster.network.sharedGroup(METADATA_GROUP_ID));
     });
     await creation;

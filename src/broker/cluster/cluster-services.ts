@@ -4,6 +4,7 @@
  */
 
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
+import type { BackgroundTask } from '../../std/background-task.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
@@ -11,7 +12,6 @@ import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import type { BootstrapUser } from '../security/sasl/bootstrap-users.ts';
-import type { BackgroundTask } from './background-task.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import { BrokerRegistrar } from './broker-registrar.ts';
 import { BrokerStandings } from './broker-standings.ts';
@@ -37,7 +37,7 @@ import { securityFounderTask } from './security-founder.ts';
 export interface ClusterServicesOptions {
   /** This broker as it shall be registered. */
   readonly broker: BrokerEndpoints;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   /** The one that the driver's factory gives for the metadata group. */
   readonly stateMachine: MetadataStateMachine;
   readonly time: ClusterTime;
@@ -87,13 +87,13 @@ export class ClusterServices {
   readonly #tasks: readonly BackgroundTask[];
 
   constructor(options: ClusterServicesOptions) {
-    const { broker, groups, stateMachine, clock, timers, random, defaults, founders } = options;
+    const { broker, raft, stateMachine, clock, timers, random, defaults, founders } = options;
     const { brokerId, storeId } = broker;
     const fail = (error: unknown): void => options.fail(error);
     this.registry = new PartitionRegistry({
       brokerId,
       storeId,
-      groups,
+      raft,
       timers,
       openPartition: (group, topic, partition) => options.openPartition(group, topic, partition),
       configure: (partition, topic) => options.configure?.(partition, topic),
@@ -104,7 +104,7 @@ export class ClusterServices {
     const { registry } = this;
     this.controller = new ClusterController({
       brokerId,
-      groups,
+      raft,
       stateMachine,
       registry,
       clock,
@@ -118,18 +118,18 @@ export class ClusterServices {
     });
     const { changes } = this.controller;
     const removals = new RemovalReporter({ changes, stateMachine, timers, fail });
-    const reassignment = new Reassignment({ cluster: this.controller, groups, changes, timers, fail });
+    const reassignment = new Reassignment({ cluster: this.controller, raft, changes, timers, fail });
     const standings = new BrokerStandings({
       brokerId,
-      groups,
+      raft,
       image: () => stateMachine.image,
       clock,
       replaceAfterMs: options.replaceAfterMs,
       isDiskFull: (broker) => options.isDiskFull(broker),
     });
-    const membership = metadataMembershipTask({ groups, stateMachine, standings, founders, timers, fail });
+    const membership = metadataMembershipTask({ raft, stateMachine, standings, founders, timers, fail });
     this.mover = new ReplicaMover({
-      groups,
+      raft,
       stateMachine,
       changes,
       standings,
@@ -140,10 +140,10 @@ export class ClusterServices {
       replicasWanted: (topic) => options.replicasWanted?.(topic.name),
       fail,
     });
-    const balancer = new LeaderBalancer({ brokerId, groups, registry, stateMachine, clock, timers, fail });
-    const handover = new ControllerHandover({ brokerId, groups, stateMachine, timers, log: options.log, fail });
+    const balancer = new LeaderBalancer({ brokerId, raft, registry, stateMachine, clock, timers, fail });
+    const handover = new ControllerHandover({ brokerId, raft, stateMachine, timers, log: options.log, fail });
     const clusterClock = new ClusterClock({
-      groups,
+      raft,
       stateMachine,
       changes,
       time: options.time,
@@ -153,11 +153,11 @@ export class ClusterServices {
       isNeeded: (image) => options.needsClusterTime(image),
       fail,
     });
-    this.elections = new PreferredLeaders({ brokerId, groups, registry, stateMachine, clock });
+    this.elections = new PreferredLeaders({ brokerId, raft, registry, stateMachine, clock });
     this.registrar = new BrokerRegistrar({
       broker,
       replaces: options.replaces,
-      groups,
+      raft,
       stateMachine,
       changes,
       timers,
@@ -166,7 +166,7 @@ export class ClusterServices {
     this.replacement = new ReplicaReplacement({
       brokerId,
       storeId,
-      groups,
+      raft,
       stateMachine,
       changes,
       timers,
@@ -176,7 +176,7 @@ export class ClusterServices {
     });
     const quorum = new QuorumWatch({
       brokerId,
-      groups,
+      raft,
       partitions: () => registry.all(),
       lostGroups: () => lostGroups(stateMachine.image),
       clock,
@@ -185,7 +185,7 @@ export class ClusterServices {
       fail,
     });
     const founder = securityFounderTask({
-      groups,
+      raft,
       stateMachine,
       changes,
       timers,

@@ -15,7 +15,7 @@ function stage(...clocks: (number | undefined)[]) {
   const clock = { monotonicMs: () => state.monotonicMs, wallMs: () => state.clocks[0]! };
   const time = new ClusterTime({
     brokerId: brokerId(1),
-    groups: {
+    raft: {
       get: () => ({ membership: { voters } }) as unknown as RaftGroup,
       wallClockOf: (broker) => state.clocks[broker - 1],
     },

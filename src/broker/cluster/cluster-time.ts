@@ -17,7 +17,7 @@ const DOUBT_MS = 1_000;
 
 export interface ClusterTimeOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'get' | 'wallClockOf'>;
+  readonly raft: Pick<RaftGroups, 'get' | 'wallClockOf'>;
   readonly clock: Clock;
   /** The last time that the metadata group committed: it was at least that late once. */
   committedMs(): number | undefined;
@@ -119,7 +119,7 @@ export class ClusterTime {
 
   /** The brokers whose clocks count. */
   #clockSources(): readonly { readonly brokerId: BrokerId }[] {
-    const voters = this.#options.groups.get(METADATA_GROUP_ID)?.membership.voters ?? [];
+    const voters = this.#options.raft.get(METADATA_GROUP_ID)?.membership.voters ?? [];
     if (voters.length !== 1) return voters;
     // A recovery leaves one voter for a while. Its clock alone must not expire the only copy of the records.
     const brokers = [...this.#options.registeredBrokers()];
@@ -127,7 +127,7 @@ export class ClusterTime {
   }
 
   #clockOf(broker: BrokerId): number | undefined {
-    const { brokerId, groups, clock } = this.#options;
-    return broker === brokerId ? clock.wallMs() : groups.wallClockOf(broker);
+    const { brokerId, raft, clock } = this.#options;
+    return broker === brokerId ? clock.wallMs() : raft.wallClockOf(broker);
   }
 }

@@ -6,43 +6,10 @@ import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import type { Client } from '../security/authorizer.ts';
+import type { Outcome } from './change-outcomes.ts';
+import type { ConfigChange, NewTopic, NewTopicOutcome } from './change-requests.ts';
 import type { ChangeKind, ChangeOf, ChangeResults, Payer } from './metadata-change.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
-
-export interface Outcome {
-  readonly errorCode: ErrorCode;
-  readonly errorMessage: string | null;
-  /** By its quota the client has to wait for so long. */
-  readonly waitMs?: number | undefined;
-}
-
-export interface NewTopic {
-  readonly name: string;
-  /** -1: broker default. */
-  readonly partitionCount: number;
-  readonly replicationFactor: number;
-  /** Partition → broker ids, or empty. */
-  readonly assignments: readonly { partition: number; brokerIds: readonly number[] }[];
-  readonly configs: readonly { name: string; value: string | null }[];
-}
-
-export interface NewTopicOutcome extends Outcome {
-  readonly name: string;
-  readonly topicId: string;
-  readonly partitionCount: number;
-  readonly replicationFactor: number;
-}
-
-export interface ConfigChange {
-  readonly resource: 'topic' | 'broker';
-  /** Topic name; broker id as text, '' for the cluster default. */
-  readonly resourceName: string;
-  readonly operations: readonly {
-    name: string;
-    operation: 'set' | 'delete' | 'append' | 'subtract';
-    value: string | null;
-  }[];
-}
 
 /** Where a client finds a broker. */
 export interface BrokerAddress {

@@ -3,10 +3,10 @@
  * gets older and older. So the controller hands over to a voter that reaches more brokers than it does.
  */
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import { BackgroundTask } from './background-task.ts';
 import { decodeMessage, encodeMessage } from './metadata-change.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 
@@ -20,7 +20,7 @@ interface Brokers {
 
 export interface ControllerHandoverOptions {
   readonly brokerId: BrokerId;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly timers: Timers;
   readonly log: Log;
@@ -37,19 +37,19 @@ export class ControllerHandover {
 
   constructor(options: ControllerHandoverOptions) {
     this.#options = options;
-    const { groups, timers, fail } = options;
+    const { raft, timers, fail } = options;
     this.task = new BackgroundTask({ timers, intervalMs: INTERVAL_MS, run: () => this.#run(), fail });
-    groups.serve(SERVICE, async (_, payload) =>
+    raft.serve(SERVICE, async (_, payload) =>
       encodeMessage({ brokers: await this.#reached(decodeMessage<Brokers>(payload).brokers) }),
     );
   }
 
   async #run(): Promise<void> {
-    const { groups, log } = this.#options;
+    const { raft, log } = this.#options;
     const before = this.#better;
     this.#better = await this.#findBetter();
     if (before === undefined || before !== this.#better) return;
-    const isDone = await groups.get(METADATA_GROUP_ID)?.transferLeadership(before);
+    const isDone = await raft.get(METADATA_GROUP_ID)?.transferLeadership(before);
     if (isDone)
       log.warn(
         { broker: before },
@@ -60,14 +60,14 @@ export class ControllerHandover {
   }
 
   async #findBetter(): Promise<BrokerId | undefined> {
-    const { brokerId, groups, stateMachine } = this.#options;
-    const group = groups.get(METADATA_GROUP_ID);
+    const { brokerId, raft, stateMachine } = this.#options;
+    const group = raft.get(METADATA_GROUP_ID);
     if (group?.isReady !== true) return undefined;
     const voters = group.membership.voters.map((voter) => voter.brokerId).filter((id) => id !== brokerId);
     const candidates = voters.filter((id) => group.inSyncBrokers.includes(id));
     const brokers = [...stateMachine.image.brokers.keys()];
     const isWell =
-      candidates.length === voters.length && brokers.every((id) => id === brokerId || groups.isBrokerLive(id));
+      candidates.length === voters.length && brokers.every((id) => id === brokerId || raft.isBrokerLive(id));
     if (isWell) return undefined;
     const own = await this.#reached(brokers);
     for (const candidate of candidates.sort((a, b) => Number(a === this.#failed) - Number(b === this.#failed))) {
@@ -86,7 +86,7 @@ export class ControllerHandover {
 
   /** Which of `brokers` another one reaches; undefined if it does not answer. */
   #ask(broker: BrokerId, brokers: readonly BrokerId[], timeoutMs: number): Promise<readonly BrokerId[] | undefined> {
-    return this.#options.groups.request(broker, SERVICE, encodeMessage({ brokers }), timeoutMs).then(
+    return this.#options.raft.request(broker, SERVICE, encodeMessage({ brokers }), timeoutMs).then(
       (answer) => decodeMessage<Brokers>(answer).brokers,
       () => undefined,
     );

@@ -2,6 +2,7 @@
  * Features, as Kafka's tools name them: versions that clients may rely on because all brokers of the cluster know them. They follow from the feature level, so raising one raises the level, with
  * everything else that comes with it.
  */
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 
 export interface Feature {
   readonly name: string;
@@ -9,10 +10,12 @@ export interface Feature {
   readonly versions: readonly number[];
 }
 
+const LEVELS = Array.from({ length: HIGHEST_FEATURE_LEVEL }, (_, index) => index + 1);
+
 export const FEATURES: readonly Feature[] = [
   // The level by itself, for what Kafka has no feature for.
-  { name: 'flotilla.level', versions: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] },
-  { name: 'transaction.version', versions: [0, 0, 0, 0, 0, 0, 0, 2, 2, 2] },
+  { name: 'flotilla.level', versions: LEVELS },
+  { name: 'transaction.version', versions: LEVELS.map((level) => (level < LEVEL.transactions ? 0 : 2)) },
 ];
 
 /** Version of a feature at a feature level. */

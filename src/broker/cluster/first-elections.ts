@@ -10,19 +10,19 @@ import type { TimerHandle, Timers } from '../../std/environment.ts';
 const PAUSES_MS = [10, 20, 40, 80, 160, 320];
 
 export class FirstElections {
-  readonly #groups: RaftGroups;
+  readonly #raft: RaftGroups;
   readonly #timers: Timers;
   /** Groups begun in the same loop turn share their timers. */
   #begun: GroupId[] = [];
   readonly #handles = new Set<TimerHandle>();
 
-  constructor(groups: RaftGroups, timers: Timers) {
-    this.#groups = groups;
+  constructor(raft: RaftGroups, timers: Timers) {
+    this.#raft = raft;
     this.#timers = timers;
   }
 
   begin(groupId: GroupId): void {
-    this.#groups.get(groupId)?.campaign();
+    this.#raft.get(groupId)?.campaign();
     this.#begun.push(groupId);
     if (this.#begun.length > 1) return;
     this.#after(0, () => {
@@ -42,11 +42,11 @@ export class FirstElections {
     if (pauseMs === undefined || groups.length === 0) return;
     this.#after(pauseMs, () => {
       const leaderless = groups.filter((groupId) => {
-        const group = this.#groups.get(groupId);
+        const group = this.#raft.get(groupId);
         return group !== undefined && group.role !== 'leader' && group.leader === undefined;
       });
       for (const groupId of leaderless) {
-        const group = this.#groups.get(groupId);
+        const group = this.#raft.get(groupId);
         // A candidate has a majority of pre-votes and waits for its own vote's flush or for votes: to begin anew would throw those away, again and again while the disk is slow.
         if (group?.role !== 'candidate') group?.campaign();
       }

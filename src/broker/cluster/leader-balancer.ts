@@ -4,10 +4,10 @@
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { PartitionRegistry } from './partition-registry.ts';
 
@@ -18,7 +18,7 @@ const TRANSFERS_PER_PASS_MAX = 200;
 
 export interface LeaderBalancerOptions {
   readonly brokerId: BrokerId;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly registry: PartitionRegistry;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
@@ -36,14 +36,14 @@ export class LeaderBalancer {
 
   constructor(options: LeaderBalancerOptions) {
     this.#options = options;
-    const { groups, clock, timers } = options;
+    const { raft, clock, timers } = options;
     this.task = new BackgroundTask({
       timers,
       intervalMs: options.intervalMs ?? INTERVAL_MS,
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    groups.onBrokerLivenessChanged((broker, live) => {
+    raft.onBrokerLivenessChanged((broker, live) => {
       if (live) this.#liveSinceMs.set(broker, clock.monotonicMs());
       else this.#liveSinceMs.delete(broker);
     });
@@ -62,21 +62,21 @@ export class LeaderBalancer {
 
   /** The broker that shall lead instead of this one; undefined: leave it. */
   #targetOf({ group, topicId, partition }: PartitionLog): BrokerId | undefined {
-    const { brokerId, groups, stateMachine } = this.#options;
+    const { brokerId, raft, stateMachine } = this.#options;
     if (group.role !== 'leader' || !group.isReady) return undefined;
     const preferred = stateMachine.image.topicById(topicId)?.partitions[partition]?.replicas[0];
     if (preferred === undefined || preferred.brokerId === brokerId) return undefined;
     const { voters, votersOutgoing, learners } = group.membership;
     // Another leader would fill a new replica from its first byte again.
-    if (learners.some((learner) => groups.isBrokerLive(learner.brokerId))) return undefined;
+    if (learners.some((learner) => raft.isBrokerLive(learner.brokerId))) return undefined;
     if (votersOutgoing.length > 0 || !voters.some((voter) => voter.replicaId === preferred.replicaId)) return undefined;
     if (!group.inSyncBrokers.includes(preferred.brokerId) || !this.#hasLived(preferred.brokerId)) return undefined;
     return preferred.brokerId;
   }
 
   #hasLived(broker: BrokerId): boolean {
-    const { groups, clock, liveMinMs } = this.#options;
-    if (!groups.isBrokerLive(broker)) return false;
+    const { raft, clock, liveMinMs } = this.#options;
+    if (!raft.isBrokerLive(broker)) return false;
     const sinceMs = this.#liveSinceMs.get(broker);
     if (sinceMs === undefined) {
       // Live since before this object existed.

@@ -2,8 +2,9 @@
  * For clusters that would rather serve nobody than somebody who has lost his rights: notices that this broker has not heard for too long what the others agreed on. It may be cut off, or nobody may be left
  * to agree on anything; from here both look the same.
  */
+
+import { BackgroundTask } from '../../std/background-task.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Parts of the time in which the broker asks once. */

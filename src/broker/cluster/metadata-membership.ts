@@ -6,9 +6,9 @@
  */
 import type { Member, Membership } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { BrokerStandings } from './broker-standings.ts';
 import type { BrokerRegistration, MetadataImage } from './metadata-image.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
@@ -100,20 +100,20 @@ export function sameReplicas(some: readonly Member[], others: readonly Member[])
 }
 
 export interface MetadataMembershipOptions extends MembershipFacts {
-  readonly groups: Pick<RaftGroups, 'get'>;
+  readonly raft: Pick<RaftGroups, 'get'>;
   readonly timers: Timers;
   fail(error: unknown): void;
 }
 
 /** Keeps the group's membership as it shall be, while this broker leads it. */
 export function metadataMembershipTask(options: MetadataMembershipOptions): BackgroundTask {
-  const { groups, timers, fail } = options;
+  const { raft, timers, fail } = options;
   return new BackgroundTask({
     timers,
     intervalMs: INTERVAL_MS,
     fail,
     async run() {
-      const group = groups.get(METADATA_GROUP_ID);
+      const group = raft.get(METADATA_GROUP_ID);
       if (group === undefined || group.role !== 'leader' || !group.isReady) return;
       const desired = desiredMembership(group.membership, options);
       // False: leadership was lost or the change made no progress; the next run looks again.

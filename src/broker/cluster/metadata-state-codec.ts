@@ -8,7 +8,7 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
 import { type BrokerId, groupId, type ReplicaId, replicaId } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 import { readEndpoints, writeEndpoints } from './broker-endpoints.ts';
 import { readBrokerIds, writeBrokerIds } from './changes/partition-brokers.ts';
 import { readConfigs, writeConfigs } from './config-entries.ts';
@@ -16,18 +16,12 @@ import { assertKnownLevel } from './known-level.ts';
 import { readList, writeList } from './list-codec.ts';
 import type { BrokerRegistration, PartitionPlacement, Tombstone, TopicImage } from './metadata-image.ts';
 import { MetadataState } from './metadata-state.ts';
-import { MOVES_FEATURE_LEVEL } from './moves-level.ts';
-import { NO_OWNERSHIP, OWNERSHIP_FEATURE_LEVEL, readOwnership, writeOwnership } from './ownership-state.ts';
+import { NO_OWNERSHIP, readOwnership, writeOwnership } from './ownership-state.ts';
 import { PersistentMap } from './persistent-map.ts';
 import { readReplica, readTombstone, writeReplica, writeTombstone } from './replica-codec.ts';
-import { RESTORE_FEATURE_LEVEL, readRestoredFrom, writeRestoredFrom } from './restored-from.ts';
-import {
-  type RestoredTopic,
-  readRestoredTopic,
-  TOPIC_RESTORE_FEATURE_LEVEL,
-  writeRestoredTopic,
-} from './restored-topic.ts';
-import { NO_SECURITY, readSecurity, SECURITY_FEATURE_LEVEL, writeSecurity } from './security-state.ts';
+import { readRestoredFrom, writeRestoredFrom } from './restored-from.ts';
+import { type RestoredTopic, readRestoredTopic, writeRestoredTopic } from './restored-topic.ts';
+import { NO_SECURITY, readSecurity, writeSecurity } from './security-state.ts';
 
 const CHECKSUM_BYTES = 4;
 
@@ -65,22 +59,22 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
       writer.uvarint(partition.version);
       writeList(writer, partition.replicas, (replica) => writeReplica(writer, replica));
       writeList(writer, partition.removing, (replica) => writeReplica(writer, replica));
-      if (state.featureLevel >= MOVES_FEATURE_LEVEL) writeBrokerIds(writer, partition.movedFrom ?? []);
+      if (state.featureLevel >= LEVEL.reassignment) writeBrokerIds(writer, partition.movedFrom ?? []);
     });
   });
-  if (state.featureLevel >= RESTORE_FEATURE_LEVEL) {
+  if (state.featureLevel >= LEVEL.restore) {
     writer.bool(state.restored !== undefined);
     if (state.restored !== undefined) writeRestoredFrom(writer, state.restored);
   }
-  if (state.featureLevel >= TOPIC_RESTORE_FEATURE_LEVEL) {
+  if (state.featureLevel >= LEVEL.topicRestore) {
     writeList(writer, byText(state.restoredTopics), ([topicId, topic]) => {
       writer.uuid(topicId);
       writeRestoredTopic(writer, topic);
     });
   }
-  if (state.featureLevel >= SECURITY_FEATURE_LEVEL) writeSecurity(writer, state.security);
-  if (state.featureLevel >= OWNERSHIP_FEATURE_LEVEL) writeOwnership(writer, state.ownership);
-  if (state.featureLevel >= MOVES_FEATURE_LEVEL)
+  if (state.featureLevel >= LEVEL.security) writeSecurity(writer, state.security);
+  if (state.featureLevel >= LEVEL.takeOver) writeOwnership(writer, state.ownership);
+  if (state.featureLevel >= LEVEL.reassignment)
     writeBrokerIds(
       writer,
       [...state.drained].sort((a, b) => a - b),
@@ -142,19 +136,19 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
         version: reader.uvarint(),
         replicas: readList(reader, () => readReplica(reader)),
         removing: readList(reader, () => readReplica(reader)),
-        movedFrom: featureLevel < MOVES_FEATURE_LEVEL ? undefined : readMovedFrom(reader),
+        movedFrom: featureLevel < LEVEL.reassignment ? undefined : readMovedFrom(reader),
       }),
     );
     return { name, topicId, isInternal, configs, partitions };
   });
-  const restored = featureLevel >= RESTORE_FEATURE_LEVEL && reader.bool() ? readRestoredFrom(reader) : undefined;
+  const restored = featureLevel >= LEVEL.restore && reader.bool() ? readRestoredFrom(reader) : undefined;
   const restoredTopics =
-    featureLevel < TOPIC_RESTORE_FEATURE_LEVEL
+    featureLevel < LEVEL.topicRestore
       ? []
       : readList(reader, (): [string, RestoredTopic] => [reader.uuid(), readRestoredTopic(reader)]);
-  const security = featureLevel >= SECURITY_FEATURE_LEVEL ? readSecurity(reader) : NO_SECURITY;
-  const ownership = featureLevel >= OWNERSHIP_FEATURE_LEVEL ? readOwnership(reader) : NO_OWNERSHIP;
-  const drained = featureLevel >= MOVES_FEATURE_LEVEL ? readBrokerIds(reader) : [];
+  const security = featureLevel >= LEVEL.security ? readSecurity(reader) : NO_SECURITY;
+  const ownership = featureLevel >= LEVEL.takeOver ? readOwnership(reader) : NO_OWNERSHIP;
+  const drained = featureLevel >= LEVEL.reassignment ? readBrokerIds(reader) : [];
   assert(reader.remaining === 0, `Metadata state has ${reader.remaining} bytes too many`);
   return new MetadataState({
     clusterId,

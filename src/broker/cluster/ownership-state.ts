@@ -3,9 +3,6 @@ import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { readList, writeList } from './list-codec.ts';
 
-/** From this one on a cluster can take over from another one. */
-export const OWNERSHIP_FEATURE_LEVEL = 6;
-
 export interface BackupOwner {
   /** Of the object that says so; the highest one counts. */
   readonly number: number;

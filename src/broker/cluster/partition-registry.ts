@@ -13,14 +13,14 @@ import type { PartitionLog } from '../partition/partition-log.ts';
 import { FirstElections } from './first-elections.ts';
 import type { PartitionPlacement, ReplicaPlacement, Tombstone, TopicImage } from './metadata-image.ts';
 import { MetadataState } from './metadata-state.ts';
+import { originOf } from './origin-of.ts';
 import { encodeReplicaDescriptor } from './replica-descriptor.ts';
-import { originOf } from './restored-topic.ts';
 
 export interface PartitionRegistryOptions {
   readonly brokerId: BrokerId;
   /** Hex. */
   readonly storeId: string;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly timers: Timers;
   /** The partition that runs on a group of this broker; its state machine was made from the descriptor. */
   openPartition(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog;
@@ -47,7 +47,7 @@ export class PartitionRegistry {
 
   constructor(options: PartitionRegistryOptions) {
     this.#options = options;
-    this.#elections = new FirstElections(options.groups, options.timers);
+    this.#elections = new FirstElections(options.raft, options.timers);
   }
 
   get(topic: string, partition: number): PartitionLog | undefined {
@@ -65,7 +65,7 @@ export class PartitionRegistry {
   /** Makes local replicas follow `image`; looks only at what changed since the last call. An image older than what this store acted on before, which damage can leave behind, waits for the rest. */
   reconcile(image: MetadataState): void {
     // It may place replicas that were removed since: they would come back empty, under ids that have voted.
-    if (image.appliedIndex < (this.#options.groups.get(METADATA_GROUP_ID)?.commitIndexAtStart ?? 0)) return;
+    if (image.appliedIndex < (this.#options.raft.get(METADATA_GROUP_ID)?.commitIndexAtStart ?? 0)) return;
     const previous = this.#reconciled ?? MetadataState.initial(image.clusterId);
     this.#reconciled = image;
     for (const name of image.topics.changedSince(previous.topics)) {
@@ -101,7 +101,7 @@ export class PartitionRegistry {
   }
 
   #reconcilePartition(topic: TopicImage, placement: PartitionPlacement): void {
-    const before = this.#options.groups.get(placement.groupId);
+    const before = this.#options.raft.get(placement.groupId);
     const own = this.#ownOf(placement);
     if (before !== undefined && own !== undefined && before.replicaId !== own.replicaId) {
       // A store has one replica of a group at a time.
@@ -109,7 +109,7 @@ export class PartitionRegistry {
       return;
     }
     if (this.#byGroup.has(placement.groupId)) return;
-    const group = this.#options.groups.get(placement.groupId) ?? this.#create(topic, placement);
+    const group = this.#options.raft.get(placement.groupId) ?? this.#create(topic, placement);
     if (group === undefined) return;
     // A replica that is on its way out is served too: until the final configuration it may even lead.
     const partition = this.#options.openPartition(group, topic, placement.partition);
@@ -129,7 +129,7 @@ export class PartitionRegistry {
     if (own === undefined) return undefined;
     const isFirstTarget = placement.version === 0;
     const seed = isFirstTarget ? originOf(this.#reconciled!, topic.topicId, placement)?.seed : undefined;
-    const group = this.#options.groups.create({
+    const group = this.#options.raft.create({
       groupId: placement.groupId,
       replicaId: own.replicaId,
       membership: initialMembership(placement, own),
@@ -176,17 +176,17 @@ export class PartitionRegistry {
   }
 
   #bury(tombstone: Tombstone): void {
-    const { brokerId, storeId, groups, onRemoved, fail } = this.#options;
+    const { brokerId, storeId, raft, onRemoved, fail } = this.#options;
     const { groupId, replicaId } = tombstone;
     if (tombstone.brokerId !== brokerId || tombstone.storeId !== storeId || this.#removing.has(replicaId)) return;
-    if (groups.get(groupId)?.replicaId !== replicaId) {
+    if (raft.get(groupId)?.replicaId !== replicaId) {
       // Never created here, or deleted before a crash: the image will not place this id again.
       onRemoved([replicaId]);
       return;
     }
     this.#forget(groupId);
     this.#removing.add(replicaId);
-    groups.remove(groupId, replicaId).then(() => {
+    raft.remove(groupId, replicaId).then(() => {
       this.#removing.delete(replicaId);
       onRemoved([replicaId]);
       this.#succeed(replicaId);

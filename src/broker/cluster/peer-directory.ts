@@ -9,9 +9,9 @@
 import { INTRODUCTION_INTERVAL_MS } from '../../raft/identity/formation.ts';
 import { StoreRefusedError } from '../../raft/identity/store-claim.ts';
 import { type HostPort, isSamePlace, type PeerAddress } from '../../raft/transport.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { MetadataState } from './metadata-state.ts';
 
 /** Introduced and never registered; more are not taken until some of these have registered. */

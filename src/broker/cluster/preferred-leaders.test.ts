@@ -32,7 +32,7 @@ describe('PreferredLeaders', () => {
       ErrorCode.ELECTION_NOT_NEEDED,
       ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE,
     ]);
-    expect(groupIds.map((groupId) => cluster.broker(1).groups.leaderOf(groupId)?.leader)).toEqual([1, 2, 2]);
+    expect(groupIds.map((groupId) => cluster.broker(1).raft.leaderOf(groupId)?.leader)).toEqual([1, 2, 2]);
   });
 
   test('do not wait for a leader that does not answer', async () => {

@@ -20,7 +20,7 @@ const MARGIN_MS = 100;
 
 export interface PreferredLeadersOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'leaderOf' | 'request' | 'serve' | 'isBrokerLive'>;
+  readonly raft: Pick<RaftGroups, 'leaderOf' | 'request' | 'serve' | 'isBrokerLive'>;
   readonly registry: PartitionRegistry;
   readonly stateMachine: MetadataStateMachine;
   readonly clock: Clock;
@@ -36,15 +36,15 @@ export class PreferredLeaders {
 
   constructor(options: PreferredLeadersOptions) {
     this.#options = options;
-    options.groups.serve(SERVICE, async (_, payload) =>
+    options.raft.serve(SERVICE, async (_, payload) =>
       encodeMessage({ errorCodes: await this.#preferHere(decodeMessage<Question>(payload)) }),
     );
   }
 
   /** NONE: the first replica leads now; ELECTION_NOT_NEEDED: it did already; PREFERRED_LEADER_NOT_AVAILABLE: it is away or behind. */
   async elect(groupIds: readonly GroupId[], timeoutMs: number): Promise<ReadonlyMap<GroupId, ErrorCode>> {
-    const { brokerId, groups } = this.#options;
-    const byLeader = groupBy(new Set(groupIds), (groupId) => groups.leaderOf(groupId)?.leader);
+    const { brokerId, raft } = this.#options;
+    const byLeader = groupBy(new Set(groupIds), (groupId) => raft.leaderOf(groupId)?.leader);
     const codes = new Map<GroupId, ErrorCode>();
     await Promise.all(
       [...byLeader].map(async ([leader, led]) => {
@@ -61,7 +61,7 @@ export class PreferredLeaders {
     const all = (errorCode: ErrorCode) => question.groupIds.map(() => errorCode);
     if (leader === undefined) return all(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE);
     try {
-      const payload = await this.#options.groups.request(leader, SERVICE, encodeMessage(question), timeoutMs);
+      const payload = await this.#options.raft.request(leader, SERVICE, encodeMessage(question), timeoutMs);
       return decodeMessage<{ errorCodes: readonly ErrorCode[] }>(payload).errorCodes;
     } catch {
       return all(ErrorCode.REQUEST_TIMED_OUT);
@@ -81,12 +81,12 @@ export class PreferredLeaders {
   }
 
   async #prefer(log: PartitionLog | undefined): Promise<ErrorCode> {
-    const { brokerId, groups, stateMachine } = this.#options;
+    const { brokerId, raft, stateMachine } = this.#options;
     if (log?.group.role !== 'leader') return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const preferred = stateMachine.image.topicById(log.topicId)?.partitions[log.partition]?.replicas[0]?.brokerId;
     if (preferred === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     if (preferred === brokerId) return ErrorCode.ELECTION_NOT_NEEDED;
-    const isReady = groups.isBrokerLive(preferred) && log.group.inSyncBrokers.includes(preferred);
+    const isReady = raft.isBrokerLive(preferred) && log.group.inSyncBrokers.includes(preferred);
     const isMoved = isReady && (await log.group.transferLeadership(preferred));
     return isMoved ? ErrorCode.NONE : ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE;
   }

@@ -20,7 +20,7 @@ function stage() {
   const machine = time.machine();
   const watch = new QuorumWatch({
     brokerId: brokerId(1),
-    groups: {
+    raft: {
       get: () => group,
       leaderOf: (id) => (leaderless.has(id) ? undefined : ({} as LeaderAnnouncement)),
       isBrokerLive: (id) => live.has(id),

@@ -3,11 +3,11 @@
  * leader. Whoever reads only the log of the last broker that runs learns there why nothing is acknowledged.
  */
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { BackgroundTask } from './background-task.ts';
 import { whatElects } from './what-elects.ts';
 
 const INTERVAL_MS = 1_000;
@@ -17,7 +17,7 @@ const PARTITIONS_NAMED_MAX = 10;
 
 export interface QuorumWatchOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'get' | 'leaderOf' | 'isBrokerLive'>;
+  readonly raft: Pick<RaftGroups, 'get' | 'leaderOf' | 'isBrokerLive'>;
   /** Of this broker. */
   readonly partitions: () => Iterable<Pick<PartitionLog, 'group' | 'groupId' | 'topic' | 'partition'>>;
   /** Groups that lost their majority for good. */
@@ -50,11 +50,11 @@ export class QuorumWatch {
   }
 
   #look(): void {
-    const { groups, partitions, lostGroups, clock, log } = this.#options;
+    const { raft, partitions, lostGroups, clock, log } = this.#options;
     const held = [...partitions()];
-    const leaderless = held.filter(({ groupId }) => groups.leaderOf(groupId) === undefined);
-    const metadata = groups.get(METADATA_GROUP_ID);
-    const isClusterDown = metadata !== undefined && groups.leaderOf(METADATA_GROUP_ID) === undefined;
+    const leaderless = held.filter(({ groupId }) => raft.leaderOf(groupId) === undefined);
+    const metadata = raft.get(METADATA_GROUP_ID);
+    const isClusterDown = metadata !== undefined && raft.leaderOf(METADATA_GROUP_ID) === undefined;
     const nowMs = clock.monotonicMs();
     const lostIds = leaderless.length > 0 ? lostGroups() : undefined;
     const lost = leaderless.find(({ groupId }) => lostIds?.has(groupId));
@@ -79,7 +79,7 @@ export class QuorumWatch {
   }
 
   #whatElects({ membership }: RaftGroup): string {
-    const { brokerId, groups } = this.#options;
-    return whatElects(membership, (broker) => broker === brokerId || groups.isBrokerLive(broker));
+    const { brokerId, raft } = this.#options;
+    return whatElects(membership, (broker) => broker === brokerId || raft.isBrokerLive(broker));
   }
 }

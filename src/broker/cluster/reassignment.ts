@@ -9,10 +9,10 @@
  */
 import type { Member } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { ChangeClient } from './change-client.ts';
 import type { PartitionVersion } from './changes/partition-version.ts';
 import type { Cluster } from './cluster.ts';
@@ -28,7 +28,7 @@ const CHANGES_MAX = 8;
 
 export interface ReassignmentOptions {
   readonly cluster: Pick<Cluster, 'image' | 'partitions' | 'partitionByGroup' | 'liveBrokers' | 'refresh'>;
-  readonly groups: Pick<RaftGroups, 'onLeadersChanged'>;
+  readonly raft: Pick<RaftGroups, 'onLeadersChanged'>;
   readonly changes: ChangeClient;
   readonly timers: Timers;
   fail(error: unknown): void;
@@ -49,7 +49,7 @@ export class Reassignment {
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    options.groups.onLeadersChanged((groupIds) => {
+    options.raft.onLeadersChanged((groupIds) => {
       const logs = groupIds.flatMap((groupId) => options.cluster.partitionByGroup(groupId) ?? []);
       if (logs.some((log) => this.#targetOf(log) !== undefined)) this.task.trigger();
     });

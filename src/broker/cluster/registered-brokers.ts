@@ -12,9 +12,9 @@ export interface RegisteredBroker {
 }
 
 /** All that the cluster knows, also those that are away. */
-export function registeredBrokers(cluster: Cluster, groups: RaftGroups): RegisteredBroker[] {
+export function registeredBrokers(cluster: Cluster, raft: RaftGroups): RegisteredBroker[] {
   const { brokers, topics } = cluster.image;
-  const needed = new Set<number>(groups.get(METADATA_GROUP_ID)?.membership.voters.map((voter) => voter.brokerId));
+  const needed = new Set<number>(raft.get(METADATA_GROUP_ID)?.membership.voters.map((voter) => voter.brokerId));
   for (const { partitions } of topics.values()) {
     for (const { replicas } of partitions) for (const replica of replicas) needed.add(replica.brokerId);
   }

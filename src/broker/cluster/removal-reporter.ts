@@ -1,7 +1,8 @@
 /** Tells the metadata group which replicas this store has deleted, until it has taken note: then their tombstones are gone. */
+
+import { BackgroundTask } from '../../std/background-task.ts';
 import type { ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { ChangeClient } from './change-client.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
 

@@ -5,16 +5,17 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Timers } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
-import { BackgroundTask } from './background-task.ts';
 import { betterRacks } from './better-racks.ts';
 import type { ChangeClient } from './change-client.ts';
+import { movesLevelRefusal } from './level-refusals.ts';
 import type { TopicImage } from './metadata-image.ts';
 import { desiredMembership, type MembershipFacts } from './metadata-membership.ts';
-import { MOVES_FEATURE_LEVEL, movesLevelRefusal } from './moves-level.ts';
 import { type BrokerStanding, type MovesOptions, nextMoves } from './next-moves.ts';
 import { loadOf } from './placement.ts';
 import { placementStatus } from './placement-status.ts';
@@ -27,7 +28,7 @@ const MOVING_MAX = 8;
 const SETTLED_MS = 60_000;
 
 export interface ReplicaMoverOptions extends MembershipFacts {
-  readonly groups: Pick<RaftGroups, 'get' | 'leaderOf'>;
+  readonly raft: Pick<RaftGroups, 'get' | 'leaderOf'>;
   readonly changes: ChangeClient;
   readonly timers: Timers;
   readonly log: Log;
@@ -74,20 +75,19 @@ export class ReplicaMover {
     } else if (name !== 'status') {
       return refused(`Brokers of this version have no command "${name}"`);
     }
-    const { membership } = this.#options.groups.get(METADATA_GROUP_ID)!;
+    const { membership } = this.#options.raft.get(METADATA_GROUP_ID)!;
     const desired = desiredMembership(membership, this.#options) ?? membership;
     return { kind: 'done', result: placementStatus(this.#situation(), { membership, desired }) };
   }
 
   get #isLeader(): boolean {
-    const group = this.#options.groups.get(METADATA_GROUP_ID);
+    const group = this.#options.raft.get(METADATA_GROUP_ID);
     return group?.role === 'leader' && group.isReady;
   }
 
   async #run(): Promise<void> {
-    const { groups, stateMachine, changes, log } = this.#options;
-    if (stateMachine.image.featureLevel < MOVES_FEATURE_LEVEL || groups.leaderOf(METADATA_GROUP_ID) === undefined)
-      return;
+    const { raft, stateMachine, changes, log } = this.#options;
+    if (stateMachine.image.featureLevel < LEVEL.reassignment || raft.leaderOf(METADATA_GROUP_ID) === undefined) return;
     this.#isAskedToSpread &&= this.#isLeader;
     const situation = this.#situation();
     this.#noteNewcomers(situation.brokers);
@@ -108,11 +108,11 @@ export class ReplicaMover {
   }
 
   #situation(): MovesOptions {
-    const { groups, stateMachine, standings } = this.#options;
+    const { raft, stateMachine, standings } = this.#options;
     return {
       topics: stateMachine.image.topics,
       brokers: standings.all(),
-      hasLeader: ({ groupId }) => groups.leaderOf(groupId) !== undefined,
+      hasLeader: ({ groupId }) => raft.leaderOf(groupId) !== undefined,
       isSpreading: this.#isAskedToSpread || [...this.#newcomers].some((id) => standings.settledMs(id) >= SETTLED_MS),
       replicasWanted: this.#options.replicasWanted,
       movingMax: MOVING_MAX,

@@ -16,7 +16,7 @@ it.each([
   const placement = { ...placed, groupId: 7, partition: 0, version: 1 };
   const replacement = new ReplicaReplacement({
     brokerId: 4,
-    groups: { leaderOf: () => ({ ready: true, inSync }) },
+    raft: { leaderOf: () => ({ ready: true, inSync }) },
     stateMachine: { image: { tombstones: new Map(), topics: new Map([['orders', { partitions: [placement] }]]) } },
     changes: { execute: async () => ({ kind: 'done', result: { errorCode: 0 } }) },
     timers: time,

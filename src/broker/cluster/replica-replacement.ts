@@ -10,10 +10,10 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { majority } from '../../raft/core/quorum.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { ChangeClient } from './change-client.ts';
 import type { PartitionPlacement } from './metadata-image.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
@@ -31,7 +31,7 @@ export interface ReplicaReplacementOptions {
   readonly brokerId: BrokerId;
   /** Hex. */
   readonly storeId: string;
-  readonly groups: Pick<RaftGroups, 'leaderOf'>;
+  readonly raft: Pick<RaftGroups, 'leaderOf'>;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly timers: Timers;
@@ -63,19 +63,19 @@ export class ReplicaReplacement {
   }
 
   async #run(): Promise<void> {
-    const { brokerId, groups, stateMachine, changes, log } = this.#options;
+    const { brokerId, raft, stateMachine, changes, log } = this.#options;
     const damaged = this.#options.damagedReplicas();
     if (damaged.length === 0) return;
     await this.#buryStrays(damaged);
     const lost = damaged.filter(({ kind }) => kind === 'identity');
-    if (this.#filling !== undefined && groups.leaderOf(this.#filling)?.inSync.includes(brokerId) === false) return;
+    if (this.#filling !== undefined && raft.leaderOf(this.#filling)?.inSync.includes(brokerId) === false) return;
     this.#filling = undefined;
     for (const { groupId, replicaId } of lost) {
       const found = placementOf(stateMachine, groupId, replicaId);
       // One that is being removed needs no successor, but a reassignment may wait for one that stays or joins.
       if (found === undefined || found.placement.removing.some((each) => each.replicaId === replicaId)) continue;
       const { topicId, placement } = found;
-      const leader = groups.leaderOf(groupId);
+      const leader = raft.leaderOf(groupId);
       if (leader?.ready !== true) continue;
       const voters = placement.movedFrom ?? placement.replicas.map((replica) => replica.brokerId);
       const whole = voters.filter((other) => other !== brokerId && leader.inSync.includes(other));

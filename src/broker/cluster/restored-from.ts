@@ -4,9 +4,6 @@ import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import type { GroupSeed } from '../../raft/raft-group.ts';
 import { type GroupId, groupId, logIndex, term } from '../../std/brands.ts';
 
-/** From this one on a cluster can be restored. */
-export const RESTORE_FEATURE_LEVEL = 4;
-
 export interface BackupOrigin {
   /** Of the backups, as every broker opens it. */
   readonly address: string;

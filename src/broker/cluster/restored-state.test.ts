@@ -3,8 +3,8 @@ import { FakeMetadataCluster } from '../../../test/fakes/fake-metadata-cluster.t
 import { CAPTURED } from '../../../test/fakes/metadata-commands.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { brokerId, logIndex, METADATA_GROUP_ID, term } from '../../std/brands.ts';
+import type { Outcome } from './change-outcomes.ts';
 import type { RestoreClusterChange } from './changes/restore-cluster.ts';
-import type { Outcome } from './cluster.ts';
 import { decodeMetadataState, encodeMetadataState } from './metadata-state-codec.ts';
 
 const ORIGIN = {
@@ -52,7 +52,7 @@ describe('a cluster that is restored', () => {
     expect(await restore(cluster)).toMatchObject({ errorCode: ErrorCode.NONE });
     await cluster.time.runFor(1_000);
     const captured = decodeMetadataState(CAPTURED);
-    for (const { controller, groups, registry } of cluster.brokers) {
+    for (const { controller, raft, registry } of cluster.brokers) {
       const { image } = controller;
       for (const [name, { topicId, isInternal, configs, partitions }] of captured.topics) {
         const topic = image.topics.get(name)!;
@@ -64,7 +64,7 @@ describe('a cluster that is restored', () => {
         for (const { groupId, partition, replicas } of topic.partitions) {
           expect(replicas).toHaveLength(1);
           const here = replicas[0]!.brokerId === controller.brokerId;
-          expect(groups.get(groupId)?.seed).toEqual(here ? ORIGIN.seed : undefined);
+          expect(raft.get(groupId)?.seed).toEqual(here ? ORIGIN.seed : undefined);
           expect(registry.get(name, partition) !== undefined).toBe(here);
         }
       }
@@ -77,14 +77,14 @@ describe('a cluster that is restored', () => {
     }
     // The replicas of the topic whose place was taken.
     const gone = before.topics.get('__consumer_offsets')!.partitions.flatMap(({ groupId }) => groupId);
-    for (const { groups } of cluster.brokers) expect(gone.filter((group) => groups.get(group))).toEqual([]);
+    for (const { raft } of cluster.brokers) expect(gone.filter((group) => raft.get(group))).toEqual([]);
 
     // New partitions begin empty.
     await cluster.time.settle(
       controller.createPartitions([{ name: 'old', count: 3, assignments: null }], { validateOnly: false, timeoutMs }),
     );
     const added = controller.image.topics.get('old')!.partitions[2]!;
-    for (const { groups } of cluster.brokers) expect(groups.get(added.groupId)?.seed).toBeUndefined();
+    for (const { raft } of cluster.brokers) expect(raft.get(added.groupId)?.seed).toBeUndefined();
   });
 
   test('is restored once: repeated it stays as it is, and from elsewhere it is refused', async () => {
@@ -142,9 +142,7 @@ describe('a topic that is restored', () => {
     const more = [{ name: 'copy', count: 3, assignments: null }];
     await cluster.time.settle(controller.createPartitions(more, { validateOnly: false, timeoutMs: 5_000 }));
     const { image } = controller;
-    const seeds = image.topics
-      .get('copy')!
-      .partitions.map(({ groupId }) => cluster.broker(1).groups.get(groupId)!.seed);
+    const seeds = image.topics.get('copy')!.partitions.map(({ groupId }) => cluster.broker(1).raft.get(groupId)!.seed);
     expect(seeds).toEqual([ORIGIN.seed, ORIGIN.seed, undefined]);
     expect(image.topics.get('copy')!.configs).toEqual(new Map([['retention.ms', '7']]));
     expect(encodeMetadataState(decodeMetadataState(encodeMetadataState(image)))).toEqual(encodeMetadataState(image));

@@ -1,13 +1,8 @@
 /** A topic that came from a backup into a cluster that works, as the metadata remembers it for as long as there is the topic. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
-import type { GroupSeed } from '../../raft/raft-group.ts';
 import { logIndex, term } from '../../std/brands.ts';
-import type { MetadataImage, PartitionPlacement } from './metadata-image.ts';
-import { type BackupOrigin, isRestored, readOrigin, writeOrigin } from './restored-from.ts';
-
-/** From this one on single topics can be restored. */
-export const TOPIC_RESTORE_FEATURE_LEVEL = 5;
+import { type BackupOrigin, readOrigin, writeOrigin } from './restored-from.ts';
 
 export interface TopicSource {
   readonly origin: BackupOrigin;
@@ -23,23 +18,6 @@ export interface TopicSource {
 export interface RestoredTopic extends TopicSource {
   /** All replicas have their state, or the topic is deleted: the backup is not needed any more. */
   readonly isComplete: boolean;
-}
-
-/** What the first replicas of a partition begin with that has a past elsewhere. */
-export interface PartitionOrigin {
-  readonly seed: GroupSeed;
-  readonly pauseMs: number;
-}
-
-/** Undefined: the partition began empty. */
-export function originOf(
-  { restored, restoredTopics }: Pick<MetadataImage, 'restored' | 'restoredTopics'>,
-  topicId: string,
-  { groupId, partition }: Pick<PartitionPlacement, 'groupId' | 'partition'>,
-): PartitionOrigin | undefined {
-  const topic = restoredTopics.get(topicId);
-  if (topic !== undefined && partition < topic.partitions) return { seed: topic.origin.seed, pauseMs: topic.pauseMs };
-  return restored !== undefined && isRestored(restored, groupId) ? restored : undefined;
 }
 
 /** What becomes of it when the whole cluster is restored from its backup. */

@@ -1,21 +1,21 @@
 /** Gives a cluster its secret and first users, as soon as this broker leads the metadata of one that has none. */
 import type { RaftGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Random, Timers } from '../../std/environment.ts';
 import { toHex } from '../../std/hex.ts';
 import type { BootstrapUser } from '../security/sasl/bootstrap-users.ts';
 import { createCredential } from '../security/sasl/create-credential.ts';
-import { BackgroundTask } from './background-task.ts';
 import type { ChangeClient } from './change-client.ts';
+import { securityLevelRefusal } from './level-refusals.ts';
 import type { MetadataStateMachine } from './metadata-state-machine.ts';
-import { securityLevelRefusal } from './security-level.ts';
 
 const INTERVAL_MS = 1_000;
 const TIMEOUT_MS = 10_000;
 const SECRET_BYTES = 32;
 
 export interface SecurityFounderOptions {
-  readonly groups: Pick<RaftGroups, 'get'>;
+  readonly raft: Pick<RaftGroups, 'get'>;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly timers: Timers;
@@ -26,7 +26,7 @@ export interface SecurityFounderOptions {
 }
 
 export function securityFounderTask(options: SecurityFounderOptions): BackgroundTask {
-  const { groups, stateMachine, changes, timers, random, firstUsers, fail } = options;
+  const { raft, stateMachine, changes, timers, random, firstUsers, fail } = options;
   const isDue = (): boolean => {
     const { image } = stateMachine;
     return firstUsers !== undefined && image.security.secret === undefined && securityLevelRefusal(image) === undefined;
@@ -36,7 +36,7 @@ export function securityFounderTask(options: SecurityFounderOptions): Background
     intervalMs: INTERVAL_MS,
     fail,
     async run() {
-      const group = groups.get(METADATA_GROUP_ID);
+      const group = raft.get(METADATA_GROUP_ID);
       if (!isDue() || group?.role !== 'leader' || !group.isReady) return;
       const credentials = firstUsers!.map((user) => createCredential(user, random));
       const secret = toHex(random.bytes(SECRET_BYTES));

@@ -7,9 +7,6 @@ import { credentialKey, readCredential, type ScramCredential, writeCredential } 
 import { readList, writeList } from './list-codec.ts';
 import { PersistentMap } from './persistent-map.ts';
 
-/** From this one on the cluster can have users, ACLs and quotas. */
-export const SECURITY_FEATURE_LEVEL = 6;
-
 export interface SecurityState {
   /** Hex. Made once, with the users that the configuration begins with; a deleted one of them does not come back. */
   readonly secret: string | undefined;

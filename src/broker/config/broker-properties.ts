@@ -3,20 +3,11 @@
  * A property that is not in this table does nothing, and the broker says so at start.
  */
 
+import { LEVEL } from '../../std/feature-level.ts';
 import { AUTHORIZER_PROPERTIES } from './authorizer-properties.ts';
 import { BACKUP_PROPERTIES } from './backup-properties.ts';
 import { CLEANER_PROPERTIES } from './cleaner-properties.ts';
-import {
-  boolean,
-  CONFIG_TYPE,
-  int,
-  KAFKA_CONFIGS_LEVEL,
-  long,
-  oneOf,
-  type ParsedConfig,
-  secret,
-  text,
-} from './config-definition.ts';
+import { boolean, CONFIG_TYPE, int, long, oneOf, type ParsedConfig, secret, text } from './config-definition.ts';
 import { CONNECTION_PROPERTIES } from './connection-properties.ts';
 import { isWildcard, parseEndpoint, parseVoters } from './endpoint.ts';
 import { GATEWAY_PROPERTIES } from './gateway-properties.ts';
@@ -192,7 +183,7 @@ export const BROKER_PROPERTIES = {
   'log.cleanup.policy': {
     ...CLEANUP_POLICY,
     documentation: 'The cleanup.policy of topics that have none. Tiered and internal topics are never compacted by it.',
-    levelOf: (policy: CleanupPolicy): number => (policy === 'delete' ? 1 : KAFKA_CONFIGS_LEVEL),
+    levelOf: (policy: CleanupPolicy): number => (policy === 'delete' ? 1 : LEVEL.kafkaConfigs),
   },
   'log.retention.ms': long({
     min: -1,

@@ -11,9 +11,6 @@ import { RefusedConfigError } from './refused-config-error.ts';
 export const CONFIG_TYPE = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7, password: 9 } as const;
 export type ConfigType = (typeof CONFIG_TYPE)[keyof typeof CONFIG_TYPE];
 
-/** The feature level from which every config and value that Kafka takes is stored. */
-export const KAFKA_CONFIGS_LEVEL = 10;
-
 export interface ConfigDefinition<Value> {
   readonly type: ConfigType;
   /** As text; null if there is none: then the parsed value is undefined, unless the property is required. */
@@ -196,3 +193,9 @@ export function secret(
 export type ParsedConfig<Table> = {
   readonly [Name in keyof Table]: Table[Name] extends ConfigDefinition<infer Value> ? Value : never;
 };
+
+/** A table of properties that a listener may have its own value of. */
+export function perListener<Table extends Readonly<Record<string, ConfigDefinition<unknown>>>>(table: Table): Table {
+  const entries = Object.entries(table).map(([name, definition]) => [name, { ...definition, perListener: true }]);
+  return Object.fromEntries(entries) as Table;
+}

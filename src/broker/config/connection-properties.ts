@@ -1,6 +1,5 @@
 /** How many clients may come, and how fast: what one of them uses up is taken from all others. */
-import { boolean, CONFIG_TYPE, int, text } from './config-definition.ts';
-import { perListener } from './listener-properties.ts';
+import { boolean, CONFIG_TYPE, int, perListener, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const NO_LIMIT = 2 ** 31 - 1;

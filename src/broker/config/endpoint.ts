@@ -52,11 +52,6 @@ export function parseVoters(text: string): readonly Voter[] {
   return voters.sort((left, right) => left.brokerId - right.brokerId);
 }
 
-/** True for addresses that only this machine can reach. */
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
-}
-
 /** True where a listener stands for every interface: nobody can connect to such an address from elsewhere. */
 export function isWildcard(host: string): boolean {
   return host === '' || host === '0.0.0.0' || /^[0:]*:[0:]*$/.test(host);

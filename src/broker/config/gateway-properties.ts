@@ -1,7 +1,5 @@
 import { CONFIG_TYPE, text } from './config-definition.ts';
 
-/** From this level on, kafkajs clients get a gateway and their batches are judged by content. */
-export const GATEWAY_FEATURE_LEVEL = 9;
 export const EXEMPT_CLIENT_IDS = 'gateway.exempt.client.ids';
 
 export const GATEWAY_PROPERTIES = {

@@ -1,5 +1,7 @@
 /** Kafka's topic configs that change nothing here. Programs send them, so they are checked as Kafka does and stored. */
-import { boolean, type ConfigDefinition, int, KAFKA_CONFIGS_LEVEL, long, text } from './config-definition.ts';
+
+import { LEVEL } from '../../std/feature-level.ts';
+import { boolean, type ConfigDefinition, int, long, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 import { NOT_RECOMPRESSED } from './storage-configs.ts';
 
@@ -52,7 +54,7 @@ function inert(why: string, define: (documentation: string) => ConfigDefinition<
   return {
     ...define(`Stored, without effect. ${why}.`),
     synonyms: [],
-    levelOf: () => KAFKA_CONFIGS_LEVEL,
+    levelOf: () => LEVEL.kafkaConfigs,
     whyNoEffect: () => why,
   };
 }
@@ -65,7 +67,7 @@ function released(definition: Inert): Inert {
 function onlyFalse(why: string): Inert {
   return {
     ...inert(why, (documentation) => boolean({ default: false, documentation })),
-    levelOf: (isOn) => (isOn ? KAFKA_CONFIGS_LEVEL : 1),
+    levelOf: (isOn) => (isOn ? LEVEL.kafkaConfigs : 1),
     whyNoEffect: (isOn) => (isOn ? why : undefined),
   };
 }

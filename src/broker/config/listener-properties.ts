@@ -3,15 +3,8 @@
  * `listener.name.<name>.<mechanism in lower case>.<property>` before both.
  */
 import type { BrokerProperties, BrokerPropertyName } from './broker-properties.ts';
-import type { ConfigDefinition } from './config-definition.ts';
 
 const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer', 'gssapi'];
-
-/** A table of properties that a listener may have its own value of. */
-export function perListener<Table extends Readonly<Record<string, ConfigDefinition<unknown>>>>(table: Table): Table {
-  const entries = Object.entries(table).map(([name, definition]) => [name, { ...definition, perListener: true }]);
-  return Object.fromEntries(entries) as Table;
-}
 
 export interface ListenerPropertyName {
   /** In capitals, as in `listeners`. */

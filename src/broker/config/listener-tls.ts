@@ -97,3 +97,14 @@ function pieceOf(
   if (path !== undefined) return { path };
   return { text: text instanceof Secret ? text : new Secret(text) };
 }
+
+export function raftTlsProblem(config: BrokerConfig): ConfigProblem | undefined {
+  if (config['raft.tls.mode'] === 'off') return undefined;
+  const problem = tlsProblem(config, RAFT_LISTENER);
+  if (problem !== undefined || tlsSettingsOf(config, RAFT_LISTENER).trustStore !== undefined) return problem;
+  return {
+    name: 'raft.tls.mode',
+    why: 'Brokers show each other certificates, but nobody is known who vouches for them',
+    allowed: 'off, or listener.name.raft.ssl.truststore.location set',
+  };
+}

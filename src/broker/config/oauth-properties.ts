@@ -1,10 +1,7 @@
 /** Logins with tokens of an identity provider, by Kafka's names. */
-import { parseJaasConfig } from '../../kafka-protocol/sasl/jaas-config.ts';
-import type { TokenRules } from '../security/sasl/token-verifier.ts';
-import type { BrokerProperties } from './broker-properties.ts';
-import { CONFIG_TYPE, int, long, text } from './config-definition.ts';
-import { isLoopback } from './endpoint.ts';
-import { type ListenerValues, listenerProperty, perListener } from './listener-properties.ts';
+
+import { isLoopback } from '../../std/is-loopback.ts';
+import { CONFIG_TYPE, int, long, perListener, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const HOUR_MS = 3_600_000;
@@ -47,56 +44,6 @@ export const OAUTH_PROPERTIES = perListener({
     documentation: 'How far the clock of the identity provider may be off.',
   }),
 });
-
-/** What is missing for OAUTHBEARER on a listener; undefined if nothing is. */
-export function oauthProblem(config: BrokerProperties & ListenerValues, listener: string) {
-  const needed = [
-    'sasl.oauthbearer.jwks.endpoint.url',
-    'sasl.oauthbearer.expected.issuer',
-    'sasl.oauthbearer.expected.audience',
-  ] as const;
-  const name = needed.find(
-    (each) => listenerProperty(config, each, { listener, mechanism: 'OAUTHBEARER' }) === undefined,
-  );
-  if (name === undefined) return jaasProblem(config, listener);
-  return { name, why: `Listener ${listener} takes tokens (OAUTHBEARER)`, allowed: OAUTH_PROPERTIES[name].allowed };
-}
-
-/** Of a listener that {@link oauthProblem} finds nothing wrong with. */
-export function tokenRulesOf(config: BrokerProperties & ListenerValues, listener: string): TokenRules {
-  const scope = { listener, mechanism: 'OAUTHBEARER' };
-  return {
-    issuer: listenerProperty(config, 'sasl.oauthbearer.expected.issuer', scope)!,
-    audiences: listenerProperty(config, 'sasl.oauthbearer.expected.audience', scope)!,
-    userClaim: listenerProperty(config, 'sasl.oauthbearer.sub.claim.name', scope),
-    skewSeconds: listenerProperty(config, 'sasl.oauthbearer.clock.skew.seconds', scope),
-    refreshMs: Number(listenerProperty(config, 'sasl.oauthbearer.jwks.endpoint.refresh.ms', scope)),
-  };
-}
-
-/** The `ssl.*` options of the listener's login module, which are for the connection to the identity provider. */
-export function providerSslOptions(
-  config: BrokerProperties & ListenerValues,
-  listener: string,
-): Record<string, string> {
-  const jaas = listenerProperty(config, 'sasl.jaas.config', { listener, mechanism: 'OAUTHBEARER' })?.reveal() ?? '';
-  if (!jaas.includes('ssl.')) return {};
-  return Object.fromEntries([...parseJaasConfig(jaas).options].filter(([name]) => name.startsWith('ssl.')));
-}
-
-function jaasProblem(config: BrokerProperties & ListenerValues, listener: string) {
-  try {
-    providerSslOptions(config, listener);
-    return undefined;
-  } catch (error) {
-    const name = `listener.name.${listener.toLowerCase()}.oauthbearer.sasl.jaas.config`;
-    return {
-      name,
-      why: (error as Error).message,
-      allowed: 'a login module with options such as ssl.truststore.location="PATH"',
-    };
-  }
-}
 
 function parseSource(value: string): string {
   const url = URL.parse?.(value.trim()) ?? (URL.canParse(value.trim()) ? new URL(value.trim()) : null);

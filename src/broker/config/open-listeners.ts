@@ -1,6 +1,7 @@
 /** Listeners that other machines can reach and that protect less than one may think. They are served all the same, as a configuration that starts today starts tomorrow; but nobody shall not know. */
+
+import { isLoopback } from '../../std/is-loopback.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { isLoopback } from './endpoint.ts';
 import { HTTP_LISTENER, securityOf } from './listener.ts';
 import { listenerProperty } from './listener-properties.ts';
 import { clientAuthOf } from './listener-tls.ts';

@@ -1,8 +1,5 @@
 /** TLS between brokers. Their keys are those of a listener called `raft`. */
-import type { BrokerConfig } from './broker-config.ts';
 import { CONFIG_TYPE, oneOf, text } from './config-definition.ts';
-import { type ConfigProblem, RAFT_LISTENER } from './listener.ts';
-import { tlsProblem, tlsSettingsOf } from './listener-tls.ts';
 
 export const RAFT_TLS_PROPERTIES = {
   'raft.tls.mode': oneOf({
@@ -24,14 +21,3 @@ export const RAFT_TLS_PROPERTIES = {
         .filter((name) => name !== ''),
   }),
 };
-
-export function raftTlsProblem(config: BrokerConfig): ConfigProblem | undefined {
-  if (config['raft.tls.mode'] === 'off') return undefined;
-  const problem = tlsProblem(config, RAFT_LISTENER);
-  if (problem !== undefined || tlsSettingsOf(config, RAFT_LISTENER).trustStore !== undefined) return problem;
-  return {
-    name: 'raft.tls.mode',
-    why: 'Brokers show each other certificates, but nobody is known who vouches for them',
-    allowed: 'off, or listener.name.raft.ssl.truststore.location set',
-  };
-}

@@ -1,12 +1,7 @@
 /** How clients log in on listeners with SASL, by Kafka's names. */
 import { parseBootstrapUsers } from '../security/sasl/bootstrap-users.ts';
 import { MECHANISMS, type MechanismName } from '../security/sasl/mechanisms.ts';
-import { parsePlainUsers } from '../security/sasl/plain-users.ts';
-import type { BrokerProperties } from './broker-properties.ts';
-import { CONFIG_TYPE, int, long, secret, text } from './config-definition.ts';
-import { type ConfigProblem, securityOf } from './listener.ts';
-import { type ListenerValues, listenerProperty, perListener } from './listener-properties.ts';
-import { oauthProblem } from './oauth-properties.ts';
+import { CONFIG_TYPE, int, long, perListener, secret, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const MINUTE_MS = 60_000;
@@ -51,38 +46,6 @@ export const SASL_PROPERTIES = {
     },
   ),
 };
-
-/** What is missing for logins on the listeners; undefined if nothing is. */
-export function saslProblem(config: BrokerProperties & ListenerValues): ConfigProblem | undefined {
-  for (const { name: listener } of config.listeners) {
-    if (!securityOf(config, listener).isSasl) continue;
-    const mechanisms = listenerProperty(config, 'sasl.enabled.mechanisms', { listener });
-    if (mechanisms === undefined) {
-      const { allowed } = SASL_PROPERTIES['sasl.enabled.mechanisms'];
-      return { name: 'sasl.enabled.mechanisms', why: `Nobody could log in on listener ${listener}`, allowed };
-    }
-    if (mechanisms.includes('OAUTHBEARER')) {
-      const problem = oauthProblem(config, listener);
-      if (problem !== undefined) return problem;
-    }
-    const why = mechanisms.includes('PLAIN') ? plainUsersFlaw(config, listener) : undefined;
-    if (why === undefined) continue;
-    const { allowed } = SASL_PROPERTIES['sasl.jaas.config'];
-    return { name: `listener.name.${listener.toLowerCase()}.plain.sasl.jaas.config`, why, allowed };
-  }
-  return undefined;
-}
-
-function plainUsersFlaw(config: BrokerProperties & ListenerValues, listener: string): string | undefined {
-  const users = listenerProperty(config, 'sasl.jaas.config', { listener, mechanism: 'PLAIN' });
-  if (users === undefined) return 'PLAIN has no users without it';
-  try {
-    parsePlainUsers(users.reveal());
-    return undefined;
-  } catch (error) {
-    return (error as Error).message;
-  }
-}
 
 function parseMechanisms(value: string): readonly MechanismName[] {
   const names = value.split(',').map((each) => each.trim().toUpperCase());

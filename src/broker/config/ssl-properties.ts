@@ -2,8 +2,7 @@
 
 import type { TlsVersion } from '../../std/tls-settings.ts';
 import { parseCipherSuites, SERVED_CIPHER_SUITES } from './cipher-suites.ts';
-import { boolean, CONFIG_TYPE, oneOf, secret, text } from './config-definition.ts';
-import { perListener } from './listener-properties.ts';
+import { boolean, CONFIG_TYPE, oneOf, perListener, secret, text } from './config-definition.ts';
 import { PrincipalMapping } from './principal-mapping.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 

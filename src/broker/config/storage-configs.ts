@@ -1,14 +1,8 @@
 /** Configs that a topic and a broker both have, under different names. */
+
+import { LEVEL } from '../../std/feature-level.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
-import {
-  CONFIG_TYPE,
-  type ConfigDefinition,
-  int,
-  KAFKA_CONFIGS_LEVEL,
-  long,
-  oneOf,
-  text,
-} from './config-definition.ts';
+import { CONFIG_TYPE, type ConfigDefinition, int, long, oneOf, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 /** `none` is the empty list: nothing is ever removed. */
@@ -23,7 +17,7 @@ export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
       'What happens to old records: `delete` removes them by retention, `compact` all but the last one of each key, which every record then must have. If it is empty, all are kept.',
     parse: parseCleanupPolicy,
   }),
-  levelOf: (policy) => (policy === 'none' ? KAFKA_CONFIGS_LEVEL : 1),
+  levelOf: (policy) => (policy === 'none' ? LEVEL.kafkaConfigs : 1),
 };
 
 export const NOT_RECOMPRESSED = 'Batches stay as their producer compressed them';
@@ -34,7 +28,7 @@ export const COMPRESSION_TYPE: ConfigDefinition<string> = {
     default: 'producer',
     documentation: `${NOT_RECOMPRESSED}. A codec is stored, and has no effect.`,
   }),
-  levelOf: (codec) => (codec === 'producer' ? 1 : KAFKA_CONFIGS_LEVEL),
+  levelOf: (codec) => (codec === 'producer' ? 1 : LEVEL.kafkaConfigs),
   whyNoEffect: (codec) => (codec === 'producer' ? undefined : NOT_RECOMPRESSED),
 };
 
@@ -49,7 +43,7 @@ export const RETENTION_BYTES: ConfigDefinition<number> = {
     default: -1,
     documentation: 'Size of a partition above which its oldest segments are deleted; negative: no limit.',
   }),
-  levelOf: (bytes) => (bytes < -1 ? KAFKA_CONFIGS_LEVEL : 1),
+  levelOf: (bytes) => (bytes < -1 ? LEVEL.kafkaConfigs : 1),
 };
 
 function parseCleanupPolicy(value: string): CleanupPolicy {

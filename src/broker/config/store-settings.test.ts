@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseBrokerConfig } from './broker-config.ts';
+import { parseBrokerConfig } from './parse-broker-config.ts';
 import { remoteStoreSettings, storeSettings } from './store-settings.ts';
 
 function settingsOf(...properties: string[]) {

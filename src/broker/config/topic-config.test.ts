@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
-import { parseBrokerConfig } from './broker-config.ts';
 import { changeBrokerConfigs, changeTopicConfigs } from './config-change.ts';
+import { parseBrokerConfig } from './parse-broker-config.ts';
 import { CONFIG_SOURCE, resolveTopicSettings, TOPIC_CONFIGS, topicConfigCandidates } from './topic-config.ts';
 
 const brokerConfig = (lines = '') =>

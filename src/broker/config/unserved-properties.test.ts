@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseBrokerConfig } from './broker-config.ts';
 import { definitionOf } from './broker-property.ts';
+import { parseBrokerConfig } from './parse-broker-config.ts';
 import { refuseUnknown, unknownProperty } from './unserved-properties.ts';
 
 /** All properties by which a broker of Kafka 4.3 protects itself. */

@@ -6,7 +6,7 @@ import type { BrokerAddress, Cluster } from '../cluster/cluster.ts';
 
 export interface CoordinatorLocatorOptions {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   /** The internal topic. */
   readonly topic: string;
   /** Creates it if it does not exist yet; NONE once it does. */
@@ -32,9 +32,9 @@ export class CoordinatorLocator {
 
   /** The broker that coordinates a key now, as far as this one knows. */
   leaderOf(key: string): BrokerId | undefined {
-    const { cluster, groups, topic } = this.#options;
+    const { cluster, raft, topic } = this.#options;
     const placement = cluster.image.topics.get(topic)?.partitions[this.partitionOf(key) ?? -1];
-    return placement && groups.leaderOf(placement.groupId)?.leader;
+    return placement && raft.leaderOf(placement.groupId)?.leader;
   }
 
   /** The broker that coordinates a key, for clients of a listener; creates the topic on first use. */

@@ -10,7 +10,7 @@ import type { MetadataImage } from '../cluster/metadata-image.ts';
 import { type PlacedGroup, placedGroups } from './placed-groups.ts';
 
 export interface ClusterObserverOptions {
-  readonly groups: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'onBrokerLivenessChanged'>;
+  readonly raft: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'onBrokerLivenessChanged'>;
   readonly image: () => MetadataImage;
   readonly clock: Clock;
   readonly tell: (change: ClusterChange) => void;
@@ -40,9 +40,9 @@ export class ClusterObserver {
   }
 
   start(): void {
-    const { groups, clock } = this.#options;
-    groups.onBrokerLivenessChanged((broker, isLive) => this.#lookAtBroker(broker, isLive, clock.monotonicMs()));
-    groups.onLeadersChanged((changed) => {
+    const { raft, clock } = this.#options;
+    raft.onBrokerLivenessChanged((broker, isLive) => this.#lookAtBroker(broker, isLive, clock.monotonicMs()));
+    raft.onLeadersChanged((changed) => {
       const nowMs = clock.monotonicMs();
       for (const groupId of changed) this.#lookAtGroup(groupId, nowMs);
     });
@@ -61,7 +61,7 @@ export class ClusterObserver {
   }
 
   #lookAtGroup(groupId: GroupId, nowMs: number): void {
-    const announced = this.#options.groups.leaderOf(groupId);
+    const announced = this.#options.raft.leaderOf(groupId);
     const seen = this.#seen.get(groupId);
     if (seen === undefined) {
       if (announced?.ready) this.#seen.set(groupId, { announced, electedAtMs: nowMs });

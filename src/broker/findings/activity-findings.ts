@@ -1,7 +1,10 @@
 /** What is wrong going by the last minute of this broker: slowness, links that break, clients that are turned away. */
-import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../config/gateway-properties.ts';
+
+import { counted } from '../../std/counted.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { EXEMPT_CLIENT_IDS } from '../config/gateway-properties.ts';
 import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
-import { counted, type Finding } from './finding.ts';
+import type { Finding } from './finding.ts';
 import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled'>;
@@ -33,13 +36,13 @@ export function* activityFindings({ cluster, process, lastMinute, isDiskStalled 
 /** The same sentences on every broker, so that the doctor says them once. */
 function* unprotectedProducers({ counts }: Activity, featureLevel: number): Generator<Finding> {
   if ((counts.unprotectedProduces ?? 0) === 0) return;
-  const isLevelLow = featureLevel < GATEWAY_FEATURE_LEVEL;
+  const isLevelLow = featureLevel < LEVEL.gateway;
   yield {
     code: 'kafkajs-unprotected',
     severity: 'warning',
     problem: 'kafkajs producers wrote without a gateway in the last minute',
     cause: isLevelLow
-      ? `Gateways need feature level ${GATEWAY_FEATURE_LEVEL}, and the cluster is at ${featureLevel}`
+      ? `Gateways need feature level ${LEVEL.gateway}, and the cluster is at ${featureLevel}`
       : `Their client ids match ${EXEMPT_CLIENT_IDS}, or the feature level was raised within that minute`,
     consequence: 'When a leader changes, kafkajs can report success for records that it never sent',
     remedy: isLevelLow

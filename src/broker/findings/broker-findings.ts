@@ -1,7 +1,8 @@
 /** What is wrong with this broker's machine, or with how it is set up. */
 import { flotillaCommand } from '../../std/command-text.ts';
+import { counted } from '../../std/counted.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { counted, type Finding, named } from './finding.ts';
+import { type Finding, named } from './finding.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<

@@ -2,18 +2,19 @@
 
 import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { counted } from '../../std/counted.ts';
 import { isLostForGood } from '../cluster/is-lost-for-good.ts';
 import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
 import { absentVoters, whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { counted, type Finding, named } from './finding.ts';
+import { type Finding, named } from './finding.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 const RESTART_WINDOW_MS = 900_000;
 const RESTARTS_MIN = 3;
 
-type Sources = Pick<MetricSources, 'cluster' | 'groups'>;
+type Sources = Pick<MetricSources, 'cluster' | 'raft'>;
 
 const nameOf = ({ topic, partition }: PartitionLog): string => `${topic}-${partition}`;
 
@@ -26,8 +27,8 @@ export function* clusterFindings(sources: Sources): Generator<Finding> {
   yield* shortOfReplicas(sources);
 }
 
-function* controllerFindings({ cluster, groups }: Sources): Generator<Finding> {
-  const metadata = groups.get(METADATA_GROUP_ID);
+function* controllerFindings({ cluster, raft }: Sources): Generator<Finding> {
+  const metadata = raft.get(METADATA_GROUP_ID);
   if (metadata === undefined || cluster.controllerId !== undefined) return;
   yield {
     code: 'no-controller',
@@ -35,11 +36,11 @@ function* controllerFindings({ cluster, groups }: Sources): Generator<Finding> {
     problem: 'The cluster has no controller',
     cause: `More than half of the brokers that vote on its metadata have to be there: ${metadata.membership.voters.map((voter) => voter.brokerId).join(', ')}`,
     consequence: 'Topics can not be created or changed, and nothing that fails is replaced',
-    remedy: capital(whatHelps(metadata.membership, isLive({ cluster, groups }))),
+    remedy: capital(whatHelps(metadata.membership, isLive({ cluster, raft }))),
   };
 }
 
-function* absentBrokers({ cluster, groups }: Sources): Generator<Finding> {
+function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
   const live = new Set(cluster.liveBrokers());
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
     if (live.has(brokerId)) continue;
@@ -54,37 +55,37 @@ function* absentBrokers({ cluster, groups }: Sources): Generator<Finding> {
         held > 0
           ? `${counted(held, 'partition')} ${verb('lack', held)} a replica. If there are further brokers, they get these replicas after auto.replace.after.ms`
           : 'None: it holds nothing',
-      remedy: absenceRemedy({ cluster, groups }, brokerId),
+      remedy: absenceRemedy({ cluster, raft }, brokerId),
     };
   }
 }
 
-function absenceRemedy({ cluster, groups }: Sources, broker: BrokerId): string {
+function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): string {
   const { image, controllerId } = cluster;
   const replace = `start a broker with node.id=${broker} and an empty directory: the others fill it`;
-  const decommission = mayLeave({ cluster, groups }, broker) ? `flotilla decommission ${broker}` : undefined;
+  const decommission = mayLeave({ cluster, raft }, broker) ? `flotilla decommission ${broker}` : undefined;
   if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
     return `Its data was declared lost. ${capital(replace)}${decommission === undefined ? '' : `. Or: ${decommission}`}`;
   }
   // The others cannot fill it then, and an empty directory would only give up its votes.
   const isNeeded =
     controllerId === undefined ||
-    partitionsOn(image, broker, ({ groupId }) => groups.leaderOf(groupId) === undefined).length > 0;
+    partitionsOn(image, broker, ({ groupId }) => raft.leaderOf(groupId) === undefined).length > 0;
   if (isNeeded) return 'Start it with its data. If that is lost for good: flotilla recover';
   return `Start it. ${decommission === undefined ? `If its disk is lost, ${replace}` : `If it is gone for good: ${decommission}`}`;
 }
 
 /** Whether there are brokers enough to take over its replicas and its vote. */
-function mayLeave({ cluster: { image }, groups }: Sources, broker: BrokerId): boolean {
+function mayLeave({ cluster: { image }, raft }: Sources, broker: BrokerId): boolean {
   const others = image.brokers.size - 1;
-  const votes = groups.get(METADATA_GROUP_ID)?.membership.voters.some(({ brokerId }) => brokerId === broker);
+  const votes = raft.get(METADATA_GROUP_ID)?.membership.voters.some(({ brokerId }) => brokerId === broker);
   if (votes && others < VOTERS_MIN) return false;
   return partitionsOn(image, broker, ({ replicas }) => replicas.length > others).length === 0;
 }
 
-function* restartingBrokers({ cluster, groups }: Sources): Generator<Finding> {
+function* restartingBrokers({ cluster, raft }: Sources): Generator<Finding> {
   for (const { brokerId, host, port } of cluster.image.brokers.values()) {
-    const starts = groups.startsOf(brokerId, RESTART_WINDOW_MS);
+    const starts = raft.startsOf(brokerId, RESTART_WINDOW_MS);
     if (starts < RESTARTS_MIN) continue;
     yield {
       code: 'restarts',
@@ -98,10 +99,10 @@ function* restartingBrokers({ cluster, groups }: Sources): Generator<Finding> {
 }
 
 /** As far as their versions differ in what they can do. */
-function* olderBrokers({ cluster, groups }: Sources): Generator<Finding> {
+function* olderBrokers({ cluster, raft }: Sources): Generator<Finding> {
   const levels = new Map<BrokerId, number>();
   for (const { brokerId } of cluster.image.brokers.values()) {
-    const level = groups.featureLevelOf(brokerId);
+    const level = raft.featureLevelOf(brokerId);
     if (level !== undefined) levels.set(brokerId, level);
   }
   const highest = Math.max(...levels.values());
@@ -117,14 +118,14 @@ function* olderBrokers({ cluster, groups }: Sources): Generator<Finding> {
   };
 }
 
-function* leaderless({ cluster, groups }: Sources): Generator<Finding> {
-  const isThere = isLive({ cluster, groups });
+function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
+  const isThere = isLive({ cluster, raft });
   const byCause = new Map<string, string[]>();
   const lost: string[] = [];
   for (const { name, partitions } of cluster.image.topics.values()) {
     for (const placement of partitions) {
       const { partition, groupId, replicas, removing } = placement;
-      if (groups.leaderOf(groupId) !== undefined) continue;
+      if (raft.leaderOf(groupId) !== undefined) continue;
       if (isLostForGood(cluster.image, placement)) {
         lost.push(`${name}-${partition}`);
         continue;
@@ -221,8 +222,8 @@ function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolea
   return `${whatElects(membership, isThere)}. ${otherwise}`;
 }
 
-function isLive({ cluster, groups }: Sources): (broker: Parameters<Sources['groups']['isBrokerLive']>[0]) => boolean {
-  return (broker) => broker === cluster.brokerId || groups.isBrokerLive(broker);
+function isLive({ cluster, raft }: Sources): (broker: Parameters<Sources['raft']['isBrokerLive']>[0]) => boolean {
+  return (broker) => broker === cluster.brokerId || raft.isBrokerLive(broker);
 }
 
 function verb(plural: string, subjects: number): string {

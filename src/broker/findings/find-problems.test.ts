@@ -28,7 +28,7 @@ function healthy() {
   const starts = new Map<number, number>();
   const sources = {
     cluster: broker.services.cluster,
-    groups: {
+    raft: {
       get: () => ({ membership }) as unknown as RaftGroup,
       leaderOf: (id: number) => broker.leaders.get(id),
       isBrokerLive: (id: number) => broker.live.has(id),

@@ -18,8 +18,3 @@ export function named(names: readonly string[], most = 5): string {
     .join(', ');
   return names.length <= most ? shown : `${shown} and ${names.length - most} more`;
 }
-
-/** "1 partition", "2 partitions" */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}

@@ -1,13 +1,14 @@
 /** What keeps partitions and votes from being where they should be. */
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
+import { counted } from '../../std/counted.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { counted, type Finding, named } from './finding.ts';
+import { type Finding, named } from './finding.ts';
 import { partitionsOn } from './partitions-on.ts';
 
-type Sources = Pick<MetricSources, 'cluster' | 'groups'>;
+type Sources = Pick<MetricSources, 'cluster' | 'raft'>;
 
 const SAFE_REPLICAS = 3;
 
@@ -38,10 +39,10 @@ function* unfitCopies({ cluster }: Sources): Generator<Finding> {
   };
 }
 
-function* crowdedRacks({ cluster: { image, brokerId, controllerId }, groups }: Sources): Generator<Finding> {
+function* crowdedRacks({ cluster: { image, brokerId, controllerId }, raft }: Sources): Generator<Finding> {
   const racks = new Map([...image.brokers.values()].map((broker) => [broker.brokerId, broker.rack]));
   if (controllerId !== brokerId || [...racks.values()].every((rack) => rack === null)) return;
-  const active = [...racks.keys()].filter((id) => groups.isBrokerLive(id) && !image.drained.has(id));
+  const active = [...racks.keys()].filter((id) => raft.isBrokerLive(id) && !image.drained.has(id));
   const names = [...image.topics.values()].flatMap(({ name, partitions }) =>
     partitions
       .filter((each) => !isMoving(each) && betterRacks(each, active, racks) !== undefined)
@@ -106,8 +107,8 @@ function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources
   };
 }
 
-function* singleVoter({ cluster, groups }: Sources): Generator<Finding> {
-  const voters = groups.get(METADATA_GROUP_ID)?.membership.voters;
+function* singleVoter({ cluster, raft }: Sources): Generator<Finding> {
+  const voters = raft.get(METADATA_GROUP_ID)?.membership.voters;
   if (voters?.length !== 1 || cluster.image.brokers.size < 2) return;
   yield {
     code: 'single-voter',

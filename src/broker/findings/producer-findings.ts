@@ -1,6 +1,7 @@
 /** The limit on the producers that a broker remembers has an effect. */
+
+import { LEVEL } from '../../std/feature-level.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { EVICTION_FEATURE_LEVEL } from '../partition/evicted-producers.ts';
 import type { Finding } from './finding.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'producerBudget'>;
@@ -8,7 +9,7 @@ type Sources = Pick<MetricSources, 'cluster' | 'producerBudget'>;
 export function* producerFindings({ cluster, producerBudget: budget }: Sources): Generator<Finding> {
   const crowding = budget?.crowding;
   if (budget === undefined || crowding === undefined) return;
-  const isEnforced = cluster.image.featureLevel >= EVICTION_FEATURE_LEVEL;
+  const isEnforced = cluster.image.featureLevel >= LEVEL.producerEviction;
   const effect = crowding.isFull
     ? 'New producers of the crowded partitions wait until others have been idle for a minute'
     : 'Idle producers are evicted early. If one of them then sends a batch with old timestamps, it gets INVALID_TIMESTAMP';
@@ -18,7 +19,7 @@ export function* producerFindings({ cluster, producerBudget: budget }: Sources):
     problem: `Broker ${cluster.brokerId} is near max.producer.states=${budget.limit}; topic ${crowding.topic} has the most producers`,
     cause:
       'Each new idempotent producer is remembered by every partition that it writes to, for producer.id.expiration.ms',
-    consequence: isEnforced ? effect : `Memory grows, as the limit needs feature level ${EVICTION_FEATURE_LEVEL}`,
+    consequence: isEnforced ? effect : `Memory grows, as the limit needs feature level ${LEVEL.producerEviction}`,
     remedy: isEnforced
       ? 'Let applications reuse one producer, or raise max.producer.states on brokers with memory to spare'
       : 'flotilla cluster raise',

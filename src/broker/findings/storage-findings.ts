@@ -1,6 +1,8 @@
 /** What is wrong with everything that leaves the brokers: backup, tiered topics, tables. */
+
+import { counted } from '../../std/counted.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { counted, type Finding, named } from './finding.ts';
+import { type Finding, named } from './finding.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'backup' | 'tier' | 'lake'>;
 

@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
+import { sleep } from '../../std/sleep.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS } from './gateway-parts.ts';
 import { askBroker, brokerToAsk, byTopic, isWrongBroker } from './leader-requests.ts';
@@ -49,7 +50,7 @@ export async function forwardOffsets(
     const heldMs = clock.monotonicMs() - arrivedMs;
     if (open.length === 0 || heldMs >= HOLD_MS_MAX) return { throttleTimeMs: 0, topics: topicsOf(items, answerOf) };
     if (choice.isBetterElsewhere) closeClient(parts, context, 'cut_off');
-    else await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve));
+    else await sleep(timers, RETRY_MS);
   }
   return undefined;
 }

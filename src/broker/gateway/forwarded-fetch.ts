@@ -8,6 +8,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
+import { sleep } from '../../std/sleep.ts';
 import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import { closeClient, type GatewayParts, RETRY_MS } from './gateway-parts.ts';
@@ -51,7 +52,7 @@ export class ForwardedFetch {
     for (let isOver = false; !isOver && !context.isClosed; ) {
       const wasComplete = await this.#askLeaders();
       isOver = wasComplete || this.#leftMs <= 0 || this.#items.some(isNews);
-      if (!isOver) await new Promise<void>((resolve) => this.#parts.timers.after(RETRY_MS, resolve));
+      if (!isOver) await sleep(this.#parts.timers, RETRY_MS);
     }
     this.#parts.responseMemory.release(this.#heldBytes);
     if (context.isClosed) return undefined;

@@ -29,7 +29,7 @@ export interface GatewayParts extends HandlerServices {
 
 /** A group's leader, if it is ready and this broker can pass requests to it. */
 export function reachableLeader(parts: GatewayParts, groupId: GroupId): LeaderAnnouncement | undefined {
-  const announcement = parts.groups.leaderOf(groupId);
+  const announcement = parts.raft.leaderOf(groupId);
   if (announcement?.ready !== true) return undefined;
   const { leader } = announcement;
   return leader === parts.cluster.brokerId || parts.peers.canCall(leader) ? announcement : undefined;

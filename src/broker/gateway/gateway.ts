@@ -11,7 +11,8 @@ import type { MetadataResponse } from '../../kafka-protocol/messages/metadata.ts
 import type { ProduceRequest } from '../../kafka-protocol/messages/produce.ts';
 import type { ForwardChannel } from '../../raft/forward-channel.ts';
 import type { Random, TimerHandle } from '../../std/environment.ts';
-import { GATEWAY_FEATURE_LEVEL, isExemptClient } from '../config/gateway-properties.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { isExemptClient } from '../config/gateway-properties.ts';
 import { deleteRecordsHandler } from '../handlers/delete-records.ts';
 import { fetchHandler } from '../handlers/fetch.ts';
 import type { HandlerServices } from '../handlers/handler-services.ts';
@@ -57,13 +58,13 @@ export class Gateway {
 
   constructor(services: HandlerServices, options: GatewayOptions) {
     const { channel, random, metrics, forwardedMemory, isDiskWorking, onFailure } = options;
-    const { cluster, groups, config, clock, timers } = services;
+    const { cluster, raft, config, clock, timers } = services;
     const fetch = fetchHandler(services);
     const offsets = [listOffsetsHandler(services), deleteRecordsHandler(services)];
     const served = new Map<number, CallService>([[ApiKey.Produce, batchService(services, forwardedMemory)]]);
     for (const each of [fetch, ...offsets])
       served.set(each.api.key, leaderService(each, { channel, timers, onFailure }));
-    const peers = new PeerCalls({ channel, groups, services: served, isFit: isDiskWorking });
+    const peers = new PeerCalls({ channel, raft, services: served, isFit: isDiskWorking });
     const choice = new GatewayChoice({ cluster, peers, clock, registeredListener: config.advertised[0]!.name });
     this.#parts = { ...services, random, channel, peers, choice, metrics };
     this.#pauses = new PauseWatch(
@@ -83,10 +84,10 @@ export class Gateway {
 
   /** Once clients can connect: from now on other brokers may name this one. */
   start(): void {
-    const { peers, groups } = this.#parts;
+    const { peers, raft } = this.#parts;
     peers.start();
-    groups.onLeadersChanged(() => this.#produces.wake());
-    groups.onBrokerLivenessChanged((_, isLive) => isLive || this.#prompts.brokerLost());
+    raft.onLeadersChanged(() => this.#produces.wake());
+    raft.onBrokerLivenessChanged((_, isLive) => isLive || this.#prompts.brokerLost());
     this.#tick();
   }
 
@@ -109,7 +110,7 @@ export class Gateway {
   }
 
   get #isEnabled(): boolean {
-    return this.#parts.cluster.image.featureLevel >= GATEWAY_FEATURE_LEVEL;
+    return this.#parts.cluster.image.featureLevel >= LEVEL.gateway;
   }
 
   /** Exempt clients are forwarded for, too: one may still have the metadata from before it became exempt. */

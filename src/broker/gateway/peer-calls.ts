@@ -58,7 +58,7 @@ interface PeerLink {
 
 export interface PeerCallsOptions {
   readonly channel: ForwardChannel;
-  readonly groups: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
+  readonly raft: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
   readonly services: ReadonlyMap<number, CallService>;
   /** False while this broker's metadata may stand still, so that it would not know new topics. */
   readonly isFit: () => boolean;
@@ -90,17 +90,17 @@ export class PeerCalls {
   }
 
   canCall(peer: BrokerId): boolean {
-    return this.#links.get(peer)?.status !== undefined && this.#options.groups.isBrokerLive(peer);
+    return this.#links.get(peer)?.status !== undefined && this.#options.raft.isBrokerLive(peer);
   }
 
   start(): void {
-    const { channel, groups } = this.#options;
+    const { channel, raft } = this.#options;
     this.#isGateway = true;
     channel.listen({
       message: (from, bytes) => this.#received(from, new ByteReader(bytes, 0, bytes.length, Number.POSITIVE_INFINITY)),
       linkChanged: (peer) => this.#linkChanged(peer),
     });
-    groups.onBrokerLivenessChanged((peer, isLive) => {
+    raft.onBrokerLivenessChanged((peer, isLive) => {
       if (!isLive) this.#missed(peer);
       this.announce();
     });

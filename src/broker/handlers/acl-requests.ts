@@ -1,6 +1,6 @@
 /** What the requests about ACLs have in common. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import type { Outcome } from '../cluster/cluster.ts';
+import type { Outcome } from '../cluster/change-outcomes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { AclFilter } from '../security/acl-filter.ts';

@@ -8,7 +8,9 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterConfigsApi } from '../../kafka-protocol/messages/alter-configs.ts';
 import { incrementalAlterConfigsApi } from '../../kafka-protocol/messages/incremental-alter-configs.ts';
-import type { Cluster, ConfigChange, Outcome } from '../cluster/cluster.ts';
+import type { Outcome } from '../cluster/change-outcomes.ts';
+import type { ConfigChange } from '../cluster/change-requests.ts';
+import type { Cluster } from '../cluster/cluster.ts';
 import {
   type ConfigOperation,
   changeBrokerConfigs,

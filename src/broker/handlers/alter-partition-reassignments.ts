@@ -7,8 +7,8 @@
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterPartitionReassignmentsApi } from '../../kafka-protocol/messages/alter-partition-reassignments.ts';
-import type { Outcome } from '../cluster/cluster.ts';
-import { movesLevelRefusal } from '../cluster/moves-level.ts';
+import type { Outcome } from '../cluster/change-outcomes.ts';
+import { movesLevelRefusal } from '../cluster/level-refusals.ts';
 import { NAME_LENGTH_MAX } from '../cluster/topic-name.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';

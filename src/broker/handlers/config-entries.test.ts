@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
-import { parseBrokerConfig } from '../config/broker-config.ts';
+import { parseBrokerConfig } from '../config/parse-broker-config.ts';
 import { describeBrokerConfigs } from './config-entries.ts';
 
 test('describeBrokerConfigs() shows what listeners have of their own, but no secret and nothing that stands elsewhere', () => {

@@ -5,7 +5,7 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { createPartitionsApi } from '../../kafka-protocol/messages/create-partitions.ts';
-import type { Outcome } from '../cluster/cluster.ts';
+import type { Outcome } from '../cluster/change-outcomes.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { TOPIC } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';

@@ -14,7 +14,7 @@ import {
   type CreateTopicsResponse,
   createTopicsApi,
 } from '../../kafka-protocol/messages/create-topics.ts';
-import type { NewTopic, NewTopicOutcome } from '../cluster/cluster.ts';
+import type { NewTopic, NewTopicOutcome } from '../cluster/change-requests.ts';
 import { topicNameProblem } from '../cluster/topic-name.ts';
 import { changeTopicConfigs } from '../config/config-change.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';

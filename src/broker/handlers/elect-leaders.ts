@@ -23,7 +23,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.REQUEST_TIMED_OUT]: 'The leader did not answer in time.',
 };
 
-export function electLeadersHandler({ cluster, groups, elections, audit }: HandlerServices): AnyHandler {
+export function electLeadersHandler({ cluster, raft, elections, audit }: HandlerServices): AnyHandler {
   return defineHandler({
     api: electLeadersApi,
     access: [CLUSTER.alter],
@@ -47,7 +47,7 @@ export function electLeadersHandler({ cluster, groups, elections, audit }: Handl
           : new Map(
               known.map((groupId) => [
                 groupId,
-                groups.leaderOf(groupId) === undefined
+                raft.leaderOf(groupId) === undefined
                   ? ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
                   : ErrorCode.ELECTION_NOT_NEEDED,
               ]),

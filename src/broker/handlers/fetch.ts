@@ -196,7 +196,7 @@ function toResponse(
 }
 
 function addLeaderHints(
-  { cluster, groups }: HandlerServices,
+  { cluster, raft }: HandlerServices,
   targets: readonly FetchTarget[],
   answers: PartitionResponse[],
   hinted: Set<number>,
@@ -207,7 +207,7 @@ function addLeaderHints(
       continue;
     }
     const { topicImage, partition } = targets[position]!;
-    const currentLeader = leaderHint(cluster, groups, topicImage, partition);
+    const currentLeader = leaderHint(cluster, raft, topicImage, partition);
     if (currentLeader === undefined || currentLeader.leaderId === cluster.brokerId) continue;
     hinted.add(currentLeader.leaderId);
     answers[position] = { ...answer, currentLeader };

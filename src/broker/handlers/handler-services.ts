@@ -22,7 +22,7 @@ export interface RecordCounters {
 
 export interface HandlerServices {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly elections: Pick<PreferredLeaders, 'elect'>;
   readonly config: BrokerConfig;
   readonly clock: Clock;

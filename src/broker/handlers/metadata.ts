@@ -217,11 +217,11 @@ function presumedInSync(
 }
 
 function describePartition(
-  { groups, cluster }: HandlerServices,
+  { raft, cluster }: HandlerServices,
   placement: PartitionPlacement,
   live: ReadonlySet<number>,
 ): PartitionResponse {
-  const announcement = groups.leaderOf(placement.groupId);
+  const announcement = raft.leaderOf(placement.groupId);
   const leader = announcement !== undefined && live.has(announcement.leader) ? announcement : undefined;
   const replicaNodes = placement.replicas.map((replica) => replica.brokerId);
   const isrNodes = leader?.inSync ?? presumedInSync(cluster.image, placement, live);

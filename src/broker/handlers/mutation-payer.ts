@@ -1,4 +1,4 @@
-import type { Outcome } from '../cluster/cluster.ts';
+import type { Outcome } from '../cluster/change-outcomes.ts';
 import type { Payer } from '../cluster/metadata-change.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 

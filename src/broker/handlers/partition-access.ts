@@ -66,13 +66,13 @@ export function confirmed(log: PartitionLog): Promise<boolean> {
 /** The new leader for the client's hint with errors 6 and 74 (KIP-951), if it is known. */
 export function leaderHint(
   cluster: Cluster,
-  groups: RaftGroups,
+  raft: RaftGroups,
   topic: TopicImage | undefined,
   partition: number,
 ): { leaderId: number; leaderEpoch: number } | undefined {
   const placement = topic?.partitions[partition];
   if (placement === undefined) return undefined;
-  const announcement = groups.leaderOf(placement.groupId);
+  const announcement = raft.leaderOf(placement.groupId);
   if (announcement === undefined || !cluster.liveBrokers().includes(announcement.leader)) return undefined;
   return { leaderId: announcement.leader, leaderEpoch: announcement.term };
 }

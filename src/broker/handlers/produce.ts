@@ -15,11 +15,12 @@
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';
 import { assert } from '../../std/assert.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
 import { storedRecordCount } from '../partition/log/stored-batch.ts';
 import type { ProduceOptions, ProduceResult } from '../partition/partition-log.ts';
-import { TRANSACTIONS_FEATURE_LEVEL, TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
+import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
 import { TOPIC, TRANSACTIONAL_ID } from '../security/rights.ts';
 import type { HandlerServices, RecordCounters } from './handler-services.ts';
 import { endpointsOf, leaderHint, localPartition } from './partition-access.ts';
@@ -152,7 +153,7 @@ function refusalOf(
   if (request.transactionalId !== null) {
     const { errorCode } = TRANSACTIONAL_ID.write;
     if (!context.isAllowed(TRANSACTIONAL_ID.write, request.transactionalId)) return { errorCode, message: null };
-    if (cluster.image.featureLevel < TRANSACTIONS_FEATURE_LEVEL) {
+    if (cluster.image.featureLevel < LEVEL.transactions) {
       return { errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL };
     }
   }
@@ -182,7 +183,7 @@ function toResponse(
   const response = { index, errorCode, baseOffset, logAppendTimeMs, logStartOffset, recordErrors, errorMessage };
   const isMoved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   if (!isMoved || apiVersion < HINTED_FROM_VERSION) return response;
-  const currentLeader = leaderHint(services.cluster, services.groups, topic, index);
+  const currentLeader = leaderHint(services.cluster, services.raft, topic, index);
   if (currentLeader === undefined || currentLeader.leaderId === services.cluster.brokerId) return response;
   hinted.add(currentLeader.leaderId);
   return { ...response, currentLeader };

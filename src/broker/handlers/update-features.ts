@@ -8,8 +8,8 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../kafka-protocol/messages/update-features.ts';
+import type { Outcome } from '../cluster/change-outcomes.ts';
 import { OK, refuse } from '../cluster/change-outcomes.ts';
-import type { Outcome } from '../cluster/cluster.ts';
 import { FEATURES, levelOf, versionAt } from '../cluster/features.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';

@@ -17,7 +17,7 @@ beforeEach(() => {
   isServing = true;
   admin = new AdminHttp({
     cluster: broker.services.cluster,
-    groups: { all: () => groups, leaderOf: (id: number) => leaders.get(id) } as unknown as RaftGroups,
+    raft: { all: () => groups, leaderOf: (id: number) => leaders.get(id) } as unknown as RaftGroups,
     session: 4,
     isServing: () => isServing,
     async *events() {},

@@ -26,7 +26,7 @@ export interface Scrubs {
 
 export interface AdminHttpOptions {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   /** How often its store was started. */
   readonly session: number;
   /** False before the start is complete and from the begin of a graceful stop. */
@@ -81,7 +81,7 @@ export class AdminHttp {
 
   /** `leaderless` names the group, if the reason is that it has no leader. */
   #obstacle(): { readonly reason: string; readonly leaderless?: string } | undefined {
-    const { cluster, groups } = this.#options;
+    const { cluster, raft } = this.#options;
     if (!this.#options.isServing()) return { reason: 'It is starting or stopping' };
     if (!cluster.image.brokers.has(cluster.brokerId)) {
       return {
@@ -90,12 +90,12 @@ export class AdminHttp {
       };
     }
     let lost: ReadonlySet<GroupId> | undefined;
-    for (const group of groups.all()) {
+    for (const group of raft.all()) {
       const { groupId, membership } = group;
       const isVoter = membership.voters.some((voter) => voter.brokerId === cluster.brokerId);
       if (group.role === 'leader' && group.isReady) continue;
       const what = (): string => groupName(cluster.image, groupId);
-      const announced = groups.leaderOf(groupId);
+      const announced = raft.leaderOf(groupId);
       if (announced === undefined) {
         // This broker serves everything else, and no restart or wait brings that partition back.
         lost ??= lostGroups(cluster.image);
@@ -124,10 +124,10 @@ export class AdminHttp {
   }
 
   status(): object {
-    const { cluster, groups, openListeners, session } = this.#options;
+    const { cluster, raft, openListeners, session } = this.#options;
     const obstacle = this.#obstacle();
     let leaders = 0;
-    for (const { role } of groups.all()) if (role === 'leader') leaders++;
+    for (const { role } of raft.all()) if (role === 'leader') leaders++;
     return {
       nodeId: cluster.brokerId,
       version: VERSION,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { HttpRequest } from '../../std/http.ts';
-import { parseBrokerConfig } from '../config/broker-config.ts';
+import { parseBrokerConfig } from '../config/parse-broker-config.ts';
 import { refuseStranger } from './http-access.ts';
 import { ownNamesOf, refuseHttpRequest } from './refuse-http-request.ts';
 

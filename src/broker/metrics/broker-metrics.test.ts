@@ -83,7 +83,7 @@ function setUp({ hasLake = true } = {}) {
     quotas: { waitedMs: { produce: 1500, fetch: 0, request: 0 } },
     records: broker.services.records,
     cluster: broker.services.cluster,
-    groups: {
+    raft: {
       all: () => groups,
       get: () => ({ membership: { voters: [1, 2, 3].map((id) => ({ brokerId: brokerId(id) })), votersOutgoing: [] } }),
       isBrokerLive: (id: number) => broker.live.has(id),

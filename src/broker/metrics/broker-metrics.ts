@@ -170,7 +170,7 @@ function registerWal(registry: Registry, { wal, walFlush, walBatch }: MetricSour
   registerGauge(registry, { name: 'wal_limit_bytes', help: 'Bytes that the WAL may take' }, () => wal.bytesLimit);
 }
 
-function registerRaft(registry: Registry, { groups, driver, plaintextLinks }: MetricSources): void {
+function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: MetricSources): void {
   registerGauge(
     registry,
     { name: 'raft_plaintext_links', help: 'Connections to other brokers without TLS; 0 before raft.tls.mode=required' },
@@ -181,23 +181,23 @@ function registerRaft(registry: Registry, { groups, driver, plaintextLinks }: Me
       ['leader', 0],
       ['follower', 0],
     ]);
-    for (const { role } of groups.all()) counts.set(role, (counts.get(role) ?? 0) + 1);
+    for (const { role } of raft.all()) counts.set(role, (counts.get(role) ?? 0) + 1);
     return [...counts].map(([role, value]): Sample => ({ labels: { role }, value }));
   });
   registerGauge(registry, { name: 'raft_term_max', help: 'Highest term of all groups of this broker' }, () => {
     let highest = 0;
-    for (const { currentTerm } of groups.all()) highest = Math.max(highest, currentTerm);
+    for (const { currentTerm } of raft.all()) highest = Math.max(highest, currentTerm);
     return highest;
   });
   registerGauge(
     registry,
     { name: 'raft_uncommitted_entries', help: 'Entries in the logs of this broker that are not known committed' },
-    () => sumOf(groups.all(), ({ lastIndex, commitIndex }) => Math.max(0, lastIndex - commitIndex)),
+    () => sumOf(raft.all(), ({ lastIndex, commitIndex }) => Math.max(0, lastIndex - commitIndex)),
   );
   registerGauge(
     registry,
     { name: 'raft_unapplied_entries', help: 'Entries known committed that are not applied yet' },
-    () => sumOf(groups.all(), ({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
+    () => sumOf(raft.all(), ({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
   );
   const counters = {
     raft_elections_total: ['Elections started by replicas of this broker', 'electionsStarted'],

@@ -212,7 +212,7 @@ export interface MetricSources extends ProcessSources {
   readonly records: RecordCounters;
   readonly gateway: GatewayMetrics;
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly driver: RaftDriverMetrics;
   /** Links to other brokers without TLS. */
   plaintextLinks(): number;

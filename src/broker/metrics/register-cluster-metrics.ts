@@ -8,8 +8,8 @@ import { sumOf } from './sum-of.ts';
 const SECONDS_PER_MS = 0.001;
 
 export function registerClusterMetrics(registry: Registry, sources: MetricSources): void {
-  const { cluster, groups, isDiskFull } = sources;
-  const voters = () => groups.get(METADATA_GROUP_ID)?.membership.voters ?? [];
+  const { cluster, raft, isDiskFull } = sources;
+  const voters = () => raft.get(METADATA_GROUP_ID)?.membership.voters ?? [];
   registerGauge(
     registry,
     { name: 'cluster_registered_brokers', help: 'Brokers that belong to the cluster, whether they run or not' },
@@ -27,7 +27,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     () => voters().length,
   );
   registerGauge(registry, { name: 'cluster_live_metadata_voters', help: 'Those of them that live, as seen here' }, () =>
-    sumOf(voters(), ({ brokerId }) => Number(brokerId === cluster.brokerId || groups.isBrokerLive(brokerId))),
+    sumOf(voters(), ({ brokerId }) => Number(brokerId === cluster.brokerId || raft.isBrokerLive(brokerId))),
   );
   registerGauge(registry, { name: 'cluster_is_controller', help: '1 on the broker that leads cluster metadata' }, () =>
     cluster.controllerId === cluster.brokerId ? 1 : 0,

@@ -17,7 +17,7 @@ export function registerPartitionMetrics(registry: Registry, sources: MetricSour
 /** What this broker holds, whoever leads it. */
 function registerReplicas(
   registry: Registry,
-  { cluster, groups, barredReplicas, replacedReplicas, producerBudget }: MetricSources,
+  { cluster, raft, barredReplicas, replacedReplicas, producerBudget }: MetricSources,
 ): void {
   registerGauge(registry, { name: 'partitions', help: 'Replicas of partitions on this broker' }, () =>
     sumOf(cluster.partitions(), () => 1),
@@ -33,7 +33,7 @@ function registerReplicas(
     },
     () =>
       sumOf(cluster.partitions(), ({ isLeader, groupId }) =>
-        Number(!isLeader && groups.leaderOf(groupId)?.inSync.includes(cluster.brokerId) === false),
+        Number(!isLeader && raft.leaderOf(groupId)?.inSync.includes(cluster.brokerId) === false),
       ),
   );
   registerGauge(
@@ -70,7 +70,7 @@ function registerReplicas(
   );
 }
 
-function registerAvailability(registry: Registry, { cluster, groups }: MetricSources): void {
+function registerAvailability(registry: Registry, { cluster, raft }: MetricSources): void {
   /** `isCounted` gets how many replicas are in sync: none where nobody leads. */
   const count = (
     name: string,
@@ -80,7 +80,7 @@ function registerAvailability(registry: Registry, { cluster, groups }: MetricSou
     registerGauge(registry, { name, help }, () =>
       sumOf(cluster.partitions(), (log) => {
         if (log.isLeader) return Number(isCounted(log.group.inSyncBrokers.length, log));
-        return Number(groups.leaderOf(log.groupId) === undefined && isCounted(0, log));
+        return Number(raft.leaderOf(log.groupId) === undefined && isCounted(0, log));
       }),
     );
   registerGauge(
@@ -91,7 +91,7 @@ function registerAvailability(registry: Registry, { cluster, groups }: MetricSou
     },
     () => {
       const isLeaderless = ({ groupId }: Pick<PartitionLog, 'groupId'>): number =>
-        Number(groups.leaderOf(groupId) === undefined);
+        Number(raft.leaderOf(groupId) === undefined);
       if (cluster.controllerId !== cluster.brokerId) return sumOf(cluster.partitions(), isLeaderless);
       return sumOf(cluster.image.topics.values(), ({ partitions }) => sumOf(partitions, isLeaderless));
     },
@@ -113,11 +113,11 @@ function registerAvailability(registry: Registry, { cluster, groups }: MetricSou
   );
 }
 
-function registerLogs(registry: Registry, { cluster, groups, groupPositions }: MetricSources): void {
+function registerLogs(registry: Registry, { cluster, raft, groupPositions }: MetricSources): void {
   const ofPartition = (name: string, help: string, read: (log: PartitionLog) => number): void =>
     registerGauge(registry, { name, help: `${help}, of partitions led here or without a leader` }, function* () {
       for (const log of cluster.partitions()) {
-        if (!log.isLeader && groups.leaderOf(log.groupId) !== undefined) continue;
+        if (!log.isLeader && raft.leaderOf(log.groupId) !== undefined) continue;
         yield { labels: { topic: log.topic, partition: log.partition }, value: read(log) } satisfies Sample;
       }
     });

@@ -1,9 +1,19 @@
-import type { Client, ClientRights } from '../security/authorizer.ts';
+import type { Authorizer, Client, ClientRights } from '../security/authorizer.ts';
 import type { Principal } from '../security/principal.ts';
 import type { Right } from '../security/rights.ts';
 import type { SaslSession } from '../security/sasl/sasl-session.ts';
-import type { ClientConnection } from './connection.ts';
 import type { AnyHandler, ConnectionFacts, RequestContext } from './dispatch.ts';
+
+/** What a request needs from the connection that it arrived on. */
+interface RequestConnection extends ConnectionFacts, Client {
+  readonly id: number;
+  readonly session: SaslSession | undefined;
+  readonly isClosed: boolean;
+  readonly authorizer: Authorizer;
+  readonly throttle: { fetchBytesMax(request: InFlightRequest): number };
+  noteDenial(request: InFlightRequest, right: Right, name: string | undefined): void;
+  close(reason: string): void;
+}
 
 /** A request that was handed over and is not answered yet. */
 export class InFlightRequest implements RequestContext {
@@ -13,7 +23,7 @@ export class InFlightRequest implements RequestContext {
   readonly clientId: string | null;
   readonly sizeBytes: number;
   readonly arrivedMs: number;
-  readonly #connection: ClientConnection;
+  readonly #connection: RequestConnection;
   /** Encoded answer; empty: answered by nothing; undefined: not answered yet. */
   answer: readonly Uint8Array[] | undefined;
   /** Time that its handler had the event loop to itself, as far as that counts. */
@@ -25,7 +35,7 @@ export class InFlightRequest implements RequestContext {
   isBareToken = false;
 
   constructor(
-    connection: ClientConnection,
+    connection: RequestConnection,
     handler: AnyHandler,
     header: { apiVersion: number; correlationId: number; clientId: string | null },
     sizeBytes: number,

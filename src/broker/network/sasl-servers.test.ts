@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { parseBrokerConfig } from '../config/broker-config.ts';
+import { parseBrokerConfig } from '../config/parse-broker-config.ts';
 import { SaslServers } from './sasl-servers.ts';
 
 function configOf(lines: string) {

@@ -6,7 +6,7 @@ import type { Log } from '../../std/log.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { securityOf } from '../config/listener.ts';
 import { listenerProperty } from '../config/listener-properties.ts';
-import { providerSslOptions, tokenRulesOf } from '../config/oauth-properties.ts';
+import { providerSslOptions, tokenRulesOf } from '../config/listener-sasl.ts';
 import { type BootstrapUser, parseBootstrapUsers } from '../security/sasl/bootstrap-users.ts';
 import type { Exchange } from '../security/sasl/exchange.ts';
 import type { LoginObserver } from '../security/sasl/login-observer.ts';

@@ -10,8 +10,6 @@
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 
-export const EVICTION_FEATURE_LEVEL = 10;
-
 /** A producer whose clock is further ahead is kept this long, and not for ever. */
 const AHEAD_MS_MAX = 86_400_000;
 /** kafkajs stamps each retry again, so only time protects its producers. Its default retries end within a few minutes. */

@@ -24,7 +24,7 @@
  * that it applied. Everything else that depends on settings (limits, timestamp type) was decided before proposing and is in the batches themselves.
  */
 import { assert } from '../../std/assert.ts';
-import type { BatchContent } from './batch-content.ts';
+import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
 import { COMMAND_VERSION, COMMON_BYTES, commandHeader } from './command-header.ts';
 import type { CompactionRules } from './compaction/compaction-state.ts';
 import { DIGESTED_BATCHES_KIND, decodeDigestedHeader, digestedHeaderBytes } from './digested-batches.ts';
@@ -58,18 +58,7 @@ const KIND = {
 export const BATCHES_HEADER_BYTES = COMMON_BYTES + 4;
 
 export type PartitionCommand =
-  | {
-      readonly kind: 'batches';
-      readonly timeMs: number;
-      readonly count: number;
-      readonly batches: Uint8Array;
-      /** The leader made sure that a producer which is not known here may begin at any sequence. */
-      readonly isResuming: true | undefined;
-      /** Of the transaction that each batch belongs to, 0 for none; undefined if none does. */
-      readonly numbers?: readonly number[] | undefined;
-      /** For each batch that is judged by its content; undefined if none is. */
-      readonly contents?: readonly (BatchContent | undefined)[] | undefined;
-    }
+  | BatchesCommand
   | { readonly kind: 'moveLogStart'; readonly timeMs: number; readonly to: number }
   /** Forgets producers that last wrote before `beforeMs` or whose last batch is below `beforeOffset`: thresholds, not ids, so that one which became active meanwhile stays. */
   | {
@@ -117,17 +106,6 @@ export type TierCommand =
   | { readonly kind: 'removed'; readonly timeMs: number; readonly nonces: readonly string[] }
   /** Nothing in the bucket counts any more. */
   | { readonly kind: 'untiered'; readonly timeMs: number };
-
-/** The same as a `batches` command, before anybody joined its pieces. */
-export interface BatchesInPieces {
-  readonly kind: 'batchesInPieces';
-  readonly timeMs: number;
-  /** One batch each. */
-  readonly batches: readonly Uint8Array[];
-  readonly isResuming: boolean;
-  readonly numbers?: readonly number[] | undefined;
-  readonly contents?: readonly (BatchContent | undefined)[] | undefined;
-}
 
 /** What goes before the `count` batches of a `batches` command; the batches follow, each as a piece of its own, and are never copied. */
 export function encodeBatchesHeader(timeMs: number, count: number, isResuming = false): Uint8Array {

@@ -10,8 +10,7 @@
  * the command as they are. Do not keep views of `command` after apply returned.
  */
 import type { LogIndex, Term } from '../../std/brands.ts';
-import type { RestoredLogs } from './restored-partition.ts';
-import type { TransactionIdentity } from './transaction.ts';
+import type { CommittedTransactions, TransactionIdentity } from './transaction.ts';
 
 export interface ExtensionContext {
   readonly index: LogIndex;
@@ -55,4 +54,16 @@ export interface PartitionExtension {
   restoredState(captured: Uint8Array, logs: RestoredLogs, committers: ReadonlySet<number>): Uint8Array;
   /** After every change of role, leader, term or readiness. */
   leadershipChanged?(): void;
+}
+
+/** What the state of one partition may say of others. The same for all that are restored together. */
+export interface RestoredLogs {
+  /** Of the restore. */
+  readonly timeMs: number;
+  /** The cluster has others of the same ids, which never wrote to this partition. */
+  readonly forgetsProducers: boolean;
+  /** Of the transactions that are open in some partitions; the others are aborted. */
+  readonly committed: CommittedTransactions;
+  /** Exclusive; undefined if there is no such partition. */
+  endOf(topicId: string, partition: number): number | undefined;
 }

@@ -11,6 +11,7 @@ import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { GroupId, Offset, Term } from '../../std/brands.ts';
 import type { BatchContent } from './batch-content.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
+import type { TimestampAndOffset } from './timestamp-lookup.ts';
 
 /** Answer for one partition of a Produce request. */
 export interface ProduceResult {
@@ -54,12 +55,6 @@ export interface ReadResult {
 
 /** What a reader gets: everything, or what is committed in its transaction or belongs to none. `committedWithoutGaps`: where something is left out, a control batch has the same offsets. */
 export type Isolation = 'uncommitted' | 'committed' | 'committedWithoutGaps';
-
-export interface TimestampAndOffset {
-  readonly timestampMs: number;
-  readonly offset: number;
-  readonly leaderEpoch: number;
-}
 
 export interface ProducerDescription {
   readonly producerId: number;

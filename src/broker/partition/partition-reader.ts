@@ -4,9 +4,10 @@ import { ObjectStoreError } from '../../std/object-store.ts';
 import { PartitionDamageError } from './log/partition-damage-error.ts';
 import type { PartitionResources } from './log/partition-resources.ts';
 import type { LogRead } from './log/segmented-log.ts';
-import type { Isolation, ReadResult, TimestampAndOffset } from './partition-log.ts';
+import type { Isolation, ReadResult } from './partition-log.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import type { TieredLog } from './tier/tiered-log.ts';
+import type { TimestampAndOffset } from './timestamp-lookup.ts';
 import { type CommittedRange, committedRead } from './transactions/committed-read.ts';
 
 export interface PartitionReaderOptions {

@@ -15,6 +15,7 @@ import type {
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../std/brands.ts';
 import type { BatchContent } from './batch-content.ts';
+import type { BatchesInPieces } from './batches-command.ts';
 import { type CatchUpState, decodeCatchUpPosition, encodeCatchUpPosition } from './catch-up-codec.ts';
 import { receiveCatchUp } from './catch-up-receiver.ts';
 import { PartitionCatchUpSource } from './catch-up-source.ts';
@@ -46,7 +47,6 @@ import {
 } from './partition-checkpoint.ts';
 import { PartitionCheckpoints } from './partition-checkpoints.ts';
 import {
-  type BatchesInPieces,
   decodeBatchesInPieces,
   decodePartitionCommand,
   type PartitionCommand,

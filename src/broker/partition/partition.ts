@@ -11,6 +11,7 @@ import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../kafka-protocol/records.ts'
 import { majority } from '../../raft/core/quorum.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
 import { type GroupId, type Offset, offset, type Term } from '../../std/brands.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
 import type { BatchContent } from './batch-content.ts';
 import { PartitionCompaction } from './compaction/partition-compaction.ts';
@@ -25,7 +26,6 @@ import type {
   ProduceResult,
   ProducerDescription,
   ReadResult,
-  TimestampAndOffset,
 } from './partition-log.ts';
 import { PartitionReader } from './partition-reader.ts';
 import { PartitionRetention } from './partition-retention.ts';
@@ -39,13 +39,11 @@ import { PartitionTier } from './tier/partition-tier.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { ConfirmExtents } from './tier/tierable-partition.ts';
 import { TieredLog } from './tier/tiered-log.ts';
+import type { TimestampAndOffset } from './timestamp-lookup.ts';
 import type { AskTransaction, TransactionEnd, TransactionIdentity } from './transaction.ts';
 import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
 import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
 
-/** Brokers below do not know the command. */
-const RESUMING_FEATURE_LEVEL = 2;
-const EXPORTED_FEATURE_LEVEL = 3;
 /** Who uses this version of Produce does not add partitions to a transaction before. */
 const JOINING_SINCE_VERSION = 12;
 
@@ -499,7 +497,7 @@ export class Partition implements PartitionLog {
   }
 
   noteExported(next: number): void {
-    if (!this.isReady || next === this.exportedOffset || this.#featureLevel() < EXPORTED_FEATURE_LEVEL) return;
+    if (!this.isReady || next === this.exportedOffset || this.#featureLevel() < LEVEL.lake) return;
     this.group.propose([encodeExported(this.#nextTimeMs() ?? -1, next)], () => undefined);
   }
 
@@ -546,7 +544,7 @@ export class Partition implements PartitionLog {
           message: 'The producer is not known here, and an earlier batch of it may still be on its way',
         };
       case 'resumes':
-        if (this.#featureLevel() >= RESUMING_FEATURE_LEVEL) return { kind: 'resuming' };
+        if (this.#featureLevel() >= LEVEL.resumingProducers) return { kind: 'resuming' };
         return {
           kind: 'refused',
           errorCode: ErrorCode.UNKNOWN_PRODUCER_ID,

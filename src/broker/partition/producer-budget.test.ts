@@ -16,21 +16,21 @@ function follower(counts: readonly number[]) {
   }));
   const shared = { clock: time, timers: time, partitions: () => partitions };
   let handle: (payload: Uint8Array) => Promise<Uint8Array>;
-  const groups = {
+  const raft = {
     leaderOf: () => ({ leader: brokerId(2) }) as LeaderAnnouncement,
     request: (to: number, _: string, payload: Uint8Array) => (to === 2 ? handle(payload) : Promise.reject()),
   };
   new ProducerBudget({
     ...shared,
     limit: 1_000_000,
-    groups: {
-      ...groups,
+    raft: {
+      ...raft,
       serve(_, handler) {
         handle = (payload) => handler(brokerId(1), payload);
       },
     },
   });
-  const budget = new ProducerBudget({ ...shared, limit: 1_000, groups: { ...groups, serve: () => undefined } });
+  const budget = new ProducerBudget({ ...shared, limit: 1_000, raft: { ...raft, serve: () => undefined } });
   budget.start();
   return { time, told, partitions, budget };
 }

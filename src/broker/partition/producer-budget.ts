@@ -19,7 +19,7 @@ export interface BudgetedPartition {
 }
 
 export interface ProducerBudgetOptions {
-  readonly groups: Pick<RaftGroups, 'serve' | 'request' | 'leaderOf'>;
+  readonly raft: Pick<RaftGroups, 'serve' | 'request' | 'leaderOf'>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** max.producer.states */
@@ -58,7 +58,7 @@ export class ProducerBudget {
   constructor(options: ProducerBudgetOptions) {
     this.#options = options;
     this.limit = options.limit;
-    options.groups.serve(SERVICE, async (_, payload) => this.#shrink(new ByteReader(payload)));
+    options.raft.serve(SERVICE, async (_, payload) => this.#shrink(new ByteReader(payload)));
   }
 
   get count(): number {
@@ -87,12 +87,12 @@ export class ProducerBudget {
   }
 
   #tellLeaders(isFull: boolean): void {
-    const { groups, partitions, clock } = this.#options;
+    const { raft, partitions, clock } = this.#options;
     const all = [...partitions()].sort((some, other) => some.producerCount - other.producerCount);
     const keep = fairShare(all, this.limit * KEPT_SHARE);
     const crowded = all.filter(({ producerCount }) => producerCount > keep);
     this.#crowding = { isFull, topic: all.at(-1)!.topic, atMs: clock.monotonicMs() };
-    for (const [leader, led] of groupBy(crowded, ({ group }) => groups.leaderOf(group.groupId)?.leader)) {
+    for (const [leader, led] of groupBy(crowded, ({ group }) => raft.leaderOf(group.groupId)?.leader)) {
       if (leader === undefined) continue;
       const message = new ByteWriter();
       message.int8(VERSION);
@@ -100,7 +100,7 @@ export class ProducerBudget {
       message.int32(keep);
       for (const { group } of led) message.int64(group.groupId);
       // The next check repeats it.
-      groups.request(leader, SERVICE, Buffer.concat(message.finish()), TIMEOUT_MS).catch(() => undefined);
+      raft.request(leader, SERVICE, Buffer.concat(message.finish()), TIMEOUT_MS).catch(() => undefined);
     }
   }
 

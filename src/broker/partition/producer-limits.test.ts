@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { logIndex } from '../../std/brands.ts';
-import { EVICTION_FEATURE_LEVEL } from './evicted-producers.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { ProducerLimits, type ProducerLimitsOptions } from './producer-limits.ts';
 import { ProducerStates } from './producer-states.ts';
 
@@ -27,7 +27,7 @@ it.each([
     machine: { producers, appliedIndex: logIndex(0) },
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     expirationMs: 86_400_000,
-    featureLevel: () => EVICTION_FEATURE_LEVEL,
+    featureLevel: () => LEVEL.producerEviction,
     nextTimeMs: () => nowMs,
     ledMs: () => nowMs,
   });

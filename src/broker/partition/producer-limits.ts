@@ -1,10 +1,10 @@
 /** Keeps what a partition remembers of producers bounded: its leader has those forgotten that were idle for too long, and the longest unused ones when there are too many, here or on a broker with a replica. */
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { Clock } from '../../std/environment.ts';
-import { EVICTION_FEATURE_LEVEL, RESTAMPING_MS } from './evicted-producers.ts';
+import { LEVEL } from '../../std/feature-level.ts';
+import { RESTAMPING_MS } from './evicted-producers.ts';
 import { encodeEvictProducers, encodeExpireProducers } from './partition-command.ts';
 import type { PartitionStateMachine } from './partition-state-machine.ts';
-import { TRANSACTIONS_FEATURE_LEVEL } from './transaction.ts';
 import { encodeForgetProducers } from './transactions/transaction-command.ts';
 
 /** Producers a partition remembers before the longest unused quarter is forgotten. */
@@ -75,14 +75,14 @@ export class ProducerLimits {
     const { count } = machine.producers;
     if (count < PREPARED_MIN || !group.isReady || this.#isForgetting) return;
     const isMany = count >= PRODUCERS_SOFT_MAX;
-    if (featureLevel() >= EVICTION_FEATURE_LEVEL) this.#evict(isMany ? PRODUCERS_SOFT_MAX / 4 : 0);
+    if (featureLevel() >= LEVEL.producerEviction) this.#evict(isMany ? PRODUCERS_SOFT_MAX / 4 : 0);
     else if (isMany) this.#forget(0, machine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
   }
 
   /** A broker with a replica is short of memory for producers. While it `isFull`, unknown producers have to wait. */
   shrinkTo(count: number, isFull: boolean): void {
     const { group, machine, clock, featureLevel } = this.#options;
-    if (!group.isReady || featureLevel() < EVICTION_FEATURE_LEVEL) return;
+    if (!group.isReady || featureLevel() < LEVEL.producerEviction) return;
     if (isFull) this.#fullUntilMs = clock.monotonicMs() + FULL_MS;
     if (!this.#isForgetting) this.#evict(machine.producers.count - count);
   }
@@ -107,7 +107,7 @@ export class ProducerLimits {
     const { machine, featureLevel, nextTimeMs } = this.#options;
     const timeMs = nextTimeMs() ?? -1;
     const command =
-      featureLevel() < TRANSACTIONS_FEATURE_LEVEL
+      featureLevel() < LEVEL.transactions
         ? encodeExpireProducers(timeMs, beforeMs, beforeOffset)
         : encodeForgetProducers(timeMs, { beforeMs, beforeOffset, appliedIndex: machine.appliedIndex });
     this.#propose(command);

@@ -9,23 +9,10 @@ import {
   encodeProducers,
   NOTHING_COMPACTED,
 } from './partition-checkpoint.ts';
-import type { PartitionExtension } from './partition-extension.ts';
+import type { PartitionExtension, RestoredLogs } from './partition-extension.ts';
 import { ProducerStates } from './producer-states.ts';
 import { TierState } from './tier/tier-state.ts';
-import type { CommittedTransactions } from './transaction.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';
-
-/** What the state of one partition may say of others. The same for all that are restored together. */
-export interface RestoredLogs {
-  /** Of the restore. */
-  readonly timeMs: number;
-  /** The cluster has others of the same ids, which never wrote to this partition. */
-  readonly forgetsProducers: boolean;
-  /** Of the transactions that are open in some partitions; the others are aborted. */
-  readonly committed: CommittedTransactions;
-  /** Exclusive; undefined if there is no such partition. */
-  endOf(topicId: string, partition: number): number | undefined;
-}
 
 export interface CapturedPartition {
   /** As a leader gives it to a follower. */

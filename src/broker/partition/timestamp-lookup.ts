@@ -11,9 +11,14 @@ import { assert } from '../../std/assert.ts';
 import type { LogSegment } from './log/log-segment.ts';
 import type { SegmentedLog } from './log/segmented-log.ts';
 import { storedMaxTimestampMs, storedSizeBytes } from './log/stored-batch.ts';
-import type { TimestampAndOffset } from './partition-log.ts';
 
 const READ_BYTES = 256 * 1024;
+
+export interface TimestampAndOffset {
+  readonly timestampMs: number;
+  readonly offset: number;
+  readonly leaderEpoch: number;
+}
 
 /** First record, in the order of offsets, with a timestamp ≥ `timestampMs`. */
 export async function findByTimestamp(log: SegmentedLog, timestampMs: number): Promise<TimestampAndOffset | undefined> {

@@ -5,10 +5,9 @@
  * reordered message can then never touch another transaction than its own.
  */
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 
-/** From this one on there are transactions. */
-export const TRANSACTIONS_FEATURE_LEVEL = 8;
-export const TRANSACTIONS_NEED_LEVEL = `Transactions need feature level ${TRANSACTIONS_FEATURE_LEVEL}: flotilla cluster raise`;
+export const TRANSACTIONS_NEED_LEVEL = `Transactions need feature level ${LEVEL.transactions}: flotilla cluster raise`;
 
 /** Who writes in which transaction. */
 export interface TransactionIdentity {

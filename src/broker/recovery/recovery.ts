@@ -13,18 +13,18 @@ import type { OrphanedTransactions } from '../../modules/transactions/orphaned-t
 import { encodeTransactionCommand } from '../../modules/transactions/transaction-command.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Timers } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
-import { BackgroundTask } from '../cluster/background-task.ts';
 import type { ChangeClient } from '../cluster/change-client.ts';
-import { RECOVERY_FEATURE_LEVEL } from '../cluster/changes/retire-stores.ts';
 import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
-import { originOf } from '../cluster/restored-topic.ts';
+import { originOf } from '../cluster/origin-of.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
 import { ReplicaSurvey, type Survey } from './replica-survey.ts';
@@ -35,7 +35,7 @@ const TIMEOUT_MS = 10_000;
 const ERAS_PER_PLACEMENT = 4;
 
 export interface RecoveryOptions {
-  readonly groups: RaftGroups & RecoverableGroups;
+  readonly raft: RaftGroups & RecoverableGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly transactions: OrphanedTransactions;
@@ -71,12 +71,12 @@ export class Recovery {
 
   constructor(options: RecoveryOptions) {
     this.#options = options;
-    this.#survey = new ReplicaSurvey(options.groups);
+    this.#survey = new ReplicaSurvey(options.raft);
     const run = (): Promise<void> => this.#inTurn(() => this.#recoverUnasked());
     this.task = new BackgroundTask({ timers: options.timers, intervalMs: INTERVAL_MS, run, fail: options.fail });
     let retired = options.stateMachine.image.retiredStores;
     options.stateMachine.onImageChanged(({ retiredStores }) => {
-      if (retiredStores !== retired) options.groups.dropLinksTo(retiredStores);
+      if (retiredStores !== retired) options.raft.dropLinksTo(retiredStores);
       retired = retiredStores;
     });
   }
@@ -101,11 +101,11 @@ export class Recovery {
   }
 
   get #hasController(): boolean {
-    return this.#options.groups.leaderOf(METADATA_GROUP_ID) !== undefined;
+    return this.#options.raft.leaderOf(METADATA_GROUP_ID) !== undefined;
   }
 
   get #isController(): boolean {
-    return this.#options.groups.get(METADATA_GROUP_ID)?.isReady === true;
+    return this.#options.raft.get(METADATA_GROUP_ID)?.isReady === true;
   }
 
   #inTurn<T>(step: () => Promise<T>): Promise<T> {
@@ -139,8 +139,8 @@ export class Recovery {
 
   /** Refuses if one of them is running. */
   #storeIdsOf(lost: readonly LostBroker[]): readonly string[] {
-    const { groups } = this.#options;
-    const running = lost.find(({ brokerId, storeId }) => groups.liveStoreOf(brokerId) === storeId);
+    const { raft } = this.#options;
+    const running = lost.find(({ brokerId, storeId }) => raft.liveStoreOf(brokerId) === storeId);
     if (running !== undefined) {
       throw new RefusedRecoveryError(
         `Broker ${running.brokerId} is running, so its data directory is not lost. Leave it out of --lost`,
@@ -163,7 +163,7 @@ export class Recovery {
     const metadata = hasController ? undefined : this.#planMetadata(survey, isLost);
     const partitions = this.#planPartitions(leaderless, survey, isLost);
     const hasWork = fresh.length > 0 || [metadata, ...partitions.map(({ plan }) => plan)].some(needsAppointment);
-    const raisesLevel = hasWork && image.featureLevel < RECOVERY_FEATURE_LEVEL;
+    const raisesLevel = hasWork && image.featureLevel < LEVEL.recovery;
     if (raisesLevel) this.#requireLevel(survey, isLost);
     if (isExecuting && hasWork) {
       if (metadata !== undefined) await this.#recoverMetadata(metadata, fresh);
@@ -177,14 +177,14 @@ export class Recovery {
       lost: [...image.brokers.values()]
         .filter(({ storeId }) => fresh.includes(storeId))
         .map((broker) => ({ broker: broker.brokerId, directoryId: directoryId(broker.storeId) })),
-      raisesLevelTo: raisesLevel ? RECOVERY_FEATURE_LEVEL : null,
+      raisesLevelTo: raisesLevel ? LEVEL.recovery : null,
       metadata: metadata === undefined ? null : describeGroup(metadata),
       partitions: partitions.map(describePartition),
     };
   }
 
   async #recoverUnasked(): Promise<void> {
-    const { stateMachine, groups, lostStoreIds } = this.#options;
+    const { stateMachine, raft, lostStoreIds } = this.#options;
     const { retiredStores, brokers } = stateMachine.image;
     if (!this.#hasController) {
       const lost = [...brokers.values()].filter(({ storeId }) => lostStoreIds.includes(storeId));
@@ -198,7 +198,7 @@ export class Recovery {
     const lasting = leaderless.filter(
       ({ placement: { groupId, replicas, removing } }) =>
         this.#leaderlessBefore.has(groupId) &&
-        [...replicas, ...removing].every(({ brokerId, storeId }) => isLost(storeId) || groups.isBrokerLive(brokerId)),
+        [...replicas, ...removing].every(({ brokerId, storeId }) => isLost(storeId) || raft.isBrokerLive(brokerId)),
     );
     this.#leaderlessBefore = new Set(leaderless.map(({ placement }) => placement.groupId));
     if (lasting.length === 0) return;
@@ -220,10 +220,10 @@ export class Recovery {
   }
 
   #leaderless(): Leaderless[] {
-    const { stateMachine, groups } = this.#options;
+    const { stateMachine, raft } = this.#options;
     return [...stateMachine.image.topics.values()].flatMap((topic) =>
       topic.partitions
-        .filter(({ groupId }) => groups.leaderOf(groupId) === undefined)
+        .filter(({ groupId }) => raft.leaderOf(groupId) === undefined)
         .map((placement) => ({ topic, placement })),
     );
   }
@@ -259,7 +259,7 @@ export class Recovery {
     for (const { brokerId, storeId } of this.#options.stateMachine.image.brokers.values()) {
       if (isLost(storeId) || survey.storeIds.has(storeId)) continue;
       throw new RefusedRecoveryError(
-        `A recovery raises the cluster to feature level ${RECOVERY_FEATURE_LEVEL}, and broker ${brokerId} does not answer or does not know that level. Start it with this version, or name it in --lost`,
+        `A recovery raises the cluster to feature level ${LEVEL.recovery}, and broker ${brokerId} does not answer or does not know that level. Start it with this version, or name it in --lost`,
       );
     }
   }
@@ -273,7 +273,7 @@ export class Recovery {
 
   async #recoverMetadata({ action, appointment, broker }: GroupPlan, storeIds: readonly string[]): Promise<void> {
     if (action !== 'continue' || appointment === undefined) return;
-    const command = encodeMetadataCommand({ kind: 'retireStores', storeIds, skipsIds: true }, RECOVERY_FEATURE_LEVEL);
+    const command = encodeMetadataCommand({ kind: 'retireStores', storeIds, skipsIds: true }, LEVEL.recovery);
     this.#options.log.warn({ broker }, 'The metadata lost its majority and continues from a surviving replica');
     await this.#survey.appoint([{ ...appointment, commands: [Buffer.concat(command).toString('base64')] }]);
   }
@@ -311,9 +311,9 @@ export class Recovery {
 
   /** As many as the partition has replicas. Lost brokers keep the places that no live one can take. */
   #liveBrokersFor({ groupId, replicas }: PartitionPlacement): BrokerId[] {
-    const { stateMachine, groups } = this.#options;
+    const { stateMachine, raft } = this.#options;
     const { brokers, drained } = stateMachine.image;
-    const live = [...brokers.values()].filter((each) => groups.liveStoreOf(each.brokerId) === each.storeId);
+    const live = [...brokers.values()].filter((each) => raft.liveStoreOf(each.brokerId) === each.storeId);
     const inTurn = live.map((_, at) => live[(groupId + at) % live.length]!.brokerId);
     inTurn.sort((a, b) => Number(drained.has(a)) - Number(drained.has(b)));
     return [...new Set([...inTurn, ...replicas.map((replica) => replica.brokerId)])].slice(0, replicas.length);

@@ -42,14 +42,14 @@ interface SurveyAnswer {
 type Groups = RecoverableGroups & Pick<RaftGroups, 'get' | 'request' | 'serve'>;
 
 export class ReplicaSurvey {
-  readonly #groups: Groups;
+  readonly #raft: Groups;
 
-  constructor(groups: Groups) {
-    this.#groups = groups;
-    groups.serve(SURVEY, async (_, payload) =>
+  constructor(raft: Groups) {
+    this.#raft = raft;
+    raft.serve(SURVEY, async (_, payload) =>
       encodeMessage(this.#answer(decodeMessage<{ groupIds: GroupId[] }>(payload).groupIds)),
     );
-    groups.serve(APPOINT, async (_, payload) => {
+    raft.serve(APPOINT, async (_, payload) => {
       await Promise.all(decodeMessage<LeaderAppointment[]>(payload).map((each) => this.#appointHere(each)));
       return encodeMessage({});
     });
@@ -58,9 +58,9 @@ export class ReplicaSurvey {
   /** A broker of an older version does not answer. */
   async take(groupIds: readonly GroupId[]): Promise<Survey> {
     const asked = await Promise.allSettled(
-      this.#groups
+      this.#raft
         .linkedBrokers()
-        .map((broker) => this.#groups.request(broker, SURVEY, encodeMessage({ groupIds }), TIMEOUT_MS)),
+        .map((broker) => this.#raft.request(broker, SURVEY, encodeMessage({ groupIds }), TIMEOUT_MS)),
     );
     const answers = asked.flatMap((each) =>
       each.status === 'fulfilled' ? decodeMessage<SurveyAnswer>(each.value) : [],
@@ -79,20 +79,20 @@ export class ReplicaSurvey {
   async appoint(appointments: readonly LeaderAppointment[]): Promise<void> {
     const byBroker = groupBy(appointments, ({ survivor }): BrokerId => survivor.brokerId);
     await Promise.allSettled(
-      Array.from(byBroker, ([broker, own]) => this.#groups.request(broker, APPOINT, encodeMessage(own), TIMEOUT_MS)),
+      Array.from(byBroker, ([broker, own]) => this.#raft.request(broker, APPOINT, encodeMessage(own), TIMEOUT_MS)),
     );
   }
 
   #answer(groupIds: readonly GroupId[]): SurveyAnswer {
     const replicas = groupIds.flatMap((groupId): SurveyedReplica[] => {
-      const report = this.#groups.reportReplica(groupId);
+      const report = this.#raft.reportReplica(groupId);
       return report === undefined ? [] : [{ ...report, groupId, ...this.#extentOf(groupId, report) }];
     });
-    return { storeId: this.#groups.storeId, replicas };
+    return { storeId: this.#raft.storeId, replicas };
   }
 
   #extentOf(groupId: GroupId, { kind }: ReplicaReport): ReplicaExtent {
-    const machine = kind === 'survivor' ? this.#groups.get(groupId)?.stateMachine : undefined;
+    const machine = kind === 'survivor' ? this.#raft.get(groupId)?.stateMachine : undefined;
     if (machine instanceof PartitionStateMachine) {
       const { log, lastStableOffset, timeMs } = machine;
       return { endOffset: log.endOffset, stableOffset: lastStableOffset, lastWriteMs: timeMs > 0 ? timeMs : null };
@@ -103,6 +103,6 @@ export class ReplicaSurvey {
 
   #appointHere({ groupId, survivor, term, membership, commands }: LeaderAppointment): Promise<boolean> {
     const payloads = commands.map((command) => Buffer.from(command, 'base64'));
-    return this.#groups.appointLeader(groupId, survivor, { term, membership, commands: payloads });
+    return this.#raft.appointLeader(groupId, survivor, { term, membership, commands: payloads });
   }
 }

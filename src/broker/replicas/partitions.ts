@@ -15,8 +15,8 @@ import type { Log } from '../../std/log.ts';
 import type { ClusterTime } from '../cluster/cluster-time.ts';
 import { DeletionTime } from '../cluster/deletion-time.ts';
 import type { MetadataImage, TopicImage } from '../cluster/metadata-image.ts';
+import { originOf } from '../cluster/origin-of.ts';
 import { decodeReplicaDescriptor } from '../cluster/replica-descriptor.ts';
-import { originOf } from '../cluster/restored-topic.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { cleanerRate } from '../config/cleaner-properties.ts';
 import { throttledRate } from '../config/own-configs.ts';
@@ -160,7 +160,7 @@ export class Partitions {
     this.#time = time;
     this.#scrubber = new Scrubber({
       brokerId: brokerId(config['node.id']),
-      groups: driver,
+      raft: driver,
       resources: this.#resources,
       clock: machine.clock,
       timers: machine.timers,
@@ -174,7 +174,7 @@ export class Partitions {
     });
     this.#cleaner = this.#createCleaner(driver);
     this.#producerBudget = new ProducerBudget({
-      groups: driver,
+      raft: driver,
       clock: machine.clock,
       timers: machine.timers,
       limit: config['max.producer.states'],
@@ -183,17 +183,17 @@ export class Partitions {
   }
 
   /** After {@link useDriver}, as it needs the time. */
-  #createCleaner(groups: RaftDriver): LogCleaner {
+  #createCleaner(raft: RaftDriver): LogCleaner {
     const { machine, config, isSpaceShort, onFailure } = this.#options;
     const time = this.#newDeletionTime();
     return new LogCleaner({
       brokerId: brokerId(config['node.id']),
-      groups,
+      raft,
       environment: machine,
       log: machine.log,
       intervalMs: config['log.cleaner.backoff.ms'],
       tableBytes: config['log.cleaner.dedupe.buffer.size'],
-      entriesApplied: () => groups.metrics.entriesApplied,
+      entriesApplied: () => raft.metrics.entriesApplied,
       bytesPerSecond: () => cleanerRate(this.#options.image().brokerConfigs.get(''), config),
       partitions: () => this.#open,
       replicas: () => Array.from(this.#byStateMachine.values(), ({ groupId, machine }) => [groupId, machine] as const),
@@ -202,7 +202,7 @@ export class Partitions {
       freeMinBytes: config['disk.free.min.bytes'],
       isSpaceShort,
       nameOf: (group) => this.#targets.get(group)?.name ?? `${group}`,
-      checkpoint: (group) => groups.checkpointAgain(group),
+      checkpoint: (group) => raft.checkpointAgain(group),
       onDamage: (error, log) => this.#resources.onDamage(error, log.directory),
       fail: onFailure,
     });

@@ -8,8 +8,8 @@ import type {
   ExtensionContext,
   ExtensionEffects,
   PartitionExtension,
+  RestoredLogs,
 } from '../../broker/partition/partition-extension.ts';
-import type { RestoredLogs } from '../../broker/partition/restored-partition.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { decodeGroupCommand, decodeGroupSnapshot, encodeGroupSnapshot, groupSnapshotPieces } from './group-command.ts';
 import { encodeGroupRecords, storableRecords } from './group-records.ts';

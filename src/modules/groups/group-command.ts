@@ -10,7 +10,6 @@ import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { Message } from '../../kafka-protocol/codec.ts';
 import { array, bool, bytes, type Fields, int8, int32, int64, string, uuid } from '../../kafka-protocol/schema.ts';
 import { assert } from '../../std/assert.ts';
-import type { GroupSnapshot } from './group-state.ts';
 
 export interface CommittedOffset {
   readonly offset: number;
@@ -160,6 +159,22 @@ const KIND = {
   deleteOffsets: 5,
   commitPending: 6,
 } as const;
+
+/** All of a group, for checkpoints. */
+export interface GroupSnapshot {
+  readonly group: DurableGroup;
+  readonly offsets: readonly { topic: string; partition: number; value: CommittedOffset }[];
+  readonly pending: readonly PendingOffset[];
+}
+
+export interface PendingOffset {
+  readonly producerId: number;
+  /** Of the command in the log. */
+  readonly index: number;
+  readonly topic: string;
+  readonly partition: number;
+  readonly value: CommittedOffset;
+}
 
 export function encodeGroupCommand(command: GroupCommand): Uint8Array {
   const writer = new ByteWriter();

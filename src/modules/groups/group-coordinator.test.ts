@@ -11,10 +11,10 @@ let ensured: number;
 beforeEach(() => {
   broker = new FakeBroker();
   ensured = 0;
-  const { cluster, groups, timers } = broker.services;
+  const { cluster, raft, timers } = broker.services;
   coordinator = new GroupCoordinator({
     cluster,
-    groups,
+    raft,
     timers,
     config: {} as never,
     ensureTopic: () => {

@@ -13,7 +13,7 @@ const REFRESH_TIMEOUT_MS = 2000;
 
 export interface GroupCoordinatorOptions {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly timers: Timers;
   readonly config: GroupConfig;
   /** Creates `__consumer_offsets` if it does not exist yet; NONE once it does. */
@@ -114,8 +114,8 @@ export class GroupCoordinator {
   }
 
   #isLeaderless(partition: number): boolean {
-    const { cluster, groups } = this.#options;
+    const { cluster, raft } = this.#options;
     const log = cluster.partition(CONSUMER_OFFSETS_TOPIC, partition);
-    return log !== undefined && groups.leaderOf(log.groupId) === undefined;
+    return log !== undefined && raft.leaderOf(log.groupId) === undefined;
   }
 }

@@ -7,9 +7,9 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
-import type { CommittedOffset, DurableGroup, DurableMember, GroupCommand } from './group-command.ts';
-import { COMMITTED_ANY_TIME } from './group-command.ts';
-import { PENDING_OFFSETS_MAX, type PendingOffset, PendingOffsets } from './pending-offsets.ts';
+import type { CommittedOffset, DurableGroup, DurableMember, GroupCommand, GroupSnapshot } from './group-command.ts';
+import { COMMITTED_ANY_TIME, type PendingOffset } from './group-command.ts';
+import { PENDING_OFFSETS_MAX, PendingOffsets } from './pending-offsets.ts';
 
 /** A change as it goes into the partition's log, in the layout that Kafka's own tools read (group-records.ts). */
 export type GroupRecord =
@@ -26,13 +26,6 @@ export interface GroupApplyResult {
 export interface GroupCommandPlace {
   readonly index: number;
   readonly producerId: number | undefined;
-}
-
-/** All of a group, for checkpoints. */
-export interface GroupSnapshot {
-  readonly group: DurableGroup;
-  readonly offsets: readonly { topic: string; partition: number; value: CommittedOffset }[];
-  readonly pending: readonly PendingOffset[];
 }
 
 interface MutableGroup extends DurableGroup {

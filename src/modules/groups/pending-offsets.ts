@@ -1,17 +1,8 @@
 /** Offsets that were committed in transactions which are still open, in the order of the log. They count when the transaction is committed, unless a later commit of the same partition counts already. */
-import type { CommittedOffset } from './group-command.ts';
+import type { PendingOffset } from './group-command.ts';
 
 /** Of one `__consumer_offsets` partition. */
 export const PENDING_OFFSETS_MAX = 100_000;
-
-export interface PendingOffset {
-  readonly producerId: number;
-  /** Of the command in the log. */
-  readonly index: number;
-  readonly topic: string;
-  readonly partition: number;
-  readonly value: CommittedOffset;
-}
 
 export class PendingOffsets {
   readonly #byGroup = new Map<string, PendingOffset[]>();

@@ -1,5 +1,5 @@
-import type { RestoredLogs } from '../../broker/partition/restored-partition.ts';
-import type { GroupSnapshot } from './group-state.ts';
+import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
+import type { GroupSnapshot } from './group-command.ts';
 
 /**
  * Groups of a backup in another cluster. Their members know nothing of it and have to join again; offsets would expire at once if the groups were empty since the backup. An offset behind what the

@@ -34,7 +34,7 @@ export type LakeMachine = TablePlace & { readonly encoder: Encoder };
 /** What the broker has to do with it. */
 export interface TopicExportsOptions {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly config: BrokerConfig;
   readonly environment: Environment;
   readonly log: Log;
@@ -46,7 +46,7 @@ const SEES_SERVICE = 'export.sees';
 const SEES_TIMEOUT_MS = 10_000;
 
 export function createTopicExports(options: TopicExportsOptions, machine: LakeMachine): Lake {
-  const { cluster, groups, config, environment, log } = options;
+  const { cluster, raft, config, environment, log } = options;
   return new Lake({
     ownership: {
       clusterId: cluster.image.clusterId,
@@ -61,7 +61,7 @@ export function createTopicExports(options: TopicExportsOptions, machine: LakeMa
     environment,
     log,
     topics: () => [...exportedTopics(options)],
-    source: ({ topic, topicId }) => new TopicSource({ cluster, groups, topic, topicId }),
+    source: ({ topic, topicId }) => new TopicSource({ cluster, raft, topic, topicId }),
   });
 }
 
@@ -77,9 +77,9 @@ function withoutCatalog(
   options: TopicExportsOptions,
   warehouse: Warehouse,
 ): Pick<LakeOptions, 'catalog' | 'examineWarehouse'> {
-  const { groups, environment } = options;
+  const { raft, environment } = options;
   const { store, folder } = warehouse;
-  groups.serve(SEES_SERVICE, async (_, key) => {
+  raft.serve(SEES_SERVICE, async (_, key) => {
     const sizeBytes = await store.sizeOf(Buffer.from(key).toString());
     return Uint8Array.of(sizeBytes === undefined ? 0 : 1);
   });
@@ -106,7 +106,7 @@ function* exportedTopics({ cluster, config }: TopicExportsOptions): Generator<Ex
 
 /** A folder that only some brokers have would get a part of the records, and lose the rest with a machine. */
 async function examineFolder(
-  { cluster, groups, environment, config }: TopicExportsOptions,
+  { cluster, raft, environment, config }: TopicExportsOptions,
   { store, folder }: Warehouse,
 ): Promise<void> {
   const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
@@ -116,9 +116,7 @@ async function examineFolder(
   await store.create(key, [Buffer.from('Written by a broker to see whether the others find it\n')]);
   try {
     for (const broker of others) {
-      const answer = await groups
-        .request(broker, SEES_SERVICE, Buffer.from(key), SEES_TIMEOUT_MS)
-        .catch(() => undefined);
+      const answer = await raft.request(broker, SEES_SERVICE, Buffer.from(key), SEES_TIMEOUT_MS).catch(() => undefined);
       if (answer === undefined)
         throw new ExportError('unavailable', `Broker ${broker} does not say whether it shares iceberg.warehouse`);
       if (answer[0] === 1) continue;

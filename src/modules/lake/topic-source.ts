@@ -14,16 +14,16 @@
  * All but read and note are answered for partitions that the broker leads and whose end it knows. A note goes to all.
  */
 
-import { RECOVERY_FEATURE_LEVEL } from '../../broker/cluster/changes/retire-stores.ts';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
-import { originOf } from '../../broker/cluster/restored-topic.ts';
+import { originOf } from '../../broker/cluster/origin-of.ts';
 import type { PartitionLog } from '../../broker/partition/partition-log.ts';
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { eraOf } from '../../std/term-era.ts';
 
 const VERSION = 0;
@@ -55,7 +55,7 @@ interface Position {
 
 export interface TopicSourceOptions {
   readonly cluster: Pick<Cluster, 'brokerId' | 'image' | 'liveBrokers' | 'partition' | 'refresh'>;
-  readonly groups: Pick<RaftGroups, 'request' | 'leaderOf'>;
+  readonly raft: Pick<RaftGroups, 'request' | 'leaderOf'>;
   readonly topic: string;
   readonly topicId: string;
 }
@@ -100,7 +100,7 @@ export class TopicSource {
 
   /** Of the partitions whose leaders answer now: the given offset, or a lower one from which a recovery lost the records. */
   async keptUpTo(next: ReadonlyMap<number, Position>): Promise<ReadonlyMap<number, number>> {
-    if (this.#options.cluster.image.featureLevel < RECOVERY_FEATURE_LEVEL) {
+    if (this.#options.cluster.image.featureLevel < LEVEL.recovery) {
       return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
     }
     const question = start(this.topicId);
@@ -115,14 +115,14 @@ export class TopicSource {
 
   /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
   async read(partition: number, from: number, maxBytes: number): Promise<Uint8Array | undefined> {
-    const { cluster, groups, topic, topicId } = this.#options;
+    const { cluster, raft, topic, topicId } = this.#options;
     const local = cluster.partition(topic, partition);
     if (local?.topicId === topicId && local.logStartOffset <= from && from < local.lastStableOffset) {
       const batches = await readBatches(local, from, maxBytes);
       if (batches !== undefined) return batches;
     }
     const placement = cluster.image.topics.get(topic)?.partitions[partition];
-    const leader = placement === undefined ? undefined : groups.leaderOf(placement.groupId)?.leader;
+    const leader = placement === undefined ? undefined : raft.leaderOf(placement.groupId)?.leader;
     if (leader === undefined || leader === cluster.brokerId) return undefined;
     const question = start(topicId);
     question.int32(partition);
@@ -156,7 +156,7 @@ export class TopicSource {
 
   async #askBytes(to: BrokerId, service: string, payload: Uint8Array): Promise<ByteReader | undefined> {
     try {
-      const answer = new ByteReader(await this.#options.groups.request(to, service, payload, TIMEOUT_MS));
+      const answer = new ByteReader(await this.#options.raft.request(to, service, payload, TIMEOUT_MS));
       return answer.int8() === VERSION ? answer : undefined;
     } catch {
       // Away, busy, or older than this service: it is asked again with the next cycle.
@@ -167,11 +167,11 @@ export class TopicSource {
 
 /** The answering side, on every broker. */
 export function serveTopicSources(
-  groups: Pick<RaftGroups, 'serve'>,
+  raft: Pick<RaftGroups, 'serve'>,
   cluster: Pick<Cluster, 'image' | 'partition'>,
 ): void {
   const serve = (service: string, handle: (logs: LocalLogs, question: ByteReader, answer: ByteWriter) => unknown) =>
-    groups.serve(service, async (_, payload) => {
+    raft.serve(service, async (_, payload) => {
       const question = new ByteReader(payload);
       const version = question.int8();
       if (version !== VERSION) throw new Error(`Questions of version ${version} are not known here`);

@@ -14,9 +14,8 @@ import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import type { ObjectStore } from '../../std/object-store.ts';
+import type { ObjectStore, OpenStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
-import type { OpenStore } from '../restore/restore-source.ts';
 import { withoutCommits } from '../transactions/without-commits.ts';
 import { Backup } from './backup/backup.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
@@ -32,7 +31,7 @@ export interface ClusterBackupOptions {
   readonly cluster: ClusterController;
   /** Of other clusters. */
   readonly openStore: OpenStore | undefined;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly time: ClusterTime;
   readonly config: BrokerConfig;
   readonly environment: Environment;
@@ -59,7 +58,7 @@ const SWEEP_MS = 3_600_000;
 const QUESTIONS: readonly QuestionKind[] = ['capture', 'upload', 'settle', 'cover'];
 
 export function createClusterBackup(options: ClusterBackupOptions, place: BackupPlace): Backup {
-  const { cluster, groups, config, environment, log, pace, ownership } = options;
+  const { cluster, raft, config, environment, log, pace, ownership } = options;
   const backup = new Backup({
     cluster: clusterSource(options),
     store: place.store,
@@ -79,20 +78,20 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
     },
   });
   for (const kind of QUESTIONS) {
-    groups.serve(serviceOf(kind), async (_, payload) => {
+    raft.serve(serviceOf(kind), async (_, payload) => {
       return encodeMessage(await backup.answer(kind, decodeMessage<Questions[typeof kind]['question']>(payload)));
     });
   }
   return backup;
 }
 
-export function isMetadataLeader(groups: RaftGroups): boolean {
-  return groups.get(METADATA_GROUP_ID)?.isReady === true;
+export function isMetadataLeader(raft: RaftGroups): boolean {
+  return raft.get(METADATA_GROUP_ID)?.isReady === true;
 }
 
 function clusterSource(options: ClusterBackupOptions): ClusterSource {
-  const { cluster, groups, time, metadata } = options;
-  const isKeeper = (): boolean => isMetadataLeader(groups);
+  const { cluster, raft, time, metadata } = options;
+  const isKeeper = (): boolean => isMetadataLeader(raft);
   return {
     clusterId: cluster.image.clusterId,
     brokerId: cluster.brokerId,
@@ -101,10 +100,10 @@ function clusterSource(options: ClusterBackupOptions): ClusterSource {
       const isCurrent = isKeeper() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isKeeper();
       return isCurrent ? capture(metadata()) : undefined;
     },
-    keeper: () => (isKeeper() ? cluster.brokerId : groups.leaderOf(METADATA_GROUP_ID)?.leader),
+    keeper: () => (isKeeper() ? cluster.brokerId : raft.leaderOf(METADATA_GROUP_ID)?.leader),
     leaderOf({ topicId, partition }) {
       const placement = cluster.image.topicById(topicId)?.partitions[partition];
-      return placement && groups.leaderOf(placement.groupId)?.leader;
+      return placement && raft.leaderOf(placement.groupId)?.leader;
     },
     topicOf: (topicId) => cluster.image.topicById(topicId)?.name ?? topicId,
     isNameTaken: (name) => cluster.image.topics.has(name),
@@ -115,12 +114,12 @@ function clusterSource(options: ClusterBackupOptions): ClusterSource {
       question: Questions[Kind]['question'],
       timeoutMs: number,
     ) {
-      const answer = await groups.request(brokerId(broker), serviceOf(kind), encodeMessage(question), timeoutMs);
+      const answer = await raft.request(brokerId(broker), serviceOf(kind), encodeMessage(question), timeoutMs);
       return decodeMessage<Questions[Kind]['answer']>(answer);
     },
     withoutCommits(hold, work) {
       const brokers = cluster.image.topics.has(TRANSACTION_STATE_TOPIC) ? cluster.liveBrokers() : [];
-      return withoutCommits(groups, { ...hold, brokers }, work);
+      return withoutCommits(raft, { ...hold, brokers }, work);
     },
     async noteOwner(owner) {
       if (owner.number <= (cluster.image.ownership.owner?.number ?? 0)) return;

@@ -40,7 +40,7 @@ export interface RemoteStorageOptions {
 }
 
 export interface RemoteStorageCluster
-  extends Pick<ClusterBackupOptions, 'cluster' | 'openStore' | 'groups' | 'time' | 'metadata'> {
+  extends Pick<ClusterBackupOptions, 'cluster' | 'openStore' | 'raft' | 'time' | 'metadata'> {
   /** Replicas on this broker. */
   partitions(): Iterable<TierablePartition>;
 }
@@ -89,12 +89,12 @@ export class RemoteStorage {
   }
 
   start({ partitions, ...parts }: RemoteStorageCluster): void {
-    const { cluster, groups, metadata } = parts;
+    const { cluster, raft, metadata } = parts;
     const { ownership } = this;
     const all = { ...this.#options, ...parts, ownership, pace: this.#copyPace };
     this.#backup = createClusterBackup(all, this.#place);
     this.#backup.start();
-    groups.serve(FINDS_SERVICE, async (_, payload) => {
+    raft.serve(FINDS_SERVICE, async (_, payload) => {
       const { key } = decodeMessage<{ key: string }>(payload);
       return encodeMessage({ isFound: (await this.#place.store.sizeOf(key)) !== undefined });
     });
@@ -104,13 +104,13 @@ export class RemoteStorage {
         const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
         if (others.length === 0) return undefined;
         const asked = others.map((broker) =>
-          groups.request(broker, FINDS_SERVICE, encodeMessage({ key }), REFRESH_TIMEOUT_MS),
+          raft.request(broker, FINDS_SERVICE, encodeMessage({ key }), REFRESH_TIMEOUT_MS),
         );
         const answers = (await Promise.allSettled(asked)).filter((each) => each.status === 'fulfilled');
         return answers.some(({ value }) => decodeMessage<{ isFound: boolean }>(value).isFound);
       },
       async topicIds() {
-        const isLeader = (): boolean => isMetadataLeader(groups);
+        const isLeader = (): boolean => isMetadataLeader(raft);
         const isCurrent = isLeader() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isLeader();
         return isCurrent ? new Set([...metadata().topics.values()].map(({ topicId }) => topicId)) : undefined;
       },

@@ -6,17 +6,17 @@ import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { BackupFolder } from '../remote/backup/backup-folder.ts';
 import { pointKey } from '../remote/backup/backup-keys.ts';
 import { holdPoint, releasePoint } from '../remote/backup/holds.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
-import type { OpenStore } from './restore-source.ts';
 
 export interface BackupAccessOptions {
   readonly openStore: OpenStore;
   readonly controller: ClusterController;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly environment: Environment;
   readonly log: Log;
   /** disk.free.min.bytes */
@@ -37,19 +37,19 @@ export class BackupAccess {
 
   constructor(options: BackupAccessOptions) {
     this.#options = options;
-    options.groups.serve(SEES_SERVICE, async (_, payload) => encodeMessage(await this.#sees(decodeMessage(payload))));
+    options.raft.serve(SEES_SERVICE, async (_, payload) => encodeMessage(await this.#sees(decodeMessage(payload))));
   }
 
   /** Each broker reads the backup by itself, and must have room for its share of so many bytes. */
   async checkBrokers({ folder, point }: FoundPoint, address: string, storedBytes: number): Promise<void> {
-    const { controller, groups, freeBytesMin } = this.#options;
+    const { controller, raft, freeBytesMin } = this.#options;
     const question = { address, clusterId: point.clusterId, point: point.number };
     const expected = await folder.store.sizeOf(folder.keyOf(pointKey(point.number)));
     const brokers = controller.liveBrokers();
     const shareBytes = storedBytes / brokers.length;
     await Promise.all(
       brokers.map(async (broker) => {
-        const answer = await groups
+        const answer = await raft
           .request(broker, SEES_SERVICE, encodeMessage(question), REQUEST_TIMEOUT_MS)
           .catch((error: Error) => {
             throw new Error(`Broker ${broker} can not read ${address}: ${error.message}`);

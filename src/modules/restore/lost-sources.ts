@@ -2,6 +2,7 @@
 
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { nameOf } from '../remote/backup/backup-keys.ts';
 import type { Point } from '../remote/backup/point.ts';
@@ -10,7 +11,6 @@ import { topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import { partOfPoint } from './part-of-point.ts';
 import type { Hole } from './repair-point.ts';
-import type { OpenStore } from './restore-source.ts';
 
 export interface LostSources {
   /** The point's metadata, in which these topics wait for nothing any more. */

@@ -1,8 +1,8 @@
 import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import { BackupDamageError, BackupFolder } from '../remote/backup/backup-folder.ts';
 import { readHeldPoint } from '../remote/backup/holds.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
-import type { OpenStore } from './restore-source.ts';
 
 /** What is restored from. `hold`: its name; the point itself is read where nobody could hold anything, and may be gone. */
 export async function openPoint(

@@ -3,8 +3,8 @@
  * needed any more.
  */
 
-import { BackgroundTask } from '../../broker/cluster/background-task.ts';
 import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';

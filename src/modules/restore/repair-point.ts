@@ -5,7 +5,6 @@
 import {
   type CompactionRules,
   NOT_COMPACTED,
-  SECOND_RULES_FEATURE_LEVEL,
   withCompaction,
 } from '../../broker/partition/compaction/compaction-state.ts';
 import { EpochTable } from '../../broker/partition/log/epoch-table.ts';
@@ -16,6 +15,7 @@ import { iterateBatches } from '../../kafka-protocol/record-batch.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { createObject } from '../../std/create-object.ts';
 import type { Environment } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { BackupDamageError, type BackupFolder } from '../remote/backup/backup-folder.ts';
 import { packKey } from '../remote/backup/backup-keys.ts';
 import { type Extent, type Place, type Point, type PointRow, restoredExtents } from '../remote/backup/point.ts';
@@ -55,7 +55,7 @@ export async function repairPoint(
 ): Promise<RepairedPoint> {
   const examined: Examined[] = [];
   const waiting = [...point.rows];
-  const rules = point.featureLevel >= SECOND_RULES_FEATURE_LEVEL ? 2 : 1;
+  const rules = point.featureLevel >= LEVEL.compactionRules2 ? 2 : 1;
   const work = async (): Promise<void> => {
     for (let row = waiting.pop(); row !== undefined; row = waiting.pop())
       examined.push(await examine(folder, row, rules));

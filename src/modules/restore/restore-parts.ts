@@ -7,11 +7,11 @@ import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
 import { logIndex, term } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import type { Point } from '../remote/backup/point.ts';
 import type { BackupAccess } from './backup-access.ts';
 import type { Hole } from './repair-point.ts';
 import type { RestoreProgress } from './restore-progress.ts';
-import type { OpenStore } from './restore-source.ts';
 
 export interface RestoreParts {
   readonly openStore: OpenStore;

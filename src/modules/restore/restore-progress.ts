@@ -3,8 +3,8 @@ import type { ClusterController } from '../../broker/cluster/cluster-controller.
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
+import { originOf } from '../../broker/cluster/origin-of.ts';
 import { isRestored } from '../../broker/cluster/restored-from.ts';
-import { originOf } from '../../broker/cluster/restored-topic.ts';
 import { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { BrokerId } from '../../std/brands.ts';

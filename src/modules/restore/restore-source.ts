@@ -6,15 +6,11 @@
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
-import type { PartitionExtension } from '../../broker/partition/partition-extension.ts';
-import {
-  type CapturedPartition,
-  NO_PARTITION,
-  type RestoredLogs,
-  restoredPieces,
-} from '../../broker/partition/restored-partition.ts';
+import type { PartitionExtension, RestoredLogs } from '../../broker/partition/partition-extension.ts';
+import { type CapturedPartition, NO_PARTITION, restoredPieces } from '../../broker/partition/restored-partition.ts';
 import type { BackedUpLog, BackupRecords } from '../../broker/partition/tier/backup-records.ts';
-import { type ObjectStore, ObjectStoreError } from '../../std/object-store.ts';
+import type { OpenStore } from '../../std/object-store.ts';
+import { ObjectStoreError } from '../../std/object-store.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
 import { nameOf, type PartitionId } from '../remote/backup/backup-keys.ts';
 import { firstOffset, type PointRow } from '../remote/backup/point.ts';
@@ -22,9 +18,6 @@ import { readCommittedTransactions } from './committed-transactions.ts';
 import { clusterHold, topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import type { UncopiedRecords } from './uncopied-records.ts';
-
-/** Opens the address of backups, with the credentials of this broker. `prefix`: in front of all keys; empty, or with a slash at its end. */
-export type OpenStore = (address: string) => Promise<{ readonly store: ObjectStore; readonly prefix: string }>;
 
 export interface RestoredPartition extends PartitionId {
   readonly extension: PartitionExtension | undefined;

@@ -1,21 +1,23 @@
 /** Restoring as a part of each broker: the one that leads the metadata does what people ask for, and sees to the end of it; all fill their own replicas. */
 
-import { BackgroundTask } from '../../broker/cluster/background-task.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
 import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
+import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import { LongCommands } from '../../std/long-commands.ts';
+import { messageOf } from '../../std/message-of.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { BackupAccess } from './backup-access.ts';
 import { ClusterRestore, type ClusterWish } from './cluster-restore.ts';
 import { RecordCopies, type RecordCopiesOptions } from './record-copies.ts';
 import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
-import type { OpenStore, RestoreSource } from './restore-source.ts';
+import type { RestoreSource } from './restore-source.ts';
 import { TakeOver } from './take-over.ts';
 import { TopicRestore, type TopicRestoreOptions, type TopicWish } from './topic-restore.ts';
 
@@ -55,7 +57,7 @@ export class Restores {
     const { openStore, controller, driver, time, environment, log, ownBackup, freeBytesMin, fail } = options;
     const { random, timers } = environment;
     this.#running = new LongCommands(timers);
-    const access = new BackupAccess({ openStore, controller, groups: driver, environment, log, freeBytesMin });
+    const access = new BackupAccess({ openStore, controller, raft: driver, environment, log, freeBytesMin });
     this.#copies = new RecordCopies({
       source: options.source,
       environment,
@@ -127,7 +129,7 @@ export class Restores {
       try {
         return { kind: 'done', result: await execute(options) };
       } catch (error) {
-        return { kind: 'refused', message: error instanceof Error ? error.message : String(error) };
+        return { kind: 'refused', message: messageOf(error) };
       }
     });
   }

@@ -1,7 +1,8 @@
 /** A restored cluster becomes the owner of the backups that it goes on from: the clusters that wrote them are gone for good, and take no records should they come back. */
 
-import { OWNERSHIP_FEATURE_LEVEL, type TakenOverBackup } from '../../broker/cluster/ownership-state.ts';
+import type { TakenOverBackup } from '../../broker/cluster/ownership-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import { BackupFolder } from '../remote/backup/backup-folder.ts';
 import { becomeOwner, type Owner, readOwner, TakenOverError, timeOf } from '../remote/backup/ownership.ts';
 import type { RestoreParts } from './restore-parts.ts';
@@ -73,10 +74,8 @@ export class TakeOver {
 
   #checkLevel(): void {
     const { featureLevel } = this.#parts.controller.image;
-    if (featureLevel >= OWNERSHIP_FEATURE_LEVEL) return;
-    throw new Error(
-      `Taking over needs feature level ${OWNERSHIP_FEATURE_LEVEL}, the cluster is at ${featureLevel}: flotilla cluster raise`,
-    );
+    if (featureLevel >= LEVEL.takeOver) return;
+    throw new Error(needsLevel('Taking over', LEVEL.takeOver, featureLevel));
   }
 }
 

@@ -3,8 +3,10 @@
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
-import { type RestoredLogs, restoredState } from '../../broker/partition/restored-partition.ts';
+import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
+import { restoredState } from '../../broker/partition/restored-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import { ConsumerOffsetsExtension } from '../groups/consumer-offsets-extension.ts';
 import { decodeGroupSnapshot } from '../groups/group-command.ts';
 import { nameOf } from '../remote/backup/backup-keys.ts';
@@ -12,7 +14,6 @@ import type { Point, PointRow } from '../remote/backup/point.ts';
 import { readCommittedTransactions } from './committed-transactions.ts';
 import { topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
-import type { OpenStore } from './restore-source.ts';
 
 /** Offsets in one answer, more or less: a coordinator's partition is not divided. */
 const OFFSETS_MIN = 10_000;

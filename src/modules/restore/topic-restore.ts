@@ -6,8 +6,9 @@
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
 import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
+import { originOf } from '../../broker/cluster/origin-of.ts';
 import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
-import { originOf, type RestoredTopic, TOPIC_RESTORE_FEATURE_LEVEL } from '../../broker/cluster/restored-topic.ts';
+import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
 import { newTopicId } from '../../broker/cluster/topic-name.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
@@ -17,6 +18,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../kafka-protocol/internal-topics.ts';
 import type { Random } from '../../std/environment.ts';
+import { LEVEL, needsLevel } from '../../std/feature-level.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { isConsistent, isIncomplete, type Point, sizeOfRecords } from '../remote/backup/point.ts';
 import { type FoundPoint, findPointOfTopic } from '../remote/backup/restorable-point.ts';
@@ -69,10 +71,8 @@ export class TopicRestore {
   async restore(wish: TopicWish, isCheck: boolean): Promise<object> {
     const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
-    if (image.featureLevel < TOPIC_RESTORE_FEATURE_LEVEL) {
-      throw new Error(
-        `Restoring a topic needs feature level ${TOPIC_RESTORE_FEATURE_LEVEL}, the cluster is at ${image.featureLevel}: flotilla cluster raise`,
-      );
+    if (image.featureLevel < LEVEL.topicRestore) {
+      throw new Error(needsLevel('Restoring a topic', LEVEL.topicRestore, image.featureLevel));
     }
     if (isInternalTopic(wish.topic)) {
       throw new Error(

@@ -12,7 +12,7 @@ const QUESTIONS_MAX = 1_000;
 const BUSY: TransactionAnswer = { kind: 'busy' };
 
 export interface CoordinatorQuestionsOptions {
-  readonly groups: Pick<RaftGroups, 'request'>;
+  readonly raft: Pick<RaftGroups, 'request'>;
   readonly timers: Timers;
   /** The broker that coordinates a transactional id now. */
   coordinatorOf(transactionalId: string): BrokerId | undefined;
@@ -51,7 +51,7 @@ export class CoordinatorQuestions {
 
   async #request(broker: BrokerId, asked: readonly Asked[]): Promise<void> {
     const questions = encodeQuestions(asked.map(({ question }) => question));
-    const answers = await this.#options.groups.request(broker, JOIN_SERVICE, questions, REQUEST_TIMEOUT_MS).then(
+    const answers = await this.#options.raft.request(broker, JOIN_SERVICE, questions, REQUEST_TIMEOUT_MS).then(
       decodeAnswers,
       // It is away, or went away with the answer.
       () => [],

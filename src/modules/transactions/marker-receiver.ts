@@ -17,14 +17,14 @@ export interface MarkedPartition {
 }
 
 export interface MarkerReceiverOptions {
-  readonly groups: Pick<RaftGroups, 'serve'>;
+  readonly raft: Pick<RaftGroups, 'serve'>;
   readonly timers: Timers;
   /** The replica here, whether it leads or not. */
   partitionOf(place: TransactionPartition): MarkedPartition | undefined;
 }
 
 export function receiveMarkers(options: MarkerReceiverOptions): void {
-  options.groups.serve(END_SERVICE, async (_, payload) => encodeOutcomes(await apply(decodeMarkers(payload), options)));
+  options.raft.serve(END_SERVICE, async (_, payload) => encodeOutcomes(await apply(decodeMarkers(payload), options)));
 }
 
 async function apply(markers: readonly Marker[], { timers, partitionOf }: MarkerReceiverOptions): Promise<ErrorCode[]> {

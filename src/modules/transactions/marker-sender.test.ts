@@ -37,7 +37,7 @@ class Harness {
   #announced: (groups: readonly GroupId[]) => void = () => undefined;
 
   constructor() {
-    const groups: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'request' | 'serve'> = {
+    const raft: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'request' | 'serve'> = {
       leaderOf: (group) => {
         const leader = this.leaders.get(group);
         return leader === undefined ? undefined : ({ leader } as LeaderAnnouncement);
@@ -54,7 +54,7 @@ class Harness {
       },
     };
     receiveMarkers({
-      groups,
+      raft,
       timers: this.time,
       partitionOf: ({ partition }) => ({
         hasEnded: () => false,
@@ -75,7 +75,7 @@ class Harness {
       },
     } as unknown as Cluster;
     const error = (_: object, message: string): void => void this.errors.push(message);
-    this.#sender = new MarkerSender({ groups, cluster, timers: this.time, log: { ...SILENT_LOG, error } });
+    this.#sender = new MarkerSender({ raft, cluster, timers: this.time, log: { ...SILENT_LOG, error } });
   }
 
   send(): void {

@@ -33,7 +33,7 @@ export interface DecidedTransaction {
 }
 
 export interface MarkerSenderOptions {
-  readonly groups: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'request'>;
+  readonly raft: Pick<RaftGroups, 'leaderOf' | 'onLeadersChanged' | 'request'>;
   readonly cluster: Pick<Cluster, 'image' | 'refresh'>;
   readonly timers: Timers;
   readonly log: Log;
@@ -61,7 +61,7 @@ export class MarkerSender {
 
   constructor(options: MarkerSenderOptions) {
     this.#options = options;
-    options.groups.onLeadersChanged((groups) => this.#leadersChanged(new Set(groups)));
+    options.raft.onLeadersChanged((raft) => this.#leadersChanged(new Set(raft)));
   }
 
   send(transaction: DecidedTransaction): void {
@@ -85,7 +85,7 @@ export class MarkerSender {
     for (const delivery of due) {
       if (delivery.transaction.isDropped()) continue;
       const group = this.#groupOf(delivery.marker);
-      const leader = group === undefined ? undefined : this.#options.groups.leaderOf(group)?.leader;
+      const leader = group === undefined ? undefined : this.#options.raft.leaderOf(group)?.leader;
       if (group === undefined) unknown.push(delivery);
       else if (leader === undefined) this.#retryLater(delivery);
       else this.#outboxOf(leader).waiting.push(delivery);
@@ -121,12 +121,7 @@ export class MarkerSender {
   /** No codes: the broker did not answer. */
   async #request(broker: BrokerId, markers: readonly Marker[]): Promise<readonly ErrorCode[]> {
     try {
-      const answer = await this.#options.groups.request(
-        broker,
-        END_SERVICE,
-        encodeMarkers(markers),
-        REQUEST_TIMEOUT_MS,
-      );
+      const answer = await this.#options.raft.request(broker, END_SERVICE, encodeMarkers(markers), REQUEST_TIMEOUT_MS);
       return decodeOutcomes(answer);
     } catch {
       return [];

@@ -40,7 +40,7 @@ interface KnownAnswer {
 
 export interface OrphanedTransactionsOptions {
   readonly cluster: Pick<Cluster, 'image' | 'liveBrokers' | 'partitions' | 'partitionByGroup'>;
-  readonly groups: Pick<RaftGroups, 'request' | 'serve' | 'leaderOf'>;
+  readonly raft: Pick<RaftGroups, 'request' | 'serve' | 'leaderOf'>;
   readonly coordinator: Pick<TransactionCoordinator, 'shardsByPartition'>;
 }
 
@@ -49,12 +49,12 @@ export class OrphanedTransactions {
 
   constructor(options: OrphanedTransactionsOptions) {
     this.#options = options;
-    const { groups } = options;
-    groups.serve(OPEN, async () => encodeMessage(this.#open()));
-    groups.serve(KNOWN, async (_, payload) =>
+    const { raft } = options;
+    raft.serve(OPEN, async () => encodeMessage(this.#open()));
+    raft.serve(KNOWN, async (_, payload) =>
       encodeMessage(await this.#known(new Set(decodeMessage<string[]>(payload)))),
     );
-    groups.serve(END, async (_, payload) => {
+    raft.serve(END, async (_, payload) => {
       const ends = decodeMessage<(OpenTransaction & TransactionEnd)[]>(payload);
       const codes = await Promise.all(ends.map((end) => this.#endHere(end)));
       return encodeMessage({ isDone: codes.every((code) => code === ErrorCode.NONE) });
@@ -63,12 +63,12 @@ export class OrphanedTransactions {
 
   /** How many it ended. Undefined: a leader changed or did not answer, and the caller has to try again. */
   async end(): Promise<number | undefined> {
-    const { cluster, groups } = this.#options;
+    const { cluster, raft } = this.#options;
     const brokers = cluster.liveBrokers();
     const answers = await Promise.all(brokers.map((broker) => this.#ask<OpenAnswer>(broker, OPEN, {})));
     const led = new Set(answers.flatMap((answer) => answer?.led ?? []));
     const placements = [...cluster.image.topics.values()].flatMap(({ partitions }) => partitions);
-    if (placements.some(({ groupId }) => !led.has(groupId) && groups.leaderOf(groupId) !== undefined)) return undefined;
+    if (placements.some(({ groupId }) => !led.has(groupId) && raft.leaderOf(groupId) !== undefined)) return undefined;
     const keys = [...new Set(answers.flatMap((answer) => answer?.open.map(keyOf) ?? []))];
     if (keys.length === 0) return 0;
 
@@ -133,7 +133,7 @@ export class OrphanedTransactions {
   }
 
   #ask<Answer extends object>(broker: BrokerId, service: string, question: object): Promise<Answer | undefined> {
-    return this.#options.groups.request(broker, service, encodeMessage(question), TIMEOUT_MS).then(
+    return this.#options.raft.request(broker, service, encodeMessage(question), TIMEOUT_MS).then(
       (payload) => decodeMessage<Answer>(payload),
       () => undefined,
     );

@@ -2,16 +2,12 @@
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import { CoordinatorLocator, type LocatedCoordinator } from '../../broker/coordinator/coordinator-locator.ts';
-import {
-  type AskTransaction,
-  TRANSACTIONS_FEATURE_LEVEL,
-  type TransactionAnswer,
-  type TransactionQuestion,
-} from '../../broker/partition/transaction.ts';
+import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
+import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
 import type { Log } from '../../std/log.ts';
 import { ConnectionOrder } from './connection-order.ts';
@@ -25,7 +21,7 @@ import { serveCommitHolds } from './without-commits.ts';
 
 export interface TransactionCoordinatorOptions {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly timers: Timers;
   readonly log: Log;
   readonly config: TransactionConfig;
@@ -62,7 +58,7 @@ export class TransactionCoordinator {
   #expiryTimer: TimerHandle | undefined;
 
   constructor(options: TransactionCoordinatorOptions) {
-    const { groups, timers } = options;
+    const { raft, timers } = options;
     this.#options = options;
     this.config = options.config;
     this.#locator = new CoordinatorLocator({ ...options, topic: TRANSACTION_STATE_TOPIC });
@@ -70,17 +66,17 @@ export class TransactionCoordinator {
     this.groupConnections = new ConnectionOrder(options.keepsConnectionOrder);
     this.markers = new MarkerSender(options);
     this.ask = new CoordinatorQuestions({
-      groups,
+      raft,
       timers,
       coordinatorOf: (transactionalId) => this.#locator.leaderOf(transactionalId),
     }).ask;
-    serveCommitHolds(groups, this.#shards);
-    groups.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeQuestions(payload))));
+    serveCommitHolds(raft, this.#shards);
+    raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeQuestions(payload))));
   }
 
   /** Whether all brokers know transactions. */
   get isEnabled(): boolean {
-    return this.#options.cluster.image.featureLevel >= TRANSACTIONS_FEATURE_LEVEL;
+    return this.#options.cluster.image.featureLevel >= LEVEL.transactions;
   }
 
   nowMs(): number {

@@ -22,7 +22,7 @@ const PRODUCER_ID_TIMEOUT_MS = 1_000;
 
 export interface TransactionTopicOptions {
   readonly cluster: Cluster;
-  readonly groups: RaftGroups;
+  readonly raft: RaftGroups;
   readonly partitions: Partitions;
   readonly environment: Environment & { readonly log: Log };
   readonly time: ClusterTime;
@@ -30,7 +30,7 @@ export interface TransactionTopicOptions {
 }
 
 export function createTransactionCoordinator(options: TransactionTopicOptions): TransactionCoordinator {
-  const { cluster, groups, partitions, environment, time, config } = options;
+  const { cluster, raft, partitions, environment, time, config } = options;
   const { clock, timers } = environment;
   const topic = new InternalTopic({
     cluster,
@@ -44,7 +44,7 @@ export function createTransactionCoordinator(options: TransactionTopicOptions): 
   const deletionTime = new DeletionTime(() => time.agreedMs(), clock);
   const coordinator = new TransactionCoordinator({
     cluster,
-    groups,
+    raft,
     timers,
     log: environment.log,
     config: {
@@ -58,7 +58,7 @@ export function createTransactionCoordinator(options: TransactionTopicOptions): 
     stampMs: () => time.stampNowMs(),
     deletionTimeMs: () => deletionTime.next(),
   });
-  receiveMarkers({ groups, timers, partitionOf: (place) => replicaOf(cluster, place) });
+  receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });
   partitions.useTransactions(coordinator.ask);
   return coordinator;
 }

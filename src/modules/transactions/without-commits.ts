@@ -26,13 +26,13 @@ export interface Hold {
 
 /** Runs `work`, and gives the partitions of `__transaction_state` that certainly decided no commit meanwhile. */
 export async function withoutCommits(
-  groups: Pick<RaftGroups, 'request'>,
+  raft: Pick<RaftGroups, 'request'>,
   { brokers, ...hold }: Hold & { readonly brokers: readonly BrokerId[] },
   work: () => Promise<void>,
 ): Promise<ReadonlySet<number>> {
   const payload = Buffer.concat(question.encode(hold, VERSION));
   const ask = (broker: BrokerId, service: string): Promise<readonly number[]> =>
-    groups.request(broker, service, payload, TIMEOUT_MS).then(
+    raft.request(broker, service, payload, TIMEOUT_MS).then(
       (bytes) => answer.decodeOwn(bytes, VERSION).partitions,
       () => [],
     );
@@ -43,15 +43,12 @@ export async function withoutCommits(
 }
 
 /** `shards`: by partition. */
-export function serveCommitHolds(
-  groups: Pick<RaftGroups, 'serve'>,
-  shards: ReadonlyMap<number, TransactionShard>,
-): void {
+export function serveCommitHolds(raft: Pick<RaftGroups, 'serve'>, shards: ReadonlyMap<number, TransactionShard>): void {
   const serve = (
     service: string,
     act: (shard: TransactionShard, hold: Hold, done: (worked: boolean) => void) => void,
   ) =>
-    groups.serve(service, async (_, payload) => {
+    raft.serve(service, async (_, payload) => {
       const hold = question.decodeOwn(payload, VERSION);
       const all = [...shards];
       const worked = await Promise.all(all.map(([, shard]) => new Promise<boolean>((done) => act(shard, hold, done))));

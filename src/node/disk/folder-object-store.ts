@@ -9,6 +9,7 @@ import type { Dirent } from 'node:fs';
 import { chmod, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { toHex } from '../../std/hex.ts';
+import { messageOf } from '../../std/message-of.ts';
 import { checkObjectKey, compareObjectKeys } from '../../std/object-key.ts';
 import { resolveRange } from '../../std/object-range.ts';
 import {
@@ -352,7 +353,7 @@ async function removeAbandoned(unfinished: string): Promise<void> {
 
 function toStoreError(error: unknown, action: string, path: string): ObjectStoreError {
   if (error instanceof ObjectStoreError) return error;
-  const code = codeOf(error) ?? (error instanceof Error ? error.message : String(error));
+  const code = codeOf(error) ?? messageOf(error);
   const isFull = FULL.includes(code);
   return new ObjectStoreError(KINDS[code] ?? 'unavailable', `${action} ${path} failed: ${code}`, {
     cause: error,

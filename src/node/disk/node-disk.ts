@@ -13,13 +13,13 @@ import { OpenDescriptors } from '../open-descriptors.ts';
 import { AlignedMemory } from './aligned-memory.ts';
 import { blockBytesOf } from './block-size.ts';
 import { GradualRelease } from './gradual-release.ts';
+import type { Operation } from './node-file.ts';
 import { NodeFile } from './node-file.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
 /** How Node reports the end of a file operation. */
 export type DiskCallback<Result> = (error: NodeJS.ErrnoException | null, result?: Result) => void;
-type Operation<Result> = (callback: DiskCallback<Result>) => void;
 
 const { O_RDWR, O_RDONLY, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Linux only; elsewhere direct files are ordinary ones. */

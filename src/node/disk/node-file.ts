@@ -1,12 +1,12 @@
 /**
- * Owns one open file of a {@link NodeDisk}: positional reads and writes that are complete when they resolve, whatever the
+ * Owns one open file of a `NodeDisk`: positional reads and writes that are complete when they resolve, whatever the
  * system did in how many steps.
  */
 import * as fs from 'node:fs';
 import { assert } from '../../std/assert.ts';
 import { DiskError, type DiskFile } from '../../std/disk.ts';
 import type { AlignedMemory } from './aligned-memory.ts';
-import type { NodeDisk } from './node-disk.ts';
+import type { DiskCallback } from './node-disk.ts';
 
 /** Buffers that one system call takes (IOV_MAX). */
 const BUFFERS_MAX = 1024;
@@ -23,9 +23,22 @@ interface NodeFileFacts {
   readonly isWrittenThrough: boolean;
 }
 
+export type Operation<Result> = (callback: DiskCallback<Result>) => void;
+
+/** The disk, which schedules operations on the thread pool and knows all open descriptors. */
+interface FileOwner {
+  run<Result = void>(
+    priority: 'wal' | 'bulk',
+    operation: string,
+    path: string,
+    start: Operation<Result>,
+  ): Promise<Result>;
+  closeFile(fd: number, priority: 'wal' | 'bulk', path: string): Promise<void>;
+}
+
 export class NodeFile implements DiskFile {
   readonly path: string;
-  readonly #disk: NodeDisk;
+  readonly #disk: FileOwner;
   readonly #memory: AlignedMemory;
   readonly #fd: number;
   readonly #priority: 'wal' | 'bulk';
@@ -34,7 +47,7 @@ export class NodeFile implements DiskFile {
   #isTruncated = false;
   #closed = false;
 
-  constructor(disk: NodeDisk, memory: AlignedMemory, facts: NodeFileFacts) {
+  constructor(disk: FileOwner, memory: AlignedMemory, facts: NodeFileFacts) {
     this.#disk = disk;
     this.#memory = memory;
     this.path = facts.path;

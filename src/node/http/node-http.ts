@@ -4,6 +4,7 @@ import { createServer as createTlsServer } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import type { HttpReply, HttpRequest, HttpServer } from '../../std/http.ts';
 import { type Log, SILENT_LOG } from '../../std/log.ts';
+import { messageOf } from '../../std/message-of.ts';
 import type { Listener, ListenerAddress } from '../../std/network.ts';
 import type { TlsSettings } from '../../std/tls-settings.ts';
 import { serverOptions } from '../tls/server-options.ts';
@@ -95,7 +96,7 @@ async function serve(
     try {
       reply = await answer(toHttpRequest(request, method));
     } catch (error) {
-      reply = { status: 500, contentType: 'text/plain', body: `${error instanceof Error ? error.message : error}\n` };
+      reply = { status: 500, contentType: 'text/plain', body: `${messageOf(error)}\n` };
     }
   }
   if (reply.stream !== undefined && request.method !== 'HEAD') {

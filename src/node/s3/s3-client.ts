@@ -3,6 +3,7 @@
  * {@link S3Error} says what went wrong last, without any secret.
  */
 import type { SecureContext } from 'node:tls';
+import { messageOf } from '../../std/message-of.ts';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
 import type { Deadline } from '../http/deadline.ts';
 import { exchange, type HttpAnswer, type HttpRequest } from '../http/http-exchange.ts';
@@ -201,7 +202,7 @@ export class S3Client {
       if (error instanceof UntrustedServerError && call.attempt === 1) {
         throw new ObjectStoreError('refused', `${address.host}: ${error.message}`);
       }
-      return { status: 0, code: '', message: error instanceof Error ? error.message : String(error) };
+      return { status: 0, code: '', message: messageOf(error) };
     }
   }
 

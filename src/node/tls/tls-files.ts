@@ -6,6 +6,7 @@
  */
 import { stat } from 'node:fs/promises';
 import type { Log } from '../../std/log.ts';
+import { messageOf } from '../../std/message-of.ts';
 import type { ListenerCertificate } from '../../std/network.ts';
 import type { TlsSettings } from '../../std/tls-settings.ts';
 import { pathsOf, readTlsMaterial, TlsFilesError, type TlsMaterial } from './tls-material.ts';
@@ -89,7 +90,7 @@ export class TlsFiles implements ListenerCertificate {
       this.#log.info({ paths, subject, validTo }, 'New certificates are in use');
     } catch (error) {
       this.#isRefused = true;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if (isNew) this.#log.error({ paths, reason }, 'New certificates can not be used, so the old ones stay');
     }
   }

@@ -1,17 +1,16 @@
 /**
  * Peer messages that are too large to travel whole: they leave in parts, which follow each other on one channel, and are put together before anybody reads them. Whole messages may pass between them.
- * Only for peers whose feature level is {@link PARTS_FEATURE_LEVEL} or more.
+ * Only for peers whose feature level is {@link LEVEL.largeEntries} or more.
  *
  *   part := version:u8 (2) offset total bytes      offset: where in the message the bytes go · total: length of the message
  */
 
+import { LEVEL } from '../../std/feature-level.ts';
 import { type LinkInfo, MESSAGE_BYTES_MAX } from '../transport.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { RaftDriverConfig } from './raft-driver-config.ts';
 import { WireError, WireReader, WireWriter } from './wire.ts';
 
-/** From this one on, entries may also be larger than a message. */
-export const PARTS_FEATURE_LEVEL = 2;
 const PART_VERSION = 2;
 /** What a message may have beside one entry, or one answer, of the largest size. */
 const MESSAGE_OVERHEAD_BYTES_MAX = 64 * 1024;
@@ -25,7 +24,7 @@ export interface MessageSizes {
 /** For messages to a peer. */
 export function messageSizes({ featureLevel }: LinkInfo, { transport, config }: DriverContext): MessageSizes {
   const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
-  if (featureLevel < PARTS_FEATURE_LEVEL) {
+  if (featureLevel < LEVEL.largeEntries) {
     return { messageBytesMax: frameBytesMax, partBytes: Number.POSITIVE_INFINITY };
   }
   return { messageBytesMax: largestMessageBytes(config), partBytes: frameBytesMax / 16 };

@@ -3,6 +3,7 @@
  * whose link goes down rejects, because nobody knows whether it was handled.
  */
 import type { BrokerId } from '../../std/brands.ts';
+import { messageOf } from '../../std/message-of.ts';
 import type { BulkSender } from './bulk-sender.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -104,7 +105,7 @@ export class PeerRequests {
       });
     handler(brokerId, payload).then(
       (content) => settled(true, content),
-      (error: unknown) => settled(false, Buffer.from(error instanceof Error ? error.message : String(error))),
+      (error: unknown) => settled(false, Buffer.from(messageOf(error))),
     );
   }
 

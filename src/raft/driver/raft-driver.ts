@@ -14,7 +14,7 @@
 import { assert } from '../../std/assert.ts';
 import type { BrokerId, GroupId, LogIndex, Lsn, ReplicaId } from '../../std/brands.ts';
 import type { Clock, Random, TimerHandle, Timers } from '../../std/environment.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { DamageError, type ReplicaStorage } from '../../wal/replica-storage.ts';
 import type { Appointment, Effects, OutboundMessage, RaftEvent, ReplicationLimits } from '../core/types.ts';
@@ -58,7 +58,7 @@ import { LeadershipList } from './leadership-list.ts';
 import { Leading } from './leading.ts';
 import { Liveness } from './liveness.ts';
 import { type InboundMessage, MessageDispatch } from './message-dispatch.ts';
-import { PARTS_FEATURE_LEVEL, wholeEntryBytesMax } from './message-parts.ts';
+import { wholeEntryBytesMax } from './message-parts.ts';
 import { Peer } from './peer.ts';
 import { type PeerItem, startPeerMessage, writePeerItem } from './peer-codec.ts';
 import { PeerRequests } from './peer-requests.ts';
@@ -241,7 +241,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   get entryBytesMax(): number {
     const level = this.#options.clusterLevel?.() ?? HIGHEST_FEATURE_LEVEL;
-    return level < PARTS_FEATURE_LEVEL ? wholeEntryBytesMax(this) : this.config.entryBytesMax;
+    return level < LEVEL.largeEntries ? wholeEntryBytesMax(this) : this.config.entryBytesMax;
   }
 
   async isNeverTaken(bytes: number): Promise<boolean> {

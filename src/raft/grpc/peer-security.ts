@@ -4,7 +4,7 @@
  * broker dials TLS, then nothing else is taken.
  */
 import type { X509Certificate } from 'node:crypto';
-import { connect, createServer, isIP, isIPv4, type OnReadOpts, type Server, type Socket } from 'node:net';
+import { connect, createServer, isIP, type OnReadOpts, type Server, type Socket } from 'node:net';
 import {
   type ConnectionOptions,
   checkServerIdentity,
@@ -16,6 +16,7 @@ import {
 } from 'node:tls';
 import { readInto } from '../../node/tuning/read-into.ts';
 import type { Timers } from '../../std/environment.ts';
+import { isLoopback } from '../../std/is-loopback.ts';
 import type { HostPort } from '../transport.ts';
 import { Strangers } from './strangers.ts';
 
@@ -55,10 +56,6 @@ export interface PeerSecurity {
   readonly watchTrust?: (onChange: (trusts: Trusts) => void) => void;
   /** Told why somebody at `address` was not let in. */
   readonly onStranger?: (address: string, reason: string) => void;
-}
-
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
 }
 
 /** Why `host` must not be listened on; undefined if it may. */

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { FakeRestCatalog } from '../../../test/fakes/fake-rest-catalog.ts';
-import { parseBrokerConfig } from '../../broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../../broker/config/parse-broker-config.ts';
 import { openCatalog } from './open-catalog.ts';
 
 let server: FakeRestCatalog;

@@ -2,7 +2,6 @@
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { storeSettings } from '../../broker/config/store-settings.ts';
 import type { Catalog } from '../../iceberg/catalog.ts';
-import { TableError } from '../../iceberg/export-table.ts';
 import {
   bearerToken,
   NO_AUTHENTICATION,
@@ -11,6 +10,7 @@ import {
   signedRequests,
 } from '../../iceberg/rest-authentication.ts';
 import { RestCatalog, type TableAccess } from '../../iceberg/rest-catalog.ts';
+import { TableError } from '../../iceberg/table-error.ts';
 import { NodeHttpClient } from '../../node/http/node-http-client.ts';
 import { nodeClock } from '../../node/node-time.ts';
 import { openObjectStore } from '../../node/open-object-store.ts';

@@ -4,7 +4,7 @@ import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { TableError } from '../../iceberg/export-table.ts';
+import { TableError } from '../../iceberg/table-error.ts';
 import type { TableSchema } from '../../iceberg/table-schema.ts';
 import { Codec } from '../../kafka-protocol/compression.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';

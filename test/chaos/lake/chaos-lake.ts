@@ -1,7 +1,8 @@
 /** Where the brokers of a run export its topic to, and what a reader of the table finds there. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type BrokerConfig, parseBrokerConfig } from '../../../src/broker/config/broker-config.ts';
+import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
 import { storeSettings } from '../../../src/broker/config/store-settings.ts';
 import type { Catalog } from '../../../src/iceberg/catalog.ts';
 import { FolderCatalog } from '../../../src/iceberg/folder-catalog.ts';

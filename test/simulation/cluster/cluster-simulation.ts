@@ -2,13 +2,12 @@
  * A whole cluster of production brokers with clients on the wire, in one process and on one seed: WAL, driver, metadata, partitions, coordinators and listeners, under faults that the seed draws.
  * Then everything heals (or all but a minority), the cluster must become available in bounded time and quiet, and everything is read and judged.
  */
-import { TOPIC_RESTORE_FEATURE_LEVEL } from '../../../src/broker/cluster/restored-topic.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { INTRODUCTION_INTERVAL_MS } from '../../../src/raft/identity/formation.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
-import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
+import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { checkHistory, type Verdict } from '../../chaos/checker/check-history.ts';
 import { Mark } from '../../chaos/history/history.ts';
@@ -609,7 +608,7 @@ export class ClusterSimulation {
     const { restorer } = this.#backup;
     const image = newestImage(core)!;
     const hasAll = core.length === this.#nodes.length;
-    if (hasAll && image.featureLevel >= TOPIC_RESTORE_FEATURE_LEVEL && image.topics.has(TOPIC_NAMES[0])) {
+    if (hasAll && image.featureLevel >= LEVEL.topicRestore && image.topics.has(TOPIC_NAMES[0])) {
       await this.#settle(restorer.restoreLast(), BACKUP_MS, 'A restore in a healthy cluster');
       const isWhole = (): boolean =>
         core.every((node) => [...(imageOf(node)?.restoredTopics.values() ?? [])].every(({ isComplete }) => isComplete));

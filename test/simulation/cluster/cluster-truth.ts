@@ -1,5 +1,6 @@
 /** What clients ask the oracle when a broker tells them something: whether it is true at this moment. */
-import { PARTS_FEATURE_LEVEL } from '../../../src/raft/driver/message-parts.ts';
+
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { ClusterOracle } from './cluster-oracle.ts';
 import { imageOf } from './node-image.ts';
 import type { Key } from './simulated-history.ts';
@@ -21,7 +22,7 @@ export class ClusterTruth {
 
   /** The level at which nothing that clients send is too large is committed: who does not know it yet has to ask. */
   get takesLargeEntries(): boolean {
-    this.#takesLargeEntries ||= this.#nodes.some((node) => (imageOf(node)?.featureLevel ?? 0) >= PARTS_FEATURE_LEVEL);
+    this.#takesLargeEntries ||= this.#nodes.some((node) => (imageOf(node)?.featureLevel ?? 0) >= LEVEL.largeEntries);
     return this.#takesLargeEntries;
   }
 

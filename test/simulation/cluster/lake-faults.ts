@@ -1,5 +1,5 @@
 /** What is done to the bucket, the catalog and their tables while brokers export to them. Counts what took effect. */
-import { TableError } from '../../../src/iceberg/export-table.ts';
+import { TableError } from '../../../src/iceberg/table-error.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type CatalogFaults, HEALTHY_CATALOG } from '../simulated-catalog.ts';
 import type { SimulatedTime } from '../simulated-clock.ts';

@@ -1,7 +1,7 @@
 /** What an operator asks for in the middle of it all: partitions on other brokers, or in another order of preference, and brokers that shall hold nothing, or may do so again. */
 import { encodeMetadataCommand } from '../../../src/broker/cluster/metadata-command.ts';
-import { MOVES_FEATURE_LEVEL } from '../../../src/broker/cluster/moves-level.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { imageOf } from './node-image.ts';
 import type { SimulatedNode } from './simulated-node.ts';
@@ -14,7 +14,7 @@ export function reassign(nodes: readonly SimulatedNode[], random: SeededRandom, 
   const image = controller === undefined ? undefined : imageOf(controller);
   const group = controller?.driver?.get(METADATA_GROUP_ID);
   if (image === undefined || group?.isReady !== true || image.topics.size === 0) return false;
-  if (image.featureLevel >= MOVES_FEATURE_LEVEL && random.chance(DRAINS)) {
+  if (image.featureLevel >= LEVEL.reassignment && random.chance(DRAINS)) {
     const brokerId = random.pick([...image.brokers.keys()]);
     const isDrained = !image.drained.has(brokerId);
     log(`broker ${brokerId} shall hold ${isDrained ? 'nothing' : 'partitions again'}`);

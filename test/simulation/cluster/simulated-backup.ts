@@ -1,6 +1,6 @@
 /** The backup of a simulated cluster: a bucket that outlives the brokers, and to which things happen. Hours are seconds and megabytes are bytes, so that a short run has all that a long one has. */
 import { RemoteStorage, type RemoteStorageOptions } from '../../../src/modules/remote/remote-storage.ts';
-import type { OpenStore } from '../../../src/modules/restore/restore-source.ts';
+import type { OpenStore } from '../../../src/std/object-store.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import { type BucketFaults, HEALTHY_BUCKET, LATE_MS, SimulatedBucket } from '../simulated-object-store.ts';

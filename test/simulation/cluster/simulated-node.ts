@@ -1,5 +1,7 @@
 /** One machine of a simulated cluster: a disk and clocks that outlive its processes, and at most one process: the production {@link BrokerInstance}. */
-import { type BrokerConfig, parseBrokerConfig } from '../../../src/broker/config/broker-config.ts';
+
+import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
+import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../../src/raft/state-machine.ts';

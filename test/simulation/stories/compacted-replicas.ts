@@ -3,10 +3,6 @@
  * files, compact late with a tiny table, and lose power. Deletions are not kept for readers at all, so only the
  * agreement between the replicas protects them. Each replica must hold the last committed value of every key.
  */
-import {
-  COMPACTION_FEATURE_LEVEL,
-  SECOND_RULES_FEATURE_LEVEL,
-} from '../../../src/broker/partition/compaction/compaction-state.ts';
 import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import {
@@ -17,6 +13,7 @@ import { RecordBatch } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/records.ts';
 import type { StateCheckpoint } from '../../../src/raft/state-machine.ts';
 import { term } from '../../../src/std/brands.ts';
+import { LEVEL } from '../../../src/std/feature-level.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { batchesCommand, PartitionFixture } from '../../support/partition-fixture.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -159,7 +156,7 @@ export async function compactedReplicas(seed: number): Promise<void> {
       replica: leader.machine,
       clock: time,
       settings: () => ({ cleanupPolicy: 'compact', compaction: EAGER, isExported: false }),
-      featureLevel: () => (step < raisedAt ? COMPACTION_FEATURE_LEVEL : SECOND_RULES_FEATURE_LEVEL),
+      featureLevel: () => (step < raisedAt ? LEVEL.compaction : LEVEL.compactionRules2),
       confirmSettings: (done) => done(true),
       isReady: () => true,
       exportedOffset: () => undefined,

@@ -2,19 +2,21 @@ import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
 import { brokerId } from '../../../std/brands.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { BROKER_PROPERTIES } from '../../config/broker-properties.ts';
 import { changeBrokerConfigs, changeOwnConfigs, changeTopicConfigs } from '../../config/config-change.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
-import { EXEMPT_CLIENT_IDS, GATEWAY_FEATURE_LEVEL } from '../../config/gateway-properties.ts';
+import { EXEMPT_CLIENT_IDS } from '../../config/gateway-properties.ts';
 import { localRetentionFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import type { ConfigChange, Outcome } from '../cluster.ts';
+import type { ConfigChange } from '../change-requests.ts';
 import { type ConfigEntries, readConfigs, sortedConfigs, writeConfigs } from '../config-entries.ts';
+import { movesLevelRefusal } from '../level-refusals.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { MetadataState } from '../metadata-state.ts';
-import { movesLevelRefusal } from '../moves-level.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';
@@ -126,10 +128,10 @@ function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfig
   if (change.resourceName !== '') return nextOwnConfigs(state, change);
   const next = changeBrokerConfigs(state.brokerConfigs.get('') ?? new Map(), change.operations);
   if (next.kind === 'refused') return refuse(next.errorCode, next.message);
-  if (next.configs.has(EXEMPT_CLIENT_IDS) && state.featureLevel < GATEWAY_FEATURE_LEVEL) {
+  if (next.configs.has(EXEMPT_CLIENT_IDS) && state.featureLevel < LEVEL.gateway) {
     return refuse(
       ErrorCode.INVALID_CONFIG,
-      `Config ${EXEMPT_CLIENT_IDS} needs feature level ${GATEWAY_FEATURE_LEVEL}, the cluster is at ${state.featureLevel}: flotilla cluster raise`,
+      needsLevel(`Config ${EXEMPT_CLIENT_IDS}`, LEVEL.gateway, state.featureLevel),
     );
   }
   const flaw =

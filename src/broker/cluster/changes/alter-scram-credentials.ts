@@ -9,10 +9,10 @@ import {
   userFlaw,
   writeCredential,
 } from '../../security/scram-credential.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { countBy, notAllowed, OK, refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
+import { securityLevelRefusal } from '../level-refusals.ts';
 import { readList, writeList } from '../list-codec.ts';
-import { securityLevelRefusal } from '../security-level.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';

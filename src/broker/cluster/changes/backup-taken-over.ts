@@ -1,7 +1,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { OK, refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
-import { OWNERSHIP_FEATURE_LEVEL, readTakenOver, type TakenOverBackup, writeTakenOver } from '../ownership-state.ts';
+import { readTakenOver, type TakenOverBackup, writeTakenOver } from '../ownership-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
@@ -17,13 +18,13 @@ export const backupTakenOver: CommandDefinition<BackupTakenOver> & ChangeDefinit
   write: (writer, { backup }) => writeTakenOver(writer, backup),
   read: (reader) => ({ backup: readTakenOver(reader) }),
   plan({ state: { featureLevel } }, change) {
-    if (featureLevel >= OWNERSHIP_FEATURE_LEVEL) return { command: change, finish: () => OK };
-    const message = `Taking over needs feature level ${OWNERSHIP_FEATURE_LEVEL}, the cluster is at ${featureLevel}: flotilla cluster raise`;
+    if (featureLevel >= LEVEL.takeOver) return { command: change, finish: () => OK };
+    const message = needsLevel('Taking over', LEVEL.takeOver, featureLevel);
     return { command: undefined, finish: () => refuse(ErrorCode.INVALID_REQUEST, message) };
   },
   apply(state, { backup }) {
     const { ownership, featureLevel } = state;
-    if (featureLevel < OWNERSHIP_FEATURE_LEVEL) return { state, result: DONE };
+    if (featureLevel < LEVEL.takeOver) return { state, result: DONE };
     const others = ownership.takenOver.filter(({ clusterId }) => clusterId !== backup.clusterId);
     return { state: state.with({ ownership: { ...ownership, takenOver: [...others, backup] } }), result: DONE };
   },

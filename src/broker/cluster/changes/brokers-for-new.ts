@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { PlacementBroker } from '../placement.ts';
 import type { PlanContext } from './plan.ts';
 

@@ -1,5 +1,5 @@
 import { METADATA_GROUP_ID, type ReplicaId } from '../../../std/brands.ts';
-import type { Outcome } from '../cluster.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { Tombstone } from '../metadata-image.ts';
 import { readTombstone, writeTombstone } from '../replica-codec.ts';

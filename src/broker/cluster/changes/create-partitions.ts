@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId } from '../../../std/brands.ts';
 import { TOPIC } from '../../security/rights.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import { readList, writeList } from '../list-codec.ts';
 import { loadOf, loadOfTopic, type PlacementLoad, placePartitions } from '../placement.ts';
 import type { ItemOutcome } from './applied.ts';

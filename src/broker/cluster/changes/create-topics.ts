@@ -1,8 +1,9 @@
 import { ZERO_UUID } from '../../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import type { NewTopic, NewTopicOutcome, Outcome } from '../cluster.ts';
+import type { NewTopic, NewTopicOutcome } from '../change-requests.ts';
 import { readConfigs, sortedConfigs, writeConfigs } from '../config-entries.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { TopicImage } from '../metadata-image.ts';

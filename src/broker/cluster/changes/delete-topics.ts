@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CLUSTER, TOPIC } from '../../security/rights.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { countBy, itemOutcomes, notAllowed, OK, refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { Tombstone } from '../metadata-image.ts';
 import { DELETED_TOPICS_MAX, type MetadataState } from '../metadata-state.ts';

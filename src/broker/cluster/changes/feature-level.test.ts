@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../../std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../std/feature-level.ts';
 import { StoreReplacedError } from '../broker-registrar.ts';
-import type { Outcome } from '../cluster.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { decodeMetadataCommand } from '../metadata-command.ts';
 import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
 import { refuseStore } from '../store-policy.ts';

@@ -1,8 +1,8 @@
 /** Which forms and commands the cluster may use: those that all of its brokers know. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CLUSTER } from '../../security/rights.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { notAllowed, OK, refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';

@@ -1,7 +1,8 @@
+import { LEVEL } from '../../../std/feature-level.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { OK } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { MetadataState } from '../metadata-state.ts';
-import { type BackupOwner, OWNERSHIP_FEATURE_LEVEL, readOwner, writeOwner } from '../ownership-state.ts';
+import { type BackupOwner, readOwner, writeOwner } from '../ownership-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
@@ -28,5 +29,5 @@ export const ownerFound: CommandDefinition<OwnerFound> & ChangeDefinition<OwnerF
 };
 
 function isNews({ featureLevel, ownership }: MetadataState, { owner }: OwnerFound): boolean {
-  return featureLevel >= OWNERSHIP_FEATURE_LEVEL && owner.number > (ownership.owner?.number ?? 0);
+  return featureLevel >= LEVEL.takeOver && owner.number > (ownership.owner?.number ?? 0);
 }

@@ -1,8 +1,8 @@
 /** Why partitions that a client asks for are not placed, for new topics, new partitions and new targets. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import type { PlacementBroker } from '../placement.ts';
 

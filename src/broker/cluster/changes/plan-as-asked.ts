@@ -1,5 +1,5 @@
+import type { Outcome } from '../change-outcomes.ts';
 import { itemOutcomes, toOutcome } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { Plan, PlanContext } from './plan.ts';
 
 /** For what brokers know better than the leader: the change is the command, and apply judges each item. */

@@ -1,6 +1,6 @@
 import { type ReplicaId, replicaId } from '../../../std/brands.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { itemOutcomes, toOutcome } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { ReplicaPlacement } from '../metadata-image.ts';
 import { type Applied, DONE, type ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';

@@ -1,4 +1,4 @@
-import type { Outcome } from '../cluster.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';

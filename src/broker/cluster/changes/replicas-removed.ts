@@ -1,5 +1,5 @@
 import { type ReplicaId, replicaId } from '../../../std/brands.ts';
-import type { Outcome } from '../cluster.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { planAsAsked } from './plan-as-asked.ts';

@@ -1,10 +1,11 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../metadata-state-codec.ts';
 import { loadOf, placePartitions } from '../placement.ts';
-import { type BackupOrigin, RESTORE_FEATURE_LEVEL, readOrigin, writeOrigin } from '../restored-from.ts';
+import { type BackupOrigin, readOrigin, writeOrigin } from '../restored-from.ts';
 import { restoredState, topicsToRestore } from '../restored-state.ts';
 import { type Applied, DONE, type ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
@@ -81,10 +82,8 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
 /** Why a cluster takes over no backup; undefined if it may. */
 function restoreRefusal({ featureLevel, restored, topics }: MetadataState): Outcome | undefined {
   const no = (message: string): Outcome => refuse(ErrorCode.INVALID_REQUEST, message);
-  if (featureLevel < RESTORE_FEATURE_LEVEL) {
-    return no(
-      `Restoring needs feature level ${RESTORE_FEATURE_LEVEL}, the cluster is at ${featureLevel}: flotilla cluster raise`,
-    );
+  if (featureLevel < LEVEL.restore) {
+    return no(needsLevel('Restoring', LEVEL.restore, featureLevel));
   }
   if (restored !== undefined) {
     return no(`This cluster was restored from point ${restored.point} of cluster ${restored.clusterId} before`);

@@ -1,9 +1,10 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { itemOutcomes, OK, refuse, toOutcome } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import { loadOf } from '../placement.ts';
-import { readTopicSource, TOPIC_RESTORE_FEATURE_LEVEL, type TopicSource, writeTopicSource } from '../restored-topic.ts';
+import { readTopicSource, type TopicSource, writeTopicSource } from '../restored-topic.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { createTopics } from './create-topics.ts';
 import { type NamedTopic, type PlacedTopic, placeTopic } from './place-topic.ts';
@@ -42,12 +43,9 @@ export const restoreTopic: CommandDefinition<RestoreTopic> &
     const done = (outcome: Outcome) => ({ command: undefined, finish: () => outcome });
     const { state, isRepeat } = context;
     if (isRepeat && state.restoredTopics.has(topic.topicId)) return done(OK);
-    if (state.featureLevel < TOPIC_RESTORE_FEATURE_LEVEL) {
+    if (state.featureLevel < LEVEL.topicRestore) {
       return done(
-        refuse(
-          ErrorCode.INVALID_REQUEST,
-          `Restoring a topic needs feature level ${TOPIC_RESTORE_FEATURE_LEVEL}, the cluster is at ${state.featureLevel}: flotilla cluster raise`,
-        ),
+        refuse(ErrorCode.INVALID_REQUEST, needsLevel('Restoring a topic', LEVEL.topicRestore, state.featureLevel)),
       );
     }
     const placed =

@@ -1,10 +1,9 @@
+import { LEVEL } from '../../../std/feature-level.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { OK } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import { readList, writeList } from '../list-codec.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
-
-export const RECOVERY_FEATURE_LEVEL = 10;
 
 /** Far more than the entries that a metadata replica can lack would have given out. */
 const IDS_SKIPPED = 1_000_000;
@@ -36,7 +35,7 @@ export const retireStores: CommandDefinition<RetireStores> & ChangeDefinition<Re
     const skip = Number(skipsIds);
     return {
       state: state.with({
-        featureLevel: Math.max(state.featureLevel, RECOVERY_FEATURE_LEVEL),
+        featureLevel: Math.max(state.featureLevel, LEVEL.recovery),
         retiredStores: new Set([...state.retiredStores, ...storeIds]),
         tombstones: state.tombstones.withChanges(
           [],

@@ -1,8 +1,8 @@
 import { type BrokerId, replicaId } from '../../../std/brands.ts';
-import type { Outcome } from '../cluster.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { readList, writeList } from '../list-codec.ts';
 import type { ReplicaPlacement } from '../metadata-image.ts';
-import { MOVES_FEATURE_LEVEL } from '../moves-level.ts';
 import type { ItemOutcome } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { readBrokerIds, writeBrokerIds } from './partition-brokers.ts';
@@ -58,7 +58,7 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
         replicas,
         removing,
         version: version + 1,
-        movedFrom: next.featureLevel < MOVES_FEATURE_LEVEL ? undefined : movedFrom,
+        movedFrom: next.featureLevel < LEVEL.reassignment ? undefined : movedFrom,
       };
       next = next
         .withTopic({ ...topic, partitions: topic.partitions.with(partition, changed) })

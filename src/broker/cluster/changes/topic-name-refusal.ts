@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
 import { TOPIC } from '../../security/rights.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import { collisionForm, topicNameProblem } from '../topic-name.ts';
 import type { PlanContext } from './plan.ts';

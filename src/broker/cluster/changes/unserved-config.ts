@@ -1,14 +1,12 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { isInternalTopic } from '../../../kafka-protocol/internal-topics.ts';
+import { LEVEL, needsLevel } from '../../../std/feature-level.ts';
 import { levelRefusal } from '../../config/config-effects.ts';
 import { remoteStorageFlaw } from '../../config/remote-storage-rules.ts';
 import { resolveTopicSettings, TOPIC_CONFIGS } from '../../config/topic-config.ts';
+import type { Outcome } from '../change-outcomes.ts';
 import { refuse } from '../change-outcomes.ts';
-import type { Outcome } from '../cluster.ts';
 import type { PlanContext } from './plan.ts';
-
-/** From this one on, see `partition/compaction`. */
-const COMPACTION_FEATURE_LEVEL = 6;
 
 type Context = Pick<PlanContext, 'state' | 'hasLake' | 'hasBucket' | 'defaults'>;
 
@@ -51,8 +49,8 @@ function unservedCompaction(
   // A tiered topic does not inherit compaction, so one that becomes tiered would silently lose that policy.
   const { cleanupPolicy } = settingsOf(wasTiered ? configs : new Map([...configs, ['remote.storage.enable', 'false']]));
   if (cleanupPolicy === 'delete' || (isInternalTopic(topic.name) && !configs.has('cleanup.policy'))) return undefined;
-  if (state.featureLevel < COMPACTION_FEATURE_LEVEL) {
-    return `Config cleanup.policy=compact needs feature level ${COMPACTION_FEATURE_LEVEL}, the cluster is at ${state.featureLevel}: flotilla cluster raise`;
+  if (state.featureLevel < LEVEL.compaction) {
+    return needsLevel('Config cleanup.policy=compact', LEVEL.compaction, state.featureLevel);
   }
   if (!remoteStorage.isEnabled && !wasTiered) return undefined;
   return 'Remote log storage is unsupported for the compacted topics: a topic has either remote.storage.enable=true or cleanup.policy=compact';

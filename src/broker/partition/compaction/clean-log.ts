@@ -11,6 +11,7 @@
 import { assert } from '../../../std/assert.ts';
 import type { Timers } from '../../../std/environment.ts';
 import type { Pace } from '../../../std/pace.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
@@ -168,7 +169,7 @@ class LogCleaning {
     if (room.temporaryBytes >= wantedBytes) return room;
     for (let ms = 0; ms < REMOVAL_WAIT_MS && log.files.hasDroppedSegments; ms += REMOVAL_CHECK_MS) {
       if (tools.isStopped()) break;
-      await new Promise<void>((resolve) => tools.timers.after(REMOVAL_CHECK_MS, resolve));
+      await sleep(tools.timers, REMOVAL_CHECK_MS);
     }
     return log.exclusive(() => tools.room());
   }

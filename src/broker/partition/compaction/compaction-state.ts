@@ -6,10 +6,6 @@
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 
-/** From this one on topics can be compacted. */
-export const COMPACTION_FEATURE_LEVEL = 6;
-export const SECOND_RULES_FEATURE_LEVEL = 10;
-
 /**
  * What compaction makes of batches.
  *

@@ -39,7 +39,7 @@ export interface LedPartition {
 
 export interface LogCleanerOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'request' | 'serve'>;
+  readonly raft: Pick<RaftGroups, 'request' | 'serve'>;
   readonly environment: Environment;
   readonly log: Log;
   /** log.cleaner.backoff.ms */
@@ -100,7 +100,7 @@ export class LogCleaner {
     this.#options = options;
     this.#pace = new Pace(options.environment, options.bytesPerSecond);
     this.#price = new RecordPrice(options.environment.clock, options.entriesApplied);
-    options.groups.serve(SERVICE, (_, question) => Promise.resolve(this.#answer(question)));
+    options.raft.serve(SERVICE, (_, question) => Promise.resolve(this.#answer(question)));
   }
 
   start(): void {
@@ -203,7 +203,7 @@ export class LogCleaner {
     { groupId: group, membership }: LedPartition['group'],
     silent: Set<BrokerId>,
   ): Promise<number | undefined> {
-    const { brokerId, groups } = this.#options;
+    const { brokerId, raft } = this.#options;
     const question = new ByteWriter(16);
     question.int8(VERSION);
     question.int64(group);
@@ -213,7 +213,7 @@ export class LogCleaner {
     if (others.some((broker) => silent.has(broker))) return undefined;
     for (const broker of others) {
       try {
-        const answer = new ByteReader(await groups.request(broker, SERVICE, bytes, ASK_TIMEOUT_MS));
+        const answer = new ByteReader(await raft.request(broker, SERVICE, bytes, ASK_TIMEOUT_MS));
         if (answer.int8() !== VERSION) return undefined;
         least = Math.min(least, answer.int64());
       } catch {

@@ -3,8 +3,8 @@ import { batchesCommand, PartitionFixture } from '../../../../test/support/parti
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
 import { term } from '../../../std/brands.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
-import { COMPACTION_FEATURE_LEVEL, SECOND_RULES_FEATURE_LEVEL } from './compaction-state.ts';
 import { PartitionCompaction, type PartitionCompactionOptions } from './partition-compaction.ts';
 
 const MEGABYTE = 2 ** 20;
@@ -46,7 +46,7 @@ async function compactDurably(fixture: PartitionFixture): Promise<void> {
 it.each(['finishes', 'is stuck'])('PartitionCompaction changes its rules after a follower %s', async (follower) => {
   const fixture = new PartitionFixture();
   const replica = await fixture.start();
-  let level = SECOND_RULES_FEATURE_LEVEL - 1;
+  let level = LEVEL.compactionRules2 - 1;
   const leader = leaderOf(fixture, EAGER, () => level);
   const rulesWhen = async (followerAt: number): Promise<number> => {
     await leader.maintain(1, async () => followerAt);
@@ -77,7 +77,7 @@ it('PartitionCompaction erases a key on a quiet topic whose last record is its t
   const leader = leaderOf(
     fixture,
     settings,
-    () => SECOND_RULES_FEATURE_LEVEL,
+    () => LEVEL.compactionRules2,
     () => nowMs,
   );
   const contentAt = async (timeMs: number): Promise<string> => {
@@ -106,7 +106,7 @@ it('PartitionCompaction keeps a tombstone for its whole retention on a leader wh
   const leader = leaderOf(
     fixture,
     { ...EAGER, deleteRetentionMs: 5_000 },
-    () => SECOND_RULES_FEATURE_LEVEL,
+    () => LEVEL.compactionRules2,
     () => ownMs,
   );
   const contents: string[] = [];
@@ -122,7 +122,7 @@ it('PartitionCompaction keeps a tombstone for its whole retention on a leader wh
 it('PartitionCompaction meets the maximum lag while new records stay below the minimum lag', async () => {
   const fixture = new PartitionFixture();
   const replica = await fixture.start();
-  const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 150, lagMaxMs: 500 }, () => SECOND_RULES_FEATURE_LEVEL);
+  const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 150, lagMaxMs: 500 }, () => LEVEL.compactionRules2);
   for (let nowMs = 0; nowMs <= 800; nowMs += 100) {
     write(fixture, 'key', `${nowMs}`, nowMs);
     await leader.maintain(nowMs, async () => undefined);
@@ -134,7 +134,7 @@ it('PartitionCompaction does not wait for a large segment to fill, unless its re
   const fixture = new PartitionFixture({ settings: { segmentBytes: 1024 * MEGABYTE } });
   const replica = await fixture.start();
   const compaction = { dirtyShareMin: 0.5, lagMinMs: 100, lagMaxMs: Number.POSITIVE_INFINITY, deleteRetentionMs: 0 };
-  const leader = leaderOf(fixture, compaction, () => COMPACTION_FEATURE_LEVEL);
+  const leader = leaderOf(fixture, compaction, () => LEVEL.compaction);
   const upsert = encodeRecordBatch([{ timestamp: 0, key: Buffer.from('key'), value: Buffer.alloc(MEGABYTE) }]);
   const decide = async (upserts: number, nowMs: number): Promise<number> => {
     for (let left = upserts; left > 0; left--) fixture.apply(batchesCommand([upsert]));
@@ -153,7 +153,7 @@ it.each([-1, Number.MAX_SAFE_INTEGER])(
   async (timestamp) => {
     const fixture = new PartitionFixture();
     const replica = await fixture.start();
-    const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 100 }, () => SECOND_RULES_FEATURE_LEVEL);
+    const leader = leaderOf(fixture, { ...EAGER, lagMinMs: 100 }, () => LEVEL.compactionRules2);
     fixture.apply(batchesCommand([encodeRecordBatch([{ timestamp, key: Buffer.from('key'), value: null }])], 1_000));
     await leader.maintain(1_099, async () => undefined);
     expect(replica.compaction.to).toBe(0);

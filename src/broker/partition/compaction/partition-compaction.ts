@@ -5,6 +5,7 @@
  */
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import type { ConfirmSettings } from '../confirm-settings.ts';
 import type { LogSegment } from '../log/log-segment.ts';
@@ -12,12 +13,7 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { type CompactionCommand, encodeCompactionCommand } from '../partition-command.ts';
 import { writtenByMs } from '../retention.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
-import {
-  COMPACTION_FEATURE_LEVEL,
-  type CompactionRules,
-  type CompactionState,
-  SECOND_RULES_FEATURE_LEVEL,
-} from './compaction-state.ts';
+import type { CompactionRules, CompactionState } from './compaction-state.ts';
 
 /** An open segment with so many new bytes is compacted, too: else a small partition grows to `segment.bytes` first. */
 const OPEN_BYTES_MIN = 16 * 1024 * 1024;
@@ -63,7 +59,7 @@ export class PartitionCompaction {
   async maintain(nowMs: number | undefined, askOthers: AskOthers): Promise<void> {
     const { replica, settings, isReady, featureLevel, group } = this.#options;
     const { cleanupPolicy, compaction } = settings();
-    if (!isReady() || cleanupPolicy === 'delete' || featureLevel() < COMPACTION_FEATURE_LEVEL) return;
+    if (!isReady() || cleanupPolicy === 'delete' || featureLevel() < LEVEL.compaction) return;
     const { to, removeTo, dropped } = replica.compaction;
     const { currentTerm } = group;
     const rules = await this.#rules(askOthers);
@@ -102,7 +98,7 @@ export class PartitionCompaction {
   async #rules(askOthers: AskOthers): Promise<CompactionRules> {
     const { replica, featureLevel, clock } = this.#options;
     const { to, rules } = replica.compaction;
-    if (rules === 2 || featureLevel() < SECOND_RULES_FEATURE_LEVEL) return rules;
+    if (rules === 2 || featureLevel() < LEVEL.compactionRules2) return rules;
     if (to === 0) return 2;
     this.#waitsForRulesSinceMs ??= clock.monotonicMs();
     if (clock.monotonicMs() - this.#waitsForRulesSinceMs >= RULES_WAIT_MS) return 2;

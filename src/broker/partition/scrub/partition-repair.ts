@@ -47,7 +47,7 @@ export interface RepairMetrics {
 
 export interface RepairOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'isBrokerLive'>;
+  readonly raft: Pick<RaftGroups, 'isBrokerLive'>;
   readonly peers: ScrubPeers;
   readonly resources: Pick<PartitionResources, 'disk' | 'files' | 'indexes' | 'catchUpFreeBytesMin'>;
   readonly log: Log;
@@ -264,7 +264,7 @@ export class PartitionRepair {
 
   /** Brokers that may have it, in an order that spreads the questions. */
   #sources({ group }: ScrubTarget): BrokerId[] {
-    return otherBrokers(group, this.#options.brokerId).filter((broker) => this.#options.groups.isBrokerLive(broker));
+    return otherBrokers(group, this.#options.brokerId).filter((broker) => this.#options.raft.isBrokerLive(broker));
   }
 }
 

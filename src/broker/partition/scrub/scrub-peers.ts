@@ -48,10 +48,10 @@ export interface RangeDigest {
 
 /** The asking side. Undefined: that broker could not tell, for whatever reason. */
 export class ScrubPeers {
-  readonly #groups: Pick<RaftGroups, 'request'>;
+  readonly #raft: Pick<RaftGroups, 'request'>;
 
-  constructor(groups: Pick<RaftGroups, 'request'>) {
-    this.#groups = groups;
+  constructor(raft: Pick<RaftGroups, 'request'>) {
+    this.#raft = raft;
   }
 
   async read(from: BrokerId, group: GroupId, offset: number, maxBytes: number): Promise<Uint8Array | undefined> {
@@ -101,7 +101,7 @@ export class ScrubPeers {
 
   async #ask(to: BrokerId, service: string, question: ByteWriter, timeoutMs: number): Promise<ByteReader | undefined> {
     try {
-      const bytes = await this.#groups.request(to, service, Buffer.concat(question.finish()), timeoutMs);
+      const bytes = await this.#raft.request(to, service, Buffer.concat(question.finish()), timeoutMs);
       const answer = new ByteReader(bytes);
       if (answer.int8() !== VERSION) return undefined;
       return answer.int8() === STATUS.done ? answer : undefined;
@@ -128,12 +128,12 @@ export interface ScrubAnswers {
 }
 
 /** The answering side. */
-export function serveScrub(groups: Pick<RaftGroups, 'serve'>, answers: ScrubAnswers): void {
+export function serveScrub(raft: Pick<RaftGroups, 'serve'>, answers: ScrubAnswers): void {
   const serve = (
     service: string,
     handle: (group: GroupId, question: ByteReader) => Promise<readonly Uint8Array[] | undefined>,
   ): void =>
-    groups.serve(service, async (_, payload) => {
+    raft.serve(service, async (_, payload) => {
       const question = new ByteReader(payload);
       const version = question.int8();
       if (version !== VERSION) throw new Error(`Questions of version ${version} are not known here`);

@@ -44,7 +44,7 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
       stateFlaw: () => fixture.machine.stateFlaw(),
     };
     targets.push(target);
-    const groups: ScrubberOptions['groups'] = {
+    const raft: ScrubberOptions['raft'] = {
       isBrokerLive: (broker) => !dead.has(broker),
       serve: (service, handler) => handlers.set(`${id} ${service}`, handler),
       request: async (to, service, payload) => {
@@ -57,7 +57,7 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
     scrubbers.push(
       new Scrubber({
         brokerId: id,
-        groups,
+        raft,
         resources,
         clock,
         timers,

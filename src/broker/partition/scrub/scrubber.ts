@@ -63,7 +63,7 @@ export interface ScrubReport {
 
 export interface ScrubberOptions {
   readonly brokerId: BrokerId;
-  readonly groups: Pick<RaftGroups, 'request' | 'serve' | 'isBrokerLive'>;
+  readonly raft: Pick<RaftGroups, 'request' | 'serve' | 'isBrokerLive'>;
   readonly resources: PartitionResources;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -101,13 +101,13 @@ export class Scrubber {
 
   constructor(options: ScrubberOptions) {
     this.#options = options;
-    const { clock, timers, brokerId, groups, resources, log } = options;
+    const { clock, timers, brokerId, raft, resources, log } = options;
     this.#startedMs = clock.monotonicMs();
     this.#pace = new ScrubPace(clock, timers, options.bytesPerSecond);
-    this.#peers = new ScrubPeers(groups);
+    this.#peers = new ScrubPeers(raft);
     const isStopped = (): boolean => this.#pace.isStopped;
-    this.#repair = new PartitionRepair({ brokerId, groups, peers: this.#peers, resources, log, isStopped });
-    serveScrub(groups, {
+    this.#repair = new PartitionRepair({ brokerId, raft, peers: this.#peers, resources, log, isStopped });
+    serveScrub(raft, {
       read: (group, offset, maxBytes) => this.#read(group, offset, maxBytes),
       readCompacted: (group, place) => this.#readCompacted(group, place),
       digest: (group, range, isFullSpeed) => this.#digest(group, range, isFullSpeed),
@@ -291,9 +291,9 @@ export class Scrubber {
     own: RangeDigest,
     isFullSpeed: boolean,
   ): Promise<void> {
-    const { brokerId, groups, log } = this.#options;
+    const { brokerId, raft, log } = this.#options;
     const { groupId, membership } = target.group;
-    const others = otherBrokers(target.group, brokerId).filter((broker) => groups.isBrokerLive(broker));
+    const others = otherBrokers(target.group, brokerId).filter((broker) => raft.isBrokerLive(broker));
     if (others.length === 0) return;
     const answers = await Promise.all(
       others.map(async (broker) => ({

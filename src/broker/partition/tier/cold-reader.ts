@@ -1,7 +1,7 @@
 /** Reads records that are in the bucket and perhaps not on this broker any more. */
 import type { EpochTable } from '../log/epoch-table.ts';
 import type { LogRead } from '../log/segmented-log.ts';
-import type { TimestampAndOffset } from '../partition-log.ts';
+import type { TimestampAndOffset } from '../timestamp-lookup.ts';
 import type { TieredExtent, TieredPartition } from './tiered-extent.ts';
 
 export interface ColdLog extends TieredPartition {

@@ -13,7 +13,7 @@ import type { ProposalOutcome } from '../../../raft/raft-group.ts';
 import { logIndex, offset, term } from '../../../std/brands.ts';
 import { SILENT_LOG } from '../../../std/log.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
-import { parseBrokerConfig } from '../../config/broker-config.ts';
+import { parseBrokerConfig } from '../../config/parse-broker-config.ts';
 import { resolveTopicSettings } from '../../config/topic-config.ts';
 import { Partition } from '../partition.ts';
 import { restoredPieces } from '../restored-partition.ts';

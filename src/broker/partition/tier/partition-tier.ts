@@ -4,6 +4,8 @@
  */
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Timers } from '../../../std/environment.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { leavesDisks } from '../../config/remote-storage-rules.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { type BatchRun, readBatchRun } from '../batch-run.ts';
@@ -11,15 +13,13 @@ import type { ConfirmSettings } from '../confirm-settings.ts';
 import { encodeMoveLogStart, encodeTierCommand, type TierCommand } from '../partition-command.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { retentionLogStart, writtenByMs } from '../retention.ts';
+import type { TieredReplica } from './stored-parts.ts';
 import { bytesFrom } from './stored-parts.ts';
 import type { HeldExtent } from './tier-state.ts';
 import type { ConfirmExtents, TierablePartition, UntieredRecords } from './tierable-partition.ts';
 import type { DroppedExtent, TieredExtent } from './tiered-extent.ts';
-import type { TieredLog, TieredReplica } from './tiered-log.ts';
+import type { TieredLog } from './tiered-log.ts';
 
-/** Brokers below do not know the commands. */
-const TIER_FEATURE_LEVEL = 5;
-const REMOVED_FEATURE_LEVEL = 6;
 /** A command that finds no room is worth more patience than another upload. */
 const ROOM_PAUSE_MS = 200;
 const ROOM_ATTEMPTS_MAX = 100;
@@ -64,7 +64,7 @@ export class PartitionTier implements TierablePartition {
 
   get ledTerm(): number | undefined {
     const { log, group, featureLevel } = this.#options;
-    return log.isReady && featureLevel() >= TIER_FEATURE_LEVEL ? group.currentTerm : undefined;
+    return log.isReady && featureLevel() >= LEVEL.tier ? group.currentTerm : undefined;
   }
 
   get isTiered(): boolean {
@@ -120,7 +120,7 @@ export class PartitionTier implements TierablePartition {
       }
       if (outcome.kind === 'unknown') throw new Error('Nobody knows yet whether the partition counts on the extent');
       if (outcome.reason !== 'overloaded' || attempt === ROOM_ATTEMPTS_MAX) return false;
-      await new Promise<void>((resolve) => this.#options.timers.after(ROOM_PAUSE_MS, resolve));
+      await sleep(this.#options.timers, ROOM_PAUSE_MS);
     }
     return false;
   }
@@ -135,7 +135,7 @@ export class PartitionTier implements TierablePartition {
   #forgetting(nonces: ReadonlySet<string>): TierCommand | undefined {
     const { featureLevel, nextTimeMs } = this.#options;
     const timeMs = nextTimeMs();
-    if (featureLevel() >= REMOVED_FEATURE_LEVEL) return { kind: 'removed', timeMs, nonces: [...nonces] };
+    if (featureLevel() >= LEVEL.tierRemovals) return { kind: 'removed', timeMs, nonces: [...nonces] };
     const { dropped } = this;
     const firstKept = dropped.find(({ nonce }) => !nonces.has(nonce));
     const throughIndex = firstKept === undefined ? dropped.at(-1)?.index : firstKept.index - 1;

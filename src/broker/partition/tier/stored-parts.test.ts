@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import type { TieredReplica } from './stored-parts.ts';
 import { storedParts } from './stored-parts.ts';
 import type { TieredExtent } from './tiered-extent.ts';
-import type { TieredReplica } from './tiered-log.ts';
 
 const extent = (base: number, next: number) =>
   ({ base, next, sizeBytes: next - base, maxTimestampMs: 1 }) as TieredExtent;

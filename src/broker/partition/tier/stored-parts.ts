@@ -1,7 +1,8 @@
 /** The log of a partition in parts, wherever they are: each byte once, although replicas keep what is in the bucket, too. */
 import type { LogSegment } from '../log/log-segment.ts';
+import type { SegmentedLog } from '../log/segmented-log.ts';
+import type { TierState } from './tier-state.ts';
 import type { TieredExtent } from './tiered-extent.ts';
-import type { TieredReplica } from './tiered-log.ts';
 
 export interface StoredPart
   extends Pick<
@@ -9,6 +10,12 @@ export interface StoredPart
     'baseOffset' | 'nextOffset' | 'sizeBytes' | 'maxTimestampMs' | 'createdTimeMs' | 'isSealed'
   > {
   readonly isTiered: boolean;
+}
+
+/** A replica's state as it is now. */
+export interface TieredReplica {
+  readonly log: SegmentedLog;
+  readonly tier: TierState;
 }
 
 /** Oldest first: extents, then {@link untieredParts}. */

@@ -8,19 +8,14 @@ import { ObjectStoreError } from '../../../std/object-store.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
 import { PartitionDamageError } from '../log/partition-damage-error.ts';
 import type { LogRead, SegmentedLog } from '../log/segmented-log.ts';
-import type { TimestampAndOffset } from '../partition-log.ts';
+import type { TimestampAndOffset } from '../timestamp-lookup.ts';
 import { findByTimestamp, findMaxTimestamp } from '../timestamp-lookup.ts';
 import type { BackupRecords } from './backup-records.ts';
 import type { ColdLog, ColdReader } from './cold-reader.ts';
+import type { TieredReplica } from './stored-parts.ts';
 import { type StoredPart, storedParts, untieredParts } from './stored-parts.ts';
-import type { HeldExtent, TierState } from './tier-state.ts';
+import type { HeldExtent } from './tier-state.ts';
 import { type TieredExtent, type TieredPartition, tieredKey } from './tiered-extent.ts';
-
-/** A replica's state as it is now. */
-export interface TieredReplica {
-  readonly log: SegmentedLog;
-  readonly tier: TierState;
-}
 
 export interface TieredLogOptions extends TieredPartition {
   /** Undefined: this broker knows no bucket. */

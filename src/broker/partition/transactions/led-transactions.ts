@@ -2,13 +2,9 @@
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import type { ProduceResult } from '../partition-log.ts';
-import {
-  TRANSACTIONS_FEATURE_LEVEL,
-  TRANSACTIONS_NEED_LEVEL,
-  type TransactionEnd,
-  type TransactionIdentity,
-} from '../transaction.ts';
+import { TRANSACTIONS_NEED_LEVEL, type TransactionEnd, type TransactionIdentity } from '../transaction.ts';
 import { encodeEndTransactions, encodeTransactionalExtensionHeader } from './transaction-command.ts';
 import {
   type FoundTransaction,
@@ -47,7 +43,7 @@ export class LedTransactions {
 
   /** See {@link TransactionGate.find}. */
   find(request: TransactionRequest, done: (found: FoundTransaction) => void): void {
-    if (this.#gate !== undefined && this.#options.featureLevel() >= TRANSACTIONS_FEATURE_LEVEL) {
+    if (this.#gate !== undefined && this.#options.featureLevel() >= LEVEL.transactions) {
       return this.#gate.find(request, done);
     }
     done({ kind: 'refused', errorCode: ErrorCode.INVALID_TXN_STATE, message: TRANSACTIONS_NEED_LEVEL });

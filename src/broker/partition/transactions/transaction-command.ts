@@ -7,9 +7,9 @@
  *     forgetProducers body        = as expireProducers | index int64 up to which the leader had applied
  */
 import { assert } from '../../../std/assert.ts';
+import type { BatchesCommand, BatchesInPieces } from '../batches-command.ts';
 import { COMMON_BYTES, commandHeader } from '../command-header.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from '../log/stored-batch.ts';
-import type { BatchesInPieces, PartitionCommand } from '../partition-command.ts';
 import type { TransactionEnd, TransactionIdentity } from '../transaction.ts';
 
 const KIND = {
@@ -93,7 +93,7 @@ export function decodeTransactionalHeader(pieces: readonly Uint8Array[]): Batche
 }
 
 /** Asserts on an unknown kind. Views into `payload`, no copies. */
-export function decodeTransactionCommand(payload: Uint8Array): PartitionCommand {
+export function decodeTransactionCommand(payload: Uint8Array): BatchesCommand | TransactionCommand {
   const timeMs = readInt64(payload, 2);
   switch (payload[1]) {
     case KIND.transactionalBatches: {

@@ -2,10 +2,11 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeRaftGroup } from '../../../../test/support/fake-raft-group.ts';
 import { PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import type { TopicSettings } from '../../config/topic-settings.ts';
 import { Partition } from '../partition.ts';
 import type { ProduceResult } from '../partition-log.ts';
-import { TRANSACTIONS_FEATURE_LEVEL, type TransactionAnswer, type TransactionQuestion } from '../transaction.ts';
+import type { TransactionAnswer, TransactionQuestion } from '../transaction.ts';
 
 const { NONE, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
 
@@ -21,7 +22,7 @@ beforeEach(async () => {
   await fixture.start();
   group = new FakeRaftGroup(fixture.machine);
   questions = [];
-  featureLevel = TRANSACTIONS_FEATURE_LEVEL;
+  featureLevel = LEVEL.transactions;
   const settings = {
     maxMessageBytes: 30_000_000,
     timestampType: 'CreateTime',

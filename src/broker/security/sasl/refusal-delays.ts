@@ -3,6 +3,7 @@
  * them. Every failure of the same address and name doubles the time. Nobody is ever locked out: that would be a weapon.
  */
 import type { Clock, Timers } from '../../../std/environment.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { shortened } from '../shortened.ts';
 
 const DELAY_MAX_MS = 5_000;
@@ -40,7 +41,7 @@ export class RefusalDelays {
     if (firstMs === 0 || this.#waiting >= WAITING_MAX) return;
     const delayMs = Math.min(firstMs * 2 ** (count - 1), Math.max(firstMs, DELAY_MAX_MS));
     this.#waiting++;
-    await new Promise<void>((resolve) => timers.after(delayMs, resolve));
+    await sleep(timers, delayMs);
     this.#waiting--;
   }
 

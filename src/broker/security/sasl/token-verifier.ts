@@ -5,6 +5,7 @@
 import type { createLocalJWKSet, JSONWebKeySet, JWTPayload } from 'jose';
 import type { Clock } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
+import { messageOf } from '../../../std/message-of.ts';
 import type { VerifiedToken } from './oauth-exchange.ts';
 
 export interface TokenRules {
@@ -126,7 +127,7 @@ export class TokenVerifier {
       return { user, expiresAtMs: payload.exp! * 1000 };
     } catch (error) {
       // Not only errors of jose: a token may name a key that is too short or malformed.
-      return { cause: `Its token does not count: ${error instanceof Error ? error.message : error}` };
+      return { cause: `Its token does not count: ${messageOf(error)}` };
     }
   }
 
@@ -149,7 +150,7 @@ export class TokenVerifier {
       this.#keys = createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
       this.#readMs = clock.monotonicMs();
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if (clock.monotonicMs() - this.#readMs > KEEP_MS) this.#keys = undefined;
       log.warn(
         { reason, hasOld: this.#keys !== undefined },

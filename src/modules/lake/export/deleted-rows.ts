@@ -3,8 +3,8 @@
  * that they have; the latter are for files that were older, of the same partition unless theirs has none.
  */
 import type { LoadedTable } from '../../../iceberg/catalog.ts';
-import { TableError } from '../../../iceberg/export-table.ts';
 import type { ScanEntry } from '../../../iceberg/manifest.ts';
+import { TableError } from '../../../iceberg/table-error.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
 import type { Environment } from '../../../std/environment.ts';
 import { type ColumnValues, readColumns, type WantedColumn } from './read-columns.ts';

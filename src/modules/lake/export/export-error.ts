@@ -1,4 +1,4 @@
-import { TableError } from '../../../iceberg/export-table.ts';
+import { TableError } from '../../../iceberg/table-error.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import type { ErrorType } from './export-status.ts';
 

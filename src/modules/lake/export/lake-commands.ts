@@ -2,6 +2,7 @@
 
 import type { CommandAnswer } from '../../../std/command-answer.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
+import { messageOf } from '../../../std/message-of.ts';
 import type { ExportCounters, ExportStatus } from './export-status.ts';
 import type { RewindTarget } from './plan-rewind.ts';
 import type { TableExporter } from './table-exporter.ts';
@@ -36,7 +37,7 @@ export async function runLakeCommand(
   try {
     return { kind: 'done', result: await command(exporter, JSON.parse(options)) };
   } catch (error) {
-    return { kind: 'refused', message: error instanceof Error ? error.message : String(error) };
+    return { kind: 'refused', message: messageOf(error) };
   }
 }
 

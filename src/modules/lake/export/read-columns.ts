@@ -2,7 +2,7 @@
 import type { AsyncBuffer } from 'hyparquet';
 import { breathe } from '../../../iceberg/attempts.ts';
 import type { LoadedTable } from '../../../iceberg/catalog.ts';
-import { TableError } from '../../../iceberg/export-table.ts';
+import { TableError } from '../../../iceberg/table-error.ts';
 import type { Value } from '../../../parquet/column-reader.ts';
 import { ParquetReader } from '../../../parquet/parquet-reader.ts';
 import type { Environment } from '../../../std/environment.ts';

@@ -4,9 +4,10 @@
  * ended, the next one goes on behind the watermark that it finds.
  */
 
-import { TableError } from '../../../iceberg/export-table.ts';
+import { TableError } from '../../../iceberg/table-error.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import type { TimerHandle, Timers } from '../../../std/environment.ts';
+import { messageOf } from '../../../std/message-of.ts';
 import type { RejectsSummary } from '../../../std/rejects-summary.ts';
 import { errorTypeOf } from './export-error.ts';
 import type { Committed, ExportRun, Moment } from './export-run.ts';
@@ -177,7 +178,7 @@ export class TableExporter {
 
   #failed(error: unknown): void {
     const type = errorTypeOf(error);
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     const problem = isDropped(error) ? `${message}: ${remakeHint(this.#options.source.topic)}` : message;
     if (problem !== this.#problem) {
       const details = type === 'internal' && error instanceof Error ? { stack: error.stack } : {};

@@ -10,6 +10,7 @@ import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { probeObjectStore } from '../../../std/probe-object-store.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { messageWithAdvice } from '../../../std/store-advice.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { isTiered, nameOf, POINTS, pointKey, supersededKey } from './backup-keys.ts';
@@ -189,7 +190,7 @@ export class BackupKeeper {
       });
       await this.#aside;
       // There may be no leader to ask.
-      await new Promise<void>((resolve) => void timers.after(URGENT_PAUSE_MS, resolve));
+      await sleep(timers, URGENT_PAUSE_MS);
     }
   }
 

@@ -8,7 +8,9 @@
  */
 
 import type { Environment } from '../../../std/environment.ts';
+import { LEVEL } from '../../../std/feature-level.ts';
 import { toHex } from '../../../std/hex.ts';
+import { sleep } from '../../../std/sleep.ts';
 import { eraOf } from '../../../std/term-era.ts';
 import { isTiered, nameOf, type PartitionId } from './backup-keys.ts';
 import { nextExtent, oldPacks, withSettled, withUploaded } from './choose-extent.ts';
@@ -28,8 +30,6 @@ const CAPTURE_TIMEOUT_MS = 10_000;
 const UPLOAD_TIMEOUT_MS = 300_000;
 /** States that are uploaded again in one round only because their packs are old. */
 const RENEWED_MAX = 100;
-/** Brokers below would remove objects of tiered topics that a point names. */
-const TIERED_FEATURE_LEVEL = 6;
 const WENT_BACK = 'It went back';
 
 export interface RoundOptions {
@@ -114,7 +114,7 @@ export class BackupRound {
     const metadata = await this.#captureAll(HOLD_MS);
     const fingerprint = metadata.fingerprint();
     const existing = new Set(metadata.partitions.map(nameOf));
-    const uploaded = await this.#upload(existing, metadata.featureLevel >= TIERED_FEATURE_LEVEL);
+    const uploaded = await this.#upload(existing, metadata.featureLevel >= LEVEL.tierInBackup);
     for (const name of this.#gaps.keys()) if (!existing.has(name)) this.#gaps.delete(name);
     const topicIds = new Set(last.rows.map(({ topicId }) => topicId));
     const deletedTopicIds = [...topicIds].filter((topicId) => !metadata.hasTopic(topicId));
@@ -196,7 +196,7 @@ export class BackupRound {
       missing = missing.filter((partition) => !isLost(partition));
       const isWorthIt = missing.some((partition) => !gaps.has(nameOf(partition)));
       if (!isWorthIt || clock.monotonicMs() >= untilMs) break;
-      await new Promise<void>((resolve) => void timers.after(SEARCH_PAUSE_MS, resolve));
+      await sleep(timers, SEARCH_PAUSE_MS);
     }
     for (const partition of missing) this.#leaveGap(partition, 'It has no leader that answers');
   }

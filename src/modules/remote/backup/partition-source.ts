@@ -1,6 +1,6 @@
 /** A replica on this broker as its backup needs it. */
 import type { PartitionId } from './backup-keys.ts';
-import type { CapturedLog, TieredObjects } from './questions.ts';
+import type { CapturedLog, CompactedLog, TieredObjects } from './questions.ts';
 
 export interface PartitionCapture extends CapturedLog {
   /** A function where encoding takes long, so that it is not done while commits of transactions wait. */
@@ -15,14 +15,6 @@ export interface PartitionCapture extends CapturedLog {
 export interface RecordsHold {
   isKept(): boolean;
   release(): void;
-}
-
-/** What is gone of a log whose topic is compacted. */
-export interface CompactedLog {
-  /** Below, records that others below cover. */
-  readonly to: number;
-  /** Below, deletions, too. */
-  readonly removeTo: number;
 }
 
 /** Records that the partition itself has in the store, without holes up to its log start. The backup needs no copies of them. */

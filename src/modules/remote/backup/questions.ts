@@ -1,6 +1,5 @@
 /** What the keeper of the backup asks of all brokers, itself included, and what they answer. */
 import type { PartitionId } from './backup-keys.ts';
-import type { CompactedLog } from './partition-source.ts';
 import type { Extent, Place } from './point.ts';
 
 /** Take the state of partitions that you lead, and keep it for the upload. */
@@ -127,3 +126,11 @@ export interface Questions {
 }
 
 export type QuestionKind = keyof Questions;
+
+/** What is gone of a log whose topic is compacted. */
+export interface CompactedLog {
+  /** Below, records that others below cover. */
+  readonly to: number;
+  /** Below, deletions, too. */
+  readonly removeTo: number;
+}

@@ -16,9 +16,9 @@ import {
   storedNextOffset,
   storedSizeBytes,
 } from '../../../broker/partition/log/stored-batch.ts';
-import type { TimestampAndOffset } from '../../../broker/partition/partition-log.ts';
 import type { ColdLog, ColdReader } from '../../../broker/partition/tier/cold-reader.ts';
 import type { TieredExtent, TieredPartition } from '../../../broker/partition/tier/tiered-extent.ts';
+import type { TimestampAndOffset } from '../../../broker/partition/timestamp-lookup.ts';
 import { findInStoredBatch } from '../../../broker/partition/timestamp-lookup.ts';
 import type { Clock } from '../../../std/environment.ts';
 import { Histogram } from '../../../std/histogram.ts';

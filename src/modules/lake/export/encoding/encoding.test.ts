@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { TableError } from '../../../../iceberg/export-table.ts';
+import { TableError } from '../../../../iceberg/table-error.ts';
 import type { Field, TableSchema } from '../../../../iceberg/table-schema.ts';
 import { RecordBatch, stampedHeader } from '../../../../kafka-protocol/record-batch.ts';
 import {

@@ -1,5 +1,5 @@
 /** What a table's schema is in a Parquet file. */
-import { TableError } from '../../../../iceberg/export-table.ts';
+import { TableError } from '../../../../iceberg/table-error.ts';
 import { type Field, type FieldType, isList, isStruct, typeName } from '../../../../iceberg/table-schema.ts';
 import type { Column, ListColumn, ValueColumn, ValueType } from '../../../../parquet/columns.ts';
 

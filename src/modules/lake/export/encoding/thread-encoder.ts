@@ -2,7 +2,7 @@
  * An encoder whose work is done in a thread, and what that thread does. Record batches, files and rejected records travel as bytes; the rest
  * of a task and of its result is a few small objects.
  */
-import { TableError, type TableErrorKind } from '../../../../iceberg/export-table.ts';
+import { TableError, type TableErrorKind } from '../../../../iceberg/table-error.ts';
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { Thread, ThreadMessage } from '../../../../std/thread.ts';
 import type { EncodedFile, EncodeResult, Encoder, EncodeTask, PickedRows, RecordSlice, Reject } from '../encoder.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { BrokerConfigError, parseBrokerConfig } from './broker-config.ts';
+import { BrokerConfigError } from './broker-property.ts';
+import { parseBrokerConfig } from './parse-broker-config.ts';
 import { REPLICATION_FACTORS, replicationFactor } from './replication-factor.ts';
 
 const MINIMAL = `

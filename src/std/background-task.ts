@@ -2,7 +2,7 @@
  * Work that a broker does for itself, beside requests: runs when triggered and after an interval, one run at a time. A trigger during a run makes one more run follow. A run that rejects is a
  * broken invariant and goes to `fail`.
  */
-import type { TimerHandle, Timers } from '../../std/environment.ts';
+import type { TimerHandle, Timers } from './environment.ts';
 
 export interface BackgroundTaskOptions {
   readonly timers: Timers;

@@ -1,0 +1,253 @@
+/**
+ * A broker's configuration: a properties file → one frozen object of parsed values. The first bad property stops the broker with its name, its value and what is allowed; an unknown one is
+ * reported with the name it was probably meant to be.
+ */
+
+import { isLoopback } from '../../std/is-loopback.ts';
+import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
+import type { BrokerConfig } from './broker-config.ts';
+import { BROKER_PROPERTIES, type BrokerProperties, type BrokerPropertyName } from './broker-properties.ts';
+import { BrokerConfigError, refusal } from './broker-property.ts';
+import type { ConfigDefinition } from './config-definition.ts';
+import { withoutEffect } from './config-effects.ts';
+import { type Endpoint, isWildcard } from './endpoint.ts';
+import { lakeProblem } from './lake-properties.ts';
+import { HTTP_LISTENER, type NamedEndpoint, RAFT_LISTENER, refuseProtocol, securityOf } from './listener.ts';
+import { parseListenerPropertyName } from './listener-properties.ts';
+import { saslProblem } from './listener-sasl.ts';
+import { raftTlsProblem, tlsProblem } from './listener-tls.ts';
+import { openListeners } from './open-listeners.ts';
+import type { ReferencedValues } from './references.ts';
+import { localRetentionFlaw } from './remote-storage-rules.ts';
+import { defaultReplicationFactor, REPLICATION_FACTORS, type ReplicationFactorName } from './replication-factor.ts';
+import { parseValue, readSetValues } from './set-values.ts';
+import { resolveTopicSettings } from './topic-config.ts';
+
+/**
+ * Parses a properties file. Throws {@link BrokerConfigError}; warnings are whole sentences. `elsewhere`: where values are that the file only refers to; without it they are taken as they stand.
+ */
+export function parseBrokerConfig(
+  file: string | Uint8Array,
+  elsewhere?: ReferencedValues,
+): { config: BrokerConfig; warnings: string[] } {
+  const { fileValues, references, warnings } = readSetValues(file, elsewhere);
+  const parsed: Record<string, unknown> = {};
+  for (const [name, definition] of Object.entries<ConfigDefinition<unknown>>(BROKER_PROPERTIES)) {
+    const text = fileValues.get(name) ?? definition.defaultText;
+    if (text !== null) parsed[name] = parseValue(name, text, references);
+    else if (definition.required)
+      throw new BrokerConfigError(`Property ${name} is not set. Allowed: ${definition.allowed}`);
+  }
+  const listenerValues = new Map<string, unknown>();
+  for (const [name, text] of fileValues) {
+    if (Object.hasOwn(BROKER_PROPERTIES, name)) continue;
+    listenerValues.set(name.toLowerCase(), parseValue(name, text, references));
+  }
+  const properties = parsed as BrokerProperties;
+  const config: BrokerConfig = Object.freeze({
+    ...properties,
+    ...factorsOfVoters(properties, fileValues),
+    'queued.max.request.bytes': Math.max(
+      properties['queued.max.request.bytes'],
+      properties['socket.request.max.bytes'],
+    ),
+    fileValues,
+    listenerValues,
+    references,
+    advertised: advertisedOf(properties),
+    raftAdvertised: raftAddressOf(properties),
+  });
+  checkTogether(config);
+  return {
+    config,
+    warnings: [
+      ...warnings,
+      ...propertiesOfNoListener(config),
+      ...replicasThatMayBeMissing(config),
+      ...valuesThatAreCapped(config),
+      ...withoutEffect(BROKER_PROPERTIES, fileValues).map((sentence) => `Property ${sentence}`),
+      ...openListeners(config).map(({ warning }) => warning),
+    ],
+  };
+}
+
+/** What is not set must be possible with the brokers that are listed: one broker alone serves with three lines of properties. */
+function factorsOfVoters(
+  properties: BrokerProperties,
+  fileValues: ReadonlyMap<string, string>,
+): Partial<Record<ReplicationFactorName, number>> {
+  const unset = REPLICATION_FACTORS.filter((name) => !fileValues.has(name));
+  return Object.fromEntries(unset.map((name) => [name, defaultReplicationFactor(properties)]));
+}
+
+/** In the order of the listeners. What is not advertised is reached where it listens. */
+function advertisedOf(properties: BrokerProperties): readonly NamedEndpoint[] {
+  const advertised = properties['advertised.listeners'] ?? [];
+  const isListener = ({ name }: NamedEndpoint): boolean => properties.listeners.some((each) => each.name === name);
+  return [
+    ...properties.listeners.map((listener) => advertised.find(({ name }) => name === listener.name) ?? listener),
+    ...advertised.filter((endpoint) => !isListener(endpoint)),
+  ];
+}
+
+/** A listener on all interfaces is not a place where others can connect to; what the list of voters says of this broker is. */
+function raftAddressOf(properties: BrokerProperties): Endpoint {
+  const advertised = properties['raft.advertised.listener'];
+  if (advertised !== undefined) return advertised;
+  const listener = properties['raft.listener'];
+  if (!isWildcard(listener.host)) return listener;
+  const own = properties['controller.quorum.voters'].find((voter) => voter.brokerId === properties['node.id']);
+  return own === undefined ? listener : { host: own.host, port: listener.port };
+}
+
+const NEEDS_REPLICAS: Readonly<Record<ReplicationFactorName, string>> = {
+  'default.replication.factor': 'Topics without a replication factor',
+  'offsets.topic.replication.factor': 'Consumer groups',
+  'transaction.state.log.replication.factor': 'Transactions',
+};
+
+/** A topic is never created with fewer replicas than asked for, so too high a number shows as topics or groups that never come to be. */
+function replicasThatMayBeMissing(config: BrokerConfig): string[] {
+  const voters = config['controller.quorum.voters'].length;
+  return REPLICATION_FACTORS.filter((name) => config[name] > voters).map((name) => {
+    return `${NEEDS_REPLICAS[name]} need ${name}=${config[name]} brokers, but only ${voters} are listed in controller.quorum.voters; they wait until more have joined`;
+  });
+}
+
+/** An earlier version took these and did not keep to them. */
+function valuesThatAreCapped(config: BrokerConfig): string[] {
+  return Object.entries<ConfigDefinition<unknown>>(BROKER_PROPERTIES).flatMap(([name, { settableMax }]) => {
+    const value = config[name as BrokerPropertyName] as number;
+    return settableMax === undefined || value <= settableMax
+      ? []
+      : [`Property ${name}=${value} counts as ${settableMax}, which is the most that is served`];
+  });
+}
+
+/** A name with a mistake could leave a listener open, unless all are anyway. */
+function propertiesOfNoListener(config: BrokerConfig): string[] {
+  const names = [HTTP_LISTENER, RAFT_LISTENER, ...config.listeners.map(({ name }) => name)];
+  const isOpen = config.listeners.every(({ name }) => securityOf(config, name).protocol === 'PLAINTEXT');
+  return [...config.listenerValues.keys()]
+    .filter((name) => !names.includes(parseListenerPropertyName(name)!.listener))
+    .map((name) => {
+      const sentence = `Property ${name} is for a listener that there is not`;
+      if (isOpen) return sentence;
+      throw new BrokerConfigError(`${sentence}. Allowed: ${names.join(', ').toLowerCase()}`);
+    });
+}
+
+/** What must hold between properties. */
+function checkTogether(config: BrokerConfig): void {
+  const taken = new Map<string, string>();
+  const addresses = [
+    ...config.listeners.map((listener) => ['listeners', listener] as const),
+    ...(['raft.listener', 'http.listener'] as const).map((name) => [name, config[name]] as const),
+  ];
+  for (const [name, { host, port }] of addresses) {
+    if (port === 0) continue;
+    const address = `${host}:${port}`;
+    const other = taken.get(address);
+    if (other !== undefined) {
+      throw refusal(name, textOf(config, name), `${other} has the same address`, 'an address of its own');
+    }
+    taken.set(address, name);
+  }
+  const spoken = config['http.security.protocol'] === 'SSL' ? [HTTP_LISTENER] : [];
+  for (const { name } of config.listeners) {
+    const reason = refuseProtocol(name, config['listener.security.protocol.map']);
+    if (reason !== undefined) throw refusal('listeners', textOf(config, 'listeners'), reason, 'PLAINTEXT listeners');
+    if (securityOf(config, name).isTls) spoken.push(name);
+  }
+  for (const name of spoken) {
+    const problem = tlsProblem(config, name);
+    if (problem === undefined) continue;
+    throw new BrokerConfigError(`Property ${problem.name} does not fit: ${problem.why}. Allowed: ${problem.allowed}`);
+  }
+  const login = saslProblem(config);
+  if (login !== undefined) {
+    throw new BrokerConfigError(`Property ${login.name} does not fit: ${login.why}. Allowed: ${login.allowed}`);
+  }
+  const stray = config.advertised.find(({ name }) => !config.listeners.some((listener) => listener.name === name));
+  if (stray !== undefined) {
+    throw refusal(
+      'advertised.listeners',
+      textOf(config, 'advertised.listeners'),
+      `There is no listener ${stray.name}`,
+      `an address for each of ${config.listeners.map(({ name }) => name).join(', ')}`,
+    );
+  }
+  if (config.advertised.some(({ host }) => isWildcard(host))) {
+    throw refusal(
+      'listeners',
+      textOf(config, 'listeners'),
+      'It listens on all interfaces, so advertised.listeners must say which address clients shall use',
+      'a host that clients can connect to, or advertised.listeners set',
+    );
+  }
+  const raft = config['raft.listener'];
+  if (isWildcard(config.raftAdvertised.host)) {
+    throw refusal(
+      'raft.listener',
+      textOf(config, 'raft.listener'),
+      'It listens on all interfaces, so raft.advertised.listener must say which address the other brokers shall use',
+      'a host that other brokers can connect to, or raft.advertised.listener set',
+    );
+  }
+  const raftTls = raftTlsProblem(config);
+  if (raftTls !== undefined) {
+    throw new BrokerConfigError(`Property ${raftTls.name} does not fit: ${raftTls.why}. Allowed: ${raftTls.allowed}`);
+  }
+  if (!isLoopback(raft.host) && !config['raft.network.trusted'] && config['raft.tls.mode'] !== 'required') {
+    throw refusal(
+      'raft.listener',
+      textOf(config, 'raft.listener'),
+      'Brokers do not authenticate each other, so other machines could change the data',
+      'a loopback address, raft.tls.mode=required, or raft.network.trusted=true',
+    );
+  }
+  const own = config['controller.quorum.voters'].find((voter) => voter.brokerId === config['node.id']);
+  if (own !== undefined && own.port !== config.raftAdvertised.port) {
+    throw refusal(
+      'controller.quorum.voters',
+      textOf(config, 'controller.quorum.voters'),
+      `It has port ${own.port} for this broker, but its raft listener has ${config.raftAdvertised.port}`,
+      'the raft address of each voter',
+    );
+  }
+  const flaw = localRetentionFlaw(resolveTopicSettings(new Map(), new Map(), config));
+  if (flaw !== undefined) throw new BrokerConfigError(`Properties log.local.retention.* do not fit: ${flaw}`);
+  const problem = lakeProblem(config, (name) => config.fileValues.has(name));
+  if (problem !== undefined) {
+    throw refusal(problem.name, textOf(config, problem.name), problem.why, problem.allowed);
+  }
+  atMost(config, 'group.min.session.timeout.ms', 'group.max.session.timeout.ms');
+  if (config['socket.request.max.bytes'] < BATCH_BYTES_MAX)
+    atMost(config, 'message.max.bytes', 'socket.request.max.bytes');
+  if (config['raft.liveness.timeout.ms'] < 3 * config['raft.heartbeat.interval.ms']) {
+    throw refusal(
+      'raft.liveness.timeout.ms',
+      textOf(config, 'raft.liveness.timeout.ms'),
+      'One lost heartbeat would end a leadership',
+      'at least three times raft.heartbeat.interval.ms',
+    );
+  }
+  if (config['wal.max.bytes'] < 4 * config['wal.segment.bytes']) {
+    throw refusal(
+      'wal.max.bytes',
+      textOf(config, 'wal.max.bytes'),
+      'The WAL needs room to reuse segments',
+      'at least four times wal.segment.bytes',
+    );
+  }
+}
+
+function atMost(config: BrokerConfig, lower: BrokerPropertyName, upper: BrokerPropertyName): void {
+  if ((config[lower] as number) <= (config[upper] as number)) return;
+  throw refusal(lower, textOf(config, lower), `It is above ${upper}`, `at most ${upper}=${textOf(config, upper)}`);
+}
+
+/** The text of a property as set or by default; empty if it has neither. */
+function textOf(config: Pick<BrokerConfig, 'fileValues'>, name: BrokerPropertyName): string {
+  return config.fileValues.get(name) ?? BROKER_PROPERTIES[name].defaultText ?? '';
+}
