@@ -1,11 +1,12 @@
 /** The commands that change what runs: start, kill, pause, resume, restart, stop, wipe. Each throws a ClusterError when it did not do what it says. */
 import { existsSync, rmdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { DOCTOR } from '../../src/admin-api/doctor.ts';
 import { unknownProperties } from '../../src/broker/config/set-values.ts';
 import { type ConnectionOptions, withClient } from '../../src/cli/connection-options.ts';
 import { brokers, capital, confirm, print, progress, seconds, style } from '../../src/cli/terminal.ts';
-import { askDoctor } from '../../src/client/examine-cluster.ts';
 import { raiseFeatureLevel } from '../../src/client/feature-level.ts';
+import { runCommand } from '../../src/client/run-command.ts';
 import type { DirectoryLock } from '../../src/node/disk/directory-lock.ts';
 import { BrokerProcess, type BrokerStatus } from './broker-process.ts';
 import { isInPackage, moveOutOfPackage } from './cluster-directory.ts';
@@ -77,9 +78,9 @@ async function retiredBrokers(nodes: number | undefined): Promise<number[]> {
   if (files === undefined || nodes === undefined || nodes >= files.nodes) return [];
   const running = idsOf(runningBrokers(files));
   if (!running.includes(1)) return [];
-  const status = await withClient(connectionTo(files), (client) =>
-    askDoctor<{ brokers: { id: number }[] }>(client, 1, 'status'),
-  ).catch(() => undefined);
+  const status = await withClient(connectionTo(files), (client) => runCommand(client, DOCTOR.status, {}, 1)).catch(
+    () => undefined,
+  );
   const isForgotten = status?.brokers.every(({ id }) => id <= nodes) && running.every((id) => id <= nodes);
   return isForgotten ? files.ids.slice(nodes) : [];
 }

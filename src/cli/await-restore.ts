@@ -1,36 +1,26 @@
-import { askController } from '../client/ask-controller.ts';
+import type { Left } from '../admin-api/restore.ts';
+import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { restoreApi } from '../kafka-protocol/messages/restore.ts';
+import { runCommand } from '../client/run-command.ts';
 import { nodeTimers } from '../node/node-time.ts';
 import { sleep } from '../std/sleep.ts';
 import { print, printError, progress } from './terminal.ts';
 
-interface Status {
-  /** False: the answer takes longer. */
-  readonly isDone?: boolean;
-  readonly isComplete: boolean;
-  /** Every partition has a leader: who is away gets its replicas when it is back. */
-  readonly isServing?: boolean;
-  readonly brokers: readonly { readonly broker: number; readonly replicas?: number; readonly problem?: string }[];
-}
-
 const LOOK_MS = 500;
 
-/** Resolves when all replicas have their records, but for those of brokers that are away from a topic that is served. Says meanwhile when clients are served, how many replicas wait, and which brokers have problems. `command`: of which restore. */
-export async function untilRestored(
-  client: KafkaClient,
-  { json, command, options }: { readonly json: boolean; readonly command: string; readonly options: object },
-): Promise<void> {
+/**
+ * Reports the progress of the cluster's restore, or of one topic's. Resolves when all replicas have their records; once
+ * clients are served, it does not wait for brokers that are offline.
+ */
+export async function untilRestored(client: KafkaClient, json: boolean, topic?: string): Promise<void> {
   let said = '';
   let wasServing = false;
   for (;;) {
-    const {
-      isDone,
-      isComplete,
-      isServing = false,
-      brokers,
-    } = await askController<Status>(client, restoreApi, { command, options });
-    if (isDone === false) continue;
+    const status = await (topic === undefined
+      ? runCommand(client, RESTORE.status, {})
+      : runCommand(client, RESTORE.topicStatus, { topic }));
+    if (!('brokers' in status)) throw new Error('The controller knows of no restore. Run the command again');
+    const { isComplete, isServing = false, brokers } = status;
     if (isComplete) break;
     const left = brokers.reduce((sum, { replicas = 0 }) => sum + replicas, 0);
     if (!json && isServing && !wasServing) {
@@ -42,8 +32,7 @@ export async function untilRestored(
     const problems = brokers.filter(({ problem }) => problem !== undefined);
     const text = problems.map(({ broker, problem }) => `Broker ${broker}: ${problem}`).join('\n');
     if (text !== said && text !== '') printError(text);
-    const isAway = ({ replicas, problem }: Status['brokers'][number]): boolean =>
-      replicas === undefined && problem !== undefined;
+    const isAway = ({ replicas, problem }: Left): boolean => replicas === undefined && problem !== undefined;
     if (isServing === true && brokers.every((broker) => broker.replicas === 0 || isAway(broker))) break;
     said = text;
     await sleep(nodeTimers, LOOK_MS);

@@ -1,9 +1,17 @@
 /** `flotilla backup`: the backup of the whole cluster in an object store. */
 import type { Command } from 'commander';
-import { askController } from '../client/ask-controller.ts';
+import type {
+  BackedUpTopic,
+  BackupStatus,
+  DeletedTopicsPage,
+  PointFacts,
+  RestorableTopic,
+  VerifiedPoint,
+} from '../admin-api/backup.ts';
+import { BACKUP } from '../admin-api/backup.ts';
+import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { backupApi } from '../kafka-protocol/messages/backup.ts';
-import { restoreApi } from '../kafka-protocol/messages/restore.ts';
+import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { sizeText } from '../std/size-text.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
@@ -11,44 +19,6 @@ import { positiveNumber, wholeNumber } from './option-values.ts';
 import { type Column, print, progress, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
-
-interface PointFacts {
-  readonly number: number;
-  readonly startedMs: number;
-  readonly isEven: boolean;
-  readonly partitions: number;
-  readonly objects: number;
-  readonly bytes: number;
-}
-
-interface Status {
-  readonly address: string;
-  readonly recoveryPointAgeMs?: number;
-  readonly point?: PointFacts;
-  readonly oldest?: { readonly number: number; readonly startedMs: number };
-  readonly behind: readonly { readonly topic: string; readonly partition: number; readonly reason: string }[];
-  readonly incomplete: readonly {
-    readonly topic: string;
-    readonly partition: number;
-    readonly from: number;
-    readonly to: number;
-  }[];
-  /** Partitions that lost their majority for good. Older brokers do not send it. */
-  readonly lost?: readonly { readonly topic: string; readonly partition: number }[];
-  /** Partitions whose older records are being uploaded. */
-  readonly uploading?: number;
-  readonly problem?: { readonly message: string; readonly sinceMs: number };
-  readonly takenOverBy?: { readonly clusterId: string; readonly sinceMs: number };
-  readonly takenOver: readonly { readonly clusterId: string; readonly reason: string }[];
-}
-
-interface Flaw {
-  readonly topic: string;
-  readonly partition: number;
-  readonly from?: number;
-  readonly to?: number;
-  readonly problem: string;
-}
 
 /** Rounds that are made until one has every partition. */
 const ROUNDS_MAX = 3;
@@ -119,12 +89,11 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
 async function untilUploaded(client: KafkaClient, endMs: number): Promise<void> {
   const untilMs = Math.min(endMs, nodeClock.monotonicMs() + UPLOAD_WAIT_MS);
   do await client.pause();
-  while (nodeClock.monotonicMs() < untilMs && (await ask<Status>(client, 'status', {})).uploading !== 0);
+  while (nodeClock.monotonicMs() < untilMs && (await runCommand(client, BACKUP.status, {})).uploading !== 0);
 }
 
-async function onePoint(client: KafkaClient, endMs: number): Promise<Status> {
-  type Answer = Status & { readonly broker: number; readonly wanted: number; readonly isDone: boolean };
-  let answer = await ask<Answer>(client, 'now', {});
+async function onePoint(client: KafkaClient, endMs: number): Promise<BackupStatus> {
+  let answer = await runCommand(client, BACKUP.now, {});
   while (!answer.isDone) {
     if (nodeClock.monotonicMs() > endMs) {
       throw new Error(
@@ -132,13 +101,13 @@ async function onePoint(client: KafkaClient, endMs: number): Promise<Status> {
       );
     }
     // Another broker that keeps the backup now begins anew.
-    answer = await ask<Answer>(client, 'now', { broker: answer.broker, wanted: answer.wanted });
+    answer = await runCommand(client, BACKUP.now, { broker: answer.broker, wanted: answer.wanted });
   }
   return answer;
 }
 
 async function status(client: KafkaClient, options: Shown): Promise<void> {
-  const answer = await ask<Status>(client, 'status', {});
+  const answer = await runCommand(client, BACKUP.status, {});
   const { address, recoveryPointAgeMs, point, oldest, problem, takenOver } = answer;
   if (options.json) print(JSON.stringify(answer));
   else {
@@ -159,14 +128,13 @@ async function status(client: KafkaClient, options: Shown): Promise<void> {
 }
 
 async function verify(client: KafkaClient, options: Shown & { point?: number; deep: boolean }): Promise<void> {
-  type Answer = PointFacts & { readonly flaws: readonly Flaw[]; readonly next?: number; readonly readBytes?: number };
   const number = options.point;
-  const names = await ask<Answer>(client, 'verify', { number });
+  const names = await runCommand(client, BACKUP.verify, { number });
   const flaws = [...names.flaws];
   let readBytes = 0;
   // Damage is looked for in what is there.
   for (let next: number | undefined = options.deep && flaws.length === 0 ? 0 : undefined; next !== undefined; ) {
-    const part = await ask<Answer>(client, 'verify', { number: names.number, next });
+    const part: VerifiedPoint = await runCommand(client, BACKUP.verify, { number: names.number, next });
     flaws.push(...part.flaws);
     readBytes += part.readBytes!;
     next = part.next;
@@ -193,11 +161,7 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
 }
 
 async function takeOver(client: KafkaClient, { insteadOf, json }: Shown & { insteadOf?: string }): Promise<void> {
-  type Answer = { isDone?: boolean; clusterId: string; address: string; sinceMs: number };
-  let answer: Answer;
-  do {
-    answer = await askController<Answer>(client, restoreApi, { command: 'takeOver', options: { insteadOf } });
-  } while (answer.isDone === false);
+  const answer = await runCommand(client, RESTORE.takeOver, { insteadOf });
   const { clusterId, address, sinceMs } = answer;
   if (json) return print(JSON.stringify(answer));
   print(`This cluster took over from cluster ${clusterId} at ${timeOf(sinceMs)}, which takes no records any more`);
@@ -205,24 +169,10 @@ async function takeOver(client: KafkaClient, { insteadOf, json }: Shown & { inst
 }
 
 async function reopen(client: KafkaClient, { json }: Shown): Promise<void> {
-  const answer = await ask<{ sinceMs?: number }>(client, 'reopen', {});
+  const answer = await runCommand(client, BACKUP.reopen, {});
   if (json) print(JSON.stringify(answer));
   else if (answer.sinceMs === undefined) print('No other cluster took over from this one: it takes records');
   else print(`This cluster goes on since ${timeOf(answer.sinceMs)}: it takes records, and uploads everything again`);
-}
-
-interface BackedUpTopic {
-  readonly name: string;
-  readonly topicId: string;
-  readonly partitions: number;
-  readonly bytes: number;
-}
-
-interface DeletedTopic extends BackedUpTopic {
-  readonly point: number;
-  readonly startedMs: number;
-  readonly isNameTaken: boolean;
-  readonly incomplete: number;
 }
 
 const TOPIC_COLUMNS: readonly Column<BackedUpTopic>[] = [
@@ -230,26 +180,24 @@ const TOPIC_COLUMNS: readonly Column<BackedUpTopic>[] = [
   { title: 'PARTITIONS', align: 'right', text: ({ partitions }) => `${partitions}` },
   { title: 'SIZE', align: 'right', text: ({ bytes }) => sizeText(bytes) },
 ];
-const DELETED_COLUMNS: readonly Column<DeletedTopic>[] = [
+const DELETED_COLUMNS: readonly Column<RestorableTopic>[] = [
   ...TOPIC_COLUMNS,
   { title: 'DELETED AFTER', text: ({ startedMs }) => timeOf(startedMs) },
   { title: 'COMES BACK WITH', text: restoreCommand },
 ];
 
 async function topics(client: KafkaClient, { json }: Shown): Promise<void> {
-  type Answer = { readonly number: number; readonly startedMs: number; readonly topics: readonly BackedUpTopic[] };
-  const answer = await ask<Answer>(client, 'topics', {});
+  const answer = await runCommand(client, BACKUP.topics, {});
   if (json) return print(JSON.stringify(answer));
   print(table(TOPIC_COLUMNS, answer.topics));
   print(`\nPoint ${answer.number} of ${timeOf(answer.startedMs)}`);
 }
 
 async function deletedTopics(client: KafkaClient, { json }: Shown): Promise<void> {
-  type Answer = { readonly topics: readonly DeletedTopic[]; readonly next?: string };
-  const found: DeletedTopic[] = [];
+  const found: RestorableTopic[] = [];
   let after: string | undefined;
   do {
-    const answer: Answer = await ask(client, 'deletedTopics', { after });
+    const answer: DeletedTopicsPage = await runCommand(client, BACKUP.deletedTopics, { after });
     found.push(...answer.topics);
     after = answer.next;
   } while (after !== undefined);
@@ -265,12 +213,12 @@ async function deletedTopics(client: KafkaClient, { json }: Shown): Promise<void
   }
 }
 
-function restoreCommand({ name, startedMs, isNameTaken }: DeletedTopic): string {
+function restoreCommand({ name, startedMs, isNameTaken }: RestorableTopic): string {
   const as = isNameTaken ? ` --as ${name}-restored` : '';
   return `flotilla restore --topic ${name} --as-of ${new Date(startedMs).toISOString()}${as}`;
 }
 
-function printMissing({ behind, incomplete, lost = [] }: Status): void {
+function printMissing({ behind, incomplete, lost = [] }: BackupStatus): void {
   if (lost.length > 0) {
     const names = lost.slice(0, LINES_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
     print(
@@ -285,10 +233,6 @@ function printMissing({ behind, incomplete, lost = [] }: Status): void {
   }
   const more = Math.max(0, behind.length - LINES_MAX) + Math.max(0, incomplete.length - LINES_MAX);
   if (more > 0) print(`… and ${more} more (--json shows all)`);
-}
-
-function ask<Answer>(client: KafkaClient, command: string, options: object): Promise<Answer> {
-  return askController(client, backupApi, { command, options });
 }
 
 function sizeOf({ partitions, bytes }: PointFacts): string {

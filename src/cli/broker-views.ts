@@ -1,6 +1,6 @@
 /** What `flotilla upgrade` knows of each broker, asked over the Kafka port. Brokers that are too old to say it are judged by what the cluster says of their replicas. */
 
-import type { Problem } from '../client/examine-cluster.ts';
+import type { Finding } from '../admin-api/finding.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { type Visit, visitBrokers } from '../client/visit-brokers.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
@@ -17,7 +17,7 @@ export interface BrokerView {
   readonly session: number | undefined;
   /** Undefined: it is ready. */
   readonly unready: string | undefined;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Finding[];
 }
 
 /** Leaves out those that are away and hold nothing. */

@@ -1,20 +1,11 @@
 /** Takes consumer groups to where they were in a topic that was restored. */
 
-import { askController } from '../client/ask-controller.ts';
+import type { GroupPositions, GroupPositionsPart } from '../admin-api/restore.ts';
+import { RESTORE } from '../admin-api/restore.ts';
 import { commitOffsets, committedOffsets, GroupHasMembersError } from '../client/group-positions.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { runCommand } from '../client/run-command.ts';
 import { nameOf } from '../client/topic-partition.ts';
-import { restoreApi } from '../kafka-protocol/messages/restore.ts';
-
-interface GroupPositions {
-  readonly group: string;
-  readonly offsets: readonly {
-    readonly partition: number;
-    readonly offset: number;
-    readonly leaderEpoch: number;
-    readonly metadata: string;
-  }[];
-}
 
 export interface CopiedGroups {
   readonly copied: number;
@@ -27,11 +18,9 @@ const CALLS_MAX = 8;
 
 /** Of the backup that a topic was restored from. */
 export async function readGroups(client: KafkaClient, topic: string): Promise<GroupPositions[]> {
-  type Part = { readonly isDone?: boolean; readonly groups: GroupPositions[]; readonly next?: number };
   const groups: GroupPositions[] = [];
   for (let next: number | undefined = 0; next !== undefined; ) {
-    const part: Part = await askController(client, restoreApi, { command: 'topicGroups', options: { topic, next } });
-    if (part.isDone === false) continue;
+    const part: GroupPositionsPart = await runCommand(client, RESTORE.topicGroups, { topic, next });
     groups.push(...part.groups);
     next = part.next;
   }

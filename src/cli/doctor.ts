@@ -1,7 +1,7 @@
 /** `flotilla doctor`: asks every broker what is wrong, and says it once. */
 import type { Command } from 'commander';
+import type { Finding } from '../admin-api/finding.ts';
 import { diagnoseCluster } from '../client/diagnose-cluster.ts';
-import type { Problem } from '../client/examine-cluster.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { print, printable, style } from './terminal.ts';
@@ -30,7 +30,7 @@ export function addDoctorCommand(program: Command): void {
     );
 }
 
-function describe({ severity, problem, cause, consequence, remedy }: Problem): string {
+function describe({ severity, problem, cause, consequence, remedy }: Finding): string {
   const line = (title: string, text: string): string => `  ${style('dim', title.padEnd(8))}  ${printable(text)}`;
   return [
     `${style(COLORS[severity], severity)}  ${style('bold', printable(problem))}`,

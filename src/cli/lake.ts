@@ -1,30 +1,15 @@
 /** `flotilla lake`: the export of topics into Iceberg tables. */
 import { type Command, InvalidArgumentError } from 'commander';
+import type { Export, RejectReason, RewindTarget, VerifiedPartition } from '../admin-api/lake.ts';
+import { LAKE } from '../admin-api/lake.ts';
 import { alterConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { askLake, askLakeLong, type Export, exportsOf, notExported, rejectsOf, replayRejects } from '../client/lake.ts';
-import type { RejectReason } from '../std/rejects-summary.ts';
+import { exportsOf } from '../client/lake.ts';
+import { notExported, runCommand } from '../client/run-command.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { type Column, print, show, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
-
-interface Verified {
-  readonly partition: number;
-  readonly first: number;
-  readonly next: number;
-  readonly rows: number;
-  readonly rejects: number;
-  readonly lost: number;
-  /** Older brokers do not send it. */
-  readonly empty?: number;
-  readonly deleted: number;
-  readonly earlier: number;
-  readonly duplicates: number;
-  readonly missing: number;
-  readonly perhapsDeleted: number;
-  readonly gaps: readonly { readonly from: number; readonly to: number }[];
-}
 
 export function addLakeCommands(program: Command): void {
   const lake = program.command('lake').description('the export of topics into Iceberg tables');
@@ -38,7 +23,7 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
-        await askLake(client, 'trigger', topic);
+        await runCommand(client, LAKE.trigger, {}, topic);
         say(options, { topic }, `${topic} is being exported`);
       }),
     );
@@ -60,14 +45,14 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .requiredOption('--to <OFFSETS>', 'PARTITION:OFFSET,... or earliest or latest', parseOffsets)
     .option('--yes', 'do it', false)
-    .action((topic: string, options: Shown & { to: unknown; yes: boolean }) =>
+    .action((topic: string, options: Shown & { to: RewindTarget; yes: boolean }) =>
       withClient(options, (client) => rewind(client, topic, options)),
     );
   command('rejects', 'counts the records that did not fit the table, by reason')
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
-        const { reasons, isComplete } = await rejectsOf(client, topic);
+        const { reasons, isComplete } = await runCommand(client, LAKE.rejects, {}, topic);
         const text = reasons.length === 0 && isComplete ? `${topic} has no rejects` : table(REJECTS, reasons);
         say(options, { topic, reasons, isComplete }, isComplete ? text : `${text}\nThere are more than were counted`);
       }),
@@ -79,7 +64,7 @@ export function addLakeCommands(program: Command): void {
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
-        const result = await replayRejects(client, topic);
+        const result = await runCommand(client, LAKE.replay, {}, topic);
         const { replayed, rejects } = result;
         say(
           options,
@@ -137,13 +122,10 @@ async function status(client: KafkaClient, options: Shown): Promise<void> {
 async function rewind(
   client: KafkaClient,
   topic: string,
-  options: Shown & { to: unknown; yes: boolean },
+  options: Shown & { to: RewindTarget; yes: boolean },
 ): Promise<void> {
   const { to, yes: isConfirmed } = options;
-  const meaning = (await askLake(client, 'rewind', topic, { to, isConfirmed })) as {
-    repeated: number;
-    skipped: number;
-  };
+  const meaning = await runCommand(client, LAKE.rewind, { to, isConfirmed }, topic);
   const { repeated, skipped } = meaning;
   const consequences = [
     repeated > 0
@@ -160,12 +142,16 @@ async function rewind(
   if (!isConfirmed) process.exitCode = 1;
 }
 
-const VERIFIED: readonly Column<Verified>[] = [
+const VERIFIED: readonly Column<VerifiedPartition>[] = [
   ...(['partition', 'first', 'next', 'rows', 'rejects', 'lost', 'empty', 'deleted', 'earlier'] as const).map(
-    (name): Column<Verified> => ({ title: name.toUpperCase(), align: 'right', text: (row) => `${row[name] ?? '-'}` }),
+    (name): Column<VerifiedPartition> => ({
+      title: name.toUpperCase(),
+      align: 'right',
+      text: (row) => `${row[name] ?? '-'}`,
+    }),
   ),
   ...(['duplicates', 'missing'] as const).map(
-    (name): Column<Verified> => ({
+    (name): Column<VerifiedPartition> => ({
       title: name.toUpperCase(),
       align: 'right',
       text: (row) => `${row[name]}`,
@@ -175,7 +161,7 @@ const VERIFIED: readonly Column<Verified>[] = [
 ];
 
 async function verify(client: KafkaClient, topic: string, options: Shown): Promise<void> {
-  const { partitions } = (await askLakeLong(client, 'verify', topic)) as { partitions: Verified[] };
+  const { partitions } = await runCommand(client, LAKE.verify, {}, topic);
   show(options, partitions, VERIFIED);
   const isWrong = partitions.some(({ duplicates, missing }) => duplicates + missing > 0);
   if (isWrong) process.exitCode = 1;
@@ -194,7 +180,7 @@ function say(options: Shown, result: object, text: string): void {
   print(options.json ? JSON.stringify(result) : text);
 }
 
-function parseOffsets(text: string): 'earliest' | 'latest' | Record<string, number> {
+function parseOffsets(text: string): RewindTarget {
   if (text === 'earliest' || text === 'latest') return text;
   const items = text.split(',').map((item) => /^(\d+):(\d+)$/.exec(item.trim()));
   if (items.every((match) => match !== null)) {

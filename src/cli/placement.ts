@@ -1,12 +1,12 @@
 /** `flotilla drain, undrain, decommission, rebalance`, `cluster throttle` and `partitions move`: who holds what. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { askController } from '../client/ask-controller.ts';
+import { DOCTOR } from '../admin-api/doctor.ts';
+import { type BrokerPlacement, PLACEMENT } from '../admin-api/placement.ts';
 import { alterConfigs } from '../client/configs.ts';
-import { problemsOf } from '../client/examine-cluster.ts';
 import { isRefusal, type KafkaClient } from '../client/kafka-client.ts';
 import { areMoving, startMoves } from '../client/move-partitions.ts';
+import { runCommand } from '../client/run-command.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
-import { type BrokerPlacement, type PlacementStatus, placementApi } from '../kafka-protocol/messages/placement.ts';
 import { nodeTimers } from '../node/node-time.ts';
 import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';
@@ -50,7 +50,7 @@ function addBrokerCommands(parent: Command): void {
     print(`Broker ${id} holds nothing any more. It gets no partitions until: flotilla undrain ${id}`);
   });
   forBroker('undrain', 'lets a broker get partitions again', async (client, id) => {
-    await ask(client, 'undrain', { broker: id });
+    await runCommand(client, PLACEMENT.undrain, { broker: id });
     print(`Broker ${id} gets partitions again`);
   });
   forBroker('decommission', 'drains a broker, waits until it is stopped, and forgets it', decommission);
@@ -59,12 +59,8 @@ function addBrokerCommands(parent: Command): void {
   );
 }
 
-function ask(client: KafkaClient, command: string, options: object = {}): Promise<PlacementStatus> {
-  return askController<PlacementStatus>(client, placementApi, { command, options });
-}
-
 async function drain(client: KafkaClient, id: number): Promise<void> {
-  await ask(client, 'drain', { broker: id });
+  await runCommand(client, PLACEMENT.drain, { broker: id });
   await waitForBroker(client, id, ({ held, stuck, leaderless }) => {
     if (held === 0) return undefined;
     const waitsFor = `Broker ${id} still holds ${counted(held, 'partition')}`;
@@ -87,7 +83,7 @@ async function decommission(client: KafkaClient, id: number): Promise<void> {
   await waitForBroker(client, id, ({ isLive }) => (isLive ? { waitsFor: `Broker ${id} still runs` } : undefined));
   // The controller may change under the request, before or after it took effect.
   await waitFor(client, async () => {
-    if ((await ask(client, 'status')).brokers.every(({ broker }) => broker !== id)) return undefined;
+    if ((await runCommand(client, PLACEMENT.status, {})).brokers.every(({ broker }) => broker !== id)) return undefined;
     try {
       await unregister(client, id);
       return undefined;
@@ -102,10 +98,10 @@ async function decommission(client: KafkaClient, id: number): Promise<void> {
 async function rebalance(client: KafkaClient): Promise<void> {
   // Asked each time, because a new controller does not know of it.
   await waitFor(client, async () => {
-    const { isMoving, moving } = await ask(client, 'rebalance');
+    const { isMoving, moving } = await runCommand(client, PLACEMENT.rebalance, {});
     return isMoving ? { waitsFor: `Moving ${counted(moving, 'partition')}` } : undefined;
   });
-  for (const { broker, replicas, isLive } of (await ask(client, 'status')).brokers.toSorted(
+  for (const { broker, replicas, isLive } of (await runCommand(client, PLACEMENT.status, {})).brokers.toSorted(
     (a, b) => a.broker - b.broker,
   )) {
     print(`Broker ${broker} holds ${counted(replicas, 'replica')}${isLive ? '' : ', and is away'}`);
@@ -124,7 +120,7 @@ function waitForBroker(
   check: (broker: BrokerPlacement) => Pending | undefined,
 ): Promise<void> {
   return waitFor(client, async () => {
-    const broker = (await ask(client, 'status')).brokers.find((each) => each.broker === id);
+    const broker = (await runCommand(client, PLACEMENT.status, {})).brokers.find((each) => each.broker === id);
     if (broker === undefined) return undefined;
     if (broker.state !== 'leaving') throw new Error(`Broker ${id} was undrained meanwhile`);
     const pending = check(broker);
@@ -156,7 +152,13 @@ async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefi
 
 async function findLackOfSpace(client: KafkaClient): Promise<string | undefined> {
   const listed = (await client.metadata([])).brokers;
-  const problems = await Promise.all(listed.map(({ nodeId }) => problemsOf(client, nodeId).catch(() => [])));
+  const problems = await Promise.all(
+    listed.map(({ nodeId }) =>
+      runCommand(client, DOCTOR.problems, {}, nodeId)
+        .then(({ problems }) => problems)
+        .catch(() => []),
+    ),
+  );
   const found = problems.flat().find(({ code }) => code === 'replica-lacks-space');
   return found && `${found.problem}. ${found.remedy}`;
 }

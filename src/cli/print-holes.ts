@@ -1,15 +1,6 @@
+import type { NamedHole } from '../admin-api/restore.ts';
 import { CONSUMER_OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import { print, style } from './terminal.ts';
-
-/** What a restore leaves out because the backup does not have it as it was. */
-export interface Hole {
-  readonly topic: string;
-  readonly partition: number;
-  readonly from: number;
-  readonly to: number;
-  readonly isStateLost: boolean;
-  readonly problem: string;
-}
 
 const LINES_MAX = 20;
 const LOST_WITH_STATE = new Map([
@@ -17,7 +8,7 @@ const LOST_WITH_STATE = new Map([
   [TRANSACTION_STATE_TOPIC, 'does not know how its last transactions ended, which may be there in part'],
 ]);
 
-export function printHoles(holes: readonly Hole[]): void {
+export function printHoles(holes: readonly NamedHole[]): void {
   for (const { topic, partition, from, to, isStateLost, problem } of holes.slice(0, LINES_MAX)) {
     const records = from < to ? `begins at offset ${to}, without ${from} to ${to - 1}` : '';
     const coordinator = LOST_WITH_STATE.get(topic) ?? 'does not know its producers';

@@ -1,12 +1,13 @@
 /** `flotilla recover`: says what a lost majority means for each partition, and puts the survivors back into service. */
 import type { Command } from 'commander';
-import { askRecovery } from '../client/ask-recovery.ts';
+import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../admin-api/recovery.ts';
+import { RECOVERY } from '../admin-api/recovery.ts';
 import type { RewoundGroup } from '../client/group-rewind.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { isLossy, isRecovery, type RecoveryOutcome, recoverCluster } from '../client/recover-cluster.ts';
+import { runCommand } from '../client/run-command.ts';
 import { byName, nameOf } from '../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../kafka-protocol/internal-topics.ts';
-import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../kafka-protocol/messages/recovery.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList } from './option-values.ts';
@@ -36,7 +37,7 @@ export function addRecoverCommand(program: Command): void {
 
 async function recover(client: KafkaClient, { lost = [], execute, json }: RecoverOptions): Promise<void> {
   const { clusterId } = await client.metadata([]);
-  const plan = await askRecovery<RecoveryPlan>(client, 'plan', { brokers: lost });
+  const plan = await runCommand(client, RECOVERY.plan, { brokers: lost });
   const planned: Outcome = { ...plan, clusterId, isDone: false, endedTransactions: 0, groups: [] };
   const outcome = execute ? { ...planned, ...(await carryOut(client, plan)) } : planned;
   if (json) print(JSON.stringify(outcome));

@@ -1,13 +1,14 @@
 /** `flotilla restore --topic`: one topic comes back into a cluster that works. */
 
-import { askController } from '../client/ask-controller.ts';
+import type { FoundTopic } from '../admin-api/restore.ts';
+import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { restoreApi } from '../kafka-protocol/messages/restore.ts';
+import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { sizeText } from '../std/size-text.ts';
 import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
-import { type Hole, printHoles } from './print-holes.ts';
+import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
 
@@ -25,43 +26,18 @@ export interface RestoreTopicOptions {
   readonly json: boolean;
 }
 
-interface Found {
-  readonly isDone: boolean;
-  /** An earlier command began it. */
-  readonly isRepeat?: boolean;
-  readonly topic: string;
-  readonly clusterId: string;
-  readonly point: number;
-  readonly startedMs: number;
-  readonly partitions: number;
-  readonly isInBackup: boolean;
-  readonly bytes: number;
-  readonly behind: number;
-  /** The cluster has transactions, and partitions of the topic or their coordinators are behind in the point. */
-  readonly mayTearTransactions: boolean;
-  readonly incomplete: number;
-  readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
-  /** Older brokers do not send it. */
-  readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];
-  readonly holes: readonly Hole[];
-}
-
 export async function restoreTopic(client: KafkaClient, options: RestoreTopicOptions): Promise<void> {
   const { topic, as, from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
   const wish = { topic, as, from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged };
-  let found: Found;
-  do {
-    if (!json) progress('Looks whether everything is there');
-    const command = dryRun ? 'checkTopic' : 'startTopic';
-    found = await askController<Found>(client, restoreApi, { command, options: wish });
-  } while (!found.isDone);
+  if (!json) progress('Looks whether everything is there');
+  const found = await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, wish);
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);
   // Later the point may not be kept any more.
   const positions = options.groups && !dryRun ? await readGroups(client, found.topic) : undefined;
-  if (!dryRun) await untilRestored(client, { json, command: 'topicStatus', options: { topic: found.topic } });
+  if (!dryRun) await untilRestored(client, json, found.topic);
   const groups = positions && (await copyGroups(client, found.topic, positions));
   const tookMs = nodeClock.monotonicMs() - beganMs;
   if (json) return print(JSON.stringify({ ...found, isRestored: !dryRun, groups, tookMs: Math.round(tookMs) }));
@@ -70,7 +46,7 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   print(`Restored ${found.topic} in ${seconds(tookMs)}`);
 }
 
-function say(found: Found, source: string): void {
+function say(found: FoundTopic, source: string): void {
   const time = new Date(found.startedMs).toISOString();
   if (found.isRepeat) return print(`Topic ${found.topic} is restored from point ${found.point} of ${time} already`);
   const size = sizeText(found.bytes);

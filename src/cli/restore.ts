@@ -1,14 +1,15 @@
 /** `flotilla restore`: an empty cluster takes over everything from a backup, or any cluster one topic. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { askController } from '../client/ask-controller.ts';
+import type { FoundCluster } from '../admin-api/restore.ts';
+import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { restoreApi } from '../kafka-protocol/messages/restore.ts';
+import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { sizeText } from '../std/size-text.ts';
 import { untilRestored } from './await-restore.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';
-import { type Hole, printHoles } from './print-holes.ts';
+import { printHoles } from './print-holes.ts';
 import { refuseOtherPoint } from './refuse-other-point.ts';
 import { restoreTopic } from './restore-topic.ts';
 import { print, printable, progress, seconds, style } from './terminal.ts';
@@ -26,28 +27,6 @@ interface Options extends ConnectionOptions {
   readonly takeOver: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
-}
-
-interface Found {
-  readonly isDone: boolean;
-  /** An earlier command began it. */
-  readonly isRepeat?: boolean;
-  readonly clusterId: string;
-  readonly point: number;
-  readonly startedMs: number;
-  readonly isEven: boolean;
-  readonly topics: number;
-  readonly partitions: number;
-  readonly bytes: number;
-  readonly incomplete: number;
-  readonly holes: readonly Hole[];
-  /** Older brokers do not send it. */
-  readonly ownUsers?: readonly string[];
-  readonly passedOver?: {
-    readonly point: number;
-    readonly startedMs: number;
-    readonly partialTopics: readonly string[];
-  };
 }
 
 const TOPICS_NAMED = 5;
@@ -103,15 +82,12 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   const { from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, takeOver, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
   const wish = { from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged, takesOver: takeOver };
-  let found: Found;
-  do {
-    if (!json) progress('Looks whether everything is there');
-    found = await ask<Found>(client, dryRun ? 'check' : 'start', wish);
-  } while (!found.isDone);
+  if (!json) progress('Looks whether everything is there');
+  const found = await runCommand(client, dryRun ? RESTORE.check : RESTORE.start, wish);
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found);
-  if (!dryRun) await untilRestored(client, { json, command: 'status', options: {} });
+  if (!dryRun) await untilRestored(client, json);
   const tookMs = nodeClock.monotonicMs() - beganMs;
   if (json) return print(JSON.stringify({ ...found, isRestored: !dryRun, tookMs: Math.round(tookMs) }));
   if (dryRun) return print('Everything is there. Nothing was changed');
@@ -122,7 +98,7 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   print(`Restored in ${seconds(tookMs)}. ${rest}`);
 }
 
-function say(found: Found): void {
+function say(found: FoundCluster): void {
   const time = new Date(found.startedMs).toISOString();
   if (found.isRepeat)
     return print(`This cluster comes from point ${found.point} of ${time} already: nothing is begun anew`);
@@ -157,10 +133,6 @@ function say(found: Found): void {
     const users = `These users keep their passwords in this cluster: ${printable(ownUsers.join(', '))}`;
     print(style('yellow', `${users}. The backup has other credentials for them or none, so change or delete them`));
   }
-}
-
-function ask<Answer>(client: KafkaClient, command: string, options: object): Promise<Answer> {
-  return askController(client, restoreApi, { command, options });
 }
 
 function parseTime(text: string): number {

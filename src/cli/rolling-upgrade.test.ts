@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Problem } from '../client/examine-cluster.ts';
+import type { Finding } from '../admin-api/finding.ts';
 import type { BrokerView } from './broker-views.ts';
 import { obstacleTo, type RollingUpgrade, upgradeBrokers } from './rolling-upgrade.ts';
 
-const problem = (code: string, severity: Problem['severity'] = 'warning'): Problem => ({
+const problem = (code: string, severity: Finding['severity'] = 'warning'): Finding => ({
   code,
   severity,
   problem: `There is ${code}`,

@@ -2,7 +2,9 @@
  * One diagnosis from what all brokers say. A broker only knows that it does not hear another one; from the outside one
  * can tell whether that one is dead, frozen or cut off.
  */
-import type { Problem } from './examine-cluster.ts';
+
+import type { Finding } from '../admin-api/finding.ts';
+import { bySeverity, hasTrait } from '../admin-api/finding.ts';
 import { isRefusal, type KafkaClient } from './kafka-client.ts';
 import { type Visit, visitBrokers } from './visit-brokers.ts';
 
@@ -10,12 +12,8 @@ export interface Diagnosis {
   /** Those that answered, or that the cluster counts as alive. */
   readonly brokers: readonly number[];
   /** The worst first. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Finding[];
 }
-
-const SEVERITIES = ['critical', 'warning', 'notice'];
-/** Of a broker that is cut off, these say nothing about the cluster. */
-const OWN_VIEW = new Set(['no-controller', 'no-leader', 'move-waits']);
 
 export async function diagnoseCluster(client: KafkaClient): Promise<Diagnosis> {
   const metadata = await client.metadata([]).catch((error: Error) => {
@@ -30,16 +28,16 @@ export async function diagnoseCluster(client: KafkaClient): Promise<Diagnosis> {
   const problems = [...new Map(all.map((each) => [`${each.code} ${each.problem}`, each])).values()];
   return {
     brokers: present.map(({ id }) => id),
-    problems: problems.sort((some, other) => SEVERITIES.indexOf(some.severity) - SEVERITIES.indexOf(other.severity)),
+    problems: problems.sort(bySeverity),
   };
 }
 
-function problemsAt(visit: Visit, visits: readonly Visit[]): readonly Problem[] {
+function problemsAt(visit: Visit, visits: readonly Visit[]): readonly Finding[] {
   if (visit.failure !== undefined) return [noAnswer(visit)];
   if (visit.status === undefined) return [unexamined(visit)];
   const isCutOff = unheardBy(visit, visits).length > 0 && visits.some(isController);
   return visit.problems.flatMap((problem) => {
-    if (isCutOff && !isController(visit) && OWN_VIEW.has(problem.code)) return [];
+    if (isCutOff && !isController(visit) && hasTrait(problem, 'needsPeers')) return [];
     const missed = visits.find(({ id }) => problem.code === 'broker-away' && id === problem.broker);
     if (missed === undefined) return [problem];
     if (missed.failure === undefined) return [];
@@ -58,7 +56,7 @@ function unheardBy({ status }: Visit, visits: readonly Visit[]): number[] {
   return visits.filter(({ id, failure }) => failure === undefined && missed.includes(id)).map(({ id }) => id);
 }
 
-function brokenLinks(visits: readonly Visit[]): Problem[] {
+function brokenLinks(visits: readonly Visit[]): Finding[] {
   const deaf = visits.flatMap((visit) => {
     const unheard = unheardBy(visit, visits);
     return unheard.length === 0 ? [] : [`${visit.id} does not hear ${unheard.join(', ')}`];
@@ -84,7 +82,7 @@ function causeOf({ failure, outage }: Visit): string {
   return `It can not be reached from here: ${failure}`;
 }
 
-function nobodyAnswers(failure: string): Problem {
+function nobodyAnswers(failure: string): Finding {
   return {
     code: 'no-answer',
     severity: 'critical',
@@ -95,7 +93,7 @@ function nobodyAnswers(failure: string): Problem {
   };
 }
 
-function noAnswer(visit: Visit): Problem {
+function noAnswer(visit: Visit): Finding {
   const { id, host, port } = visit;
   return {
     code: 'no-answer',
@@ -107,7 +105,7 @@ function noAnswer(visit: Visit): Problem {
   };
 }
 
-function unexamined({ id }: Visit): Problem {
+function unexamined({ id }: Visit): Finding {
   return {
     code: 'not-examined',
     severity: 'warning',

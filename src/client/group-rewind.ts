@@ -2,8 +2,9 @@
  * A recovered partition gives the offsets of its lost records to new ones. A group that had committed beyond the
  * survivor's end would skip these, so its offset moves back to the first of them.
  */
+
+import type { PartitionRecovery } from '../admin-api/recovery.ts';
 import { offsetForLeaderEpochApi } from '../kafka-protocol/messages/offset-for-leader-epoch.ts';
-import type { PartitionRecovery } from '../kafka-protocol/messages/recovery.ts';
 import { eraOf, firstTermOf } from '../std/term-era.ts';
 import { type CommittedOffset, commitOffsets, committedOffsets, GroupHasMembersError } from './group-positions.ts';
 import { listGroups } from './groups.ts';

@@ -3,18 +3,14 @@
  * been moved back: once such a partition has a leader, a repeated command could not tell that this is still to do.
  */
 
+import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../admin-api/recovery.ts';
+import { RECOVERY } from '../admin-api/recovery.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC, isInternalTopic } from '../kafka-protocol/internal-topics.ts';
-import type {
-  EndedTransactions,
-  GroupRecovery,
-  PartitionRecovery,
-  RecoveryPlan,
-} from '../kafka-protocol/messages/recovery.ts';
-import { askRecovery } from './ask-recovery.ts';
 import { GroupRewind, type RewoundGroup } from './group-rewind.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
+import { runCommand } from './run-command.ts';
 import { nameOf } from './topic-partition.ts';
 
 export interface RecoveryOutcome extends RecoveryPlan {
@@ -39,7 +35,7 @@ export async function recoverCluster(
     let progressMs = client.clock.monotonicMs();
     // Nothing else can be recovered before the metadata is.
     while (last.metadata === null || (last.metadata.action !== 'blocked' && last.metadata.action !== 'empty')) {
-      last = await askRecovery<RecoveryPlan>(client, 'step', { directoryIds, holdsLossy });
+      last = await runCommand(client, RECOVERY.step, { directoryIds, holdsLossy });
       if (last.metadata?.action === 'continue') metadata = last.metadata;
       for (const each of last.partitions) if (isRecovery(each)) recovered.set(nameOf(each), each);
       const due = last.partitions.filter((each) => !(holdsLossy && isLossy(each)));
@@ -92,7 +88,7 @@ function explainDenial(error: unknown): never {
 async function endTransactions(client: KafkaClient): Promise<number | null> {
   const untilMs = client.clock.monotonicMs() + client.timeoutMs;
   for (;;) {
-    const { ended } = await askRecovery<EndedTransactions>(client, 'endTransactions', {});
+    const { ended } = await runCommand(client, RECOVERY.endTransactions, {});
     if (ended !== null || client.clock.monotonicMs() >= untilMs) return ended;
     await client.pause();
   }

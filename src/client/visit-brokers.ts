@@ -1,23 +1,16 @@
 /** Asks each broker once, at its own address, what it says of itself and of the cluster. */
+
+import type { AdminCommand } from '../admin-api/command.ts';
+import type { BrokerStatus } from '../admin-api/doctor.ts';
+import { DOCTOR } from '../admin-api/doctor.ts';
+import type { Finding } from '../admin-api/finding.ts';
+import type { OptionShape } from '../admin-api/options.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
-import { doctorApi } from '../kafka-protocol/messages/doctor.ts';
 import { LEVEL } from '../std/feature-level.ts';
 import { isConnectionRefused, NO_ANSWER } from './connection.ts';
-import { doctorResult, type Problem } from './examine-cluster.ts';
 import { featureLevelsIn, SOFTWARE } from './feature-level.ts';
 import { type Endpoint, isRefusal, type KafkaClient, type Metadata } from './kafka-client.ts';
-
-export interface BrokerStatus {
-  readonly nodeId: number;
-  readonly version: string;
-  readonly session: number;
-  readonly ready: boolean;
-  readonly reason?: string;
-  readonly controllerId: number | null;
-  readonly liveBrokers: readonly number[];
-  /** All that are registered. */
-  readonly brokers: readonly (Endpoint & { readonly id: number; readonly isNeeded: boolean })[];
-}
+import { commandQuestion, commandResult } from './run-command.ts';
 
 export interface Visit extends Endpoint {
   readonly id: number;
@@ -28,7 +21,7 @@ export interface Visit extends Endpoint {
   readonly highestLevel?: number;
   /** Absent without an answer, and where the broker is too old to say it. */
   readonly status?: BrokerStatus;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Finding[];
 }
 
 /** Visits the `listed` brokers, and then those that these miss. */
@@ -46,17 +39,15 @@ export async function visitBrokers(client: KafkaClient, listed: Metadata['broker
 
 async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promise<Visit> {
   const silent = { id, ...endpoint, problems: [] };
-  const ask = async <Answer>(command: string): Promise<Answer> => {
-    const body = { command, options: Buffer.from('{}') };
-    return doctorResult<Answer>(await client.askOnce(endpoint, { api: doctorApi, body }, client.timeoutMs));
-  };
+  const ask = async <Result extends object>(command: AdminCommand<OptionShape, Result>): Promise<Result> =>
+    commandResult(command, await client.askOnce(endpoint, commandQuestion(command, {}), client.timeoutMs));
   try {
     const versions = await client.askOnce(endpoint, { api: apiVersionsApi, body: SOFTWARE }, client.timeoutMs);
     const highestLevel = featureLevelsIn(versions).highest;
     if (highestLevel < LEVEL.doctor) return { ...silent, highestLevel };
-    const status = await ask<BrokerStatus>('status');
+    const status = await ask(DOCTOR.status);
     if (status.nodeId !== id) return { ...silent, failure: `Broker ${status.nodeId} answers at its address` };
-    const { problems } = await ask<{ problems: readonly Problem[] }>('problems');
+    const { problems } = await ask(DOCTOR.problems);
     return { ...silent, highestLevel, status, problems };
   } catch (error) {
     if (isRefusal(error)) throw error;

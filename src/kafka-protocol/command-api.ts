@@ -1,6 +1,6 @@
 /**
- * APIs for commands of `flotilla`. They are not Kafka's, and not in ApiVersions, so that no client meets a key that it does not know.
- * Options and result are JSON, as bytes: strings may not have what a thousand partitions need.
+ * The APIs that carry Flotilla's own commands (src/admin-api). ApiVersions leaves them out, so that no client meets a
+ * key that it does not know. Options and results are JSON, sent as bytes because a string may be too short for them.
  */
 import { type Api, defineApi } from './api.ts';
 import { bytes, int16, int32, string, text } from './schema.ts';
@@ -8,29 +8,29 @@ import { bytes, int16, int32, string, text } from './schema.ts';
 /** The largest request. Parsed, JSON takes up to twenty times its size. */
 export const COMMAND_BYTES_MAX = 4 * 2 ** 20;
 
-export const COMMAND_RESPONSE = {
+const REQUEST = { command: string('0+'), options: bytes('0+') };
+const RESPONSE = {
   throttleTimeMs: int32('0+'),
   errorCode: int16('0+'),
   errorMessage: text('0+', { nullable: '0+' }),
   result: bytes('0+'),
 };
+const COMMON = { versions: '0', isPrivate: true, flexible: '0+', response: RESPONSE } as const;
 
-const COMMAND_REQUEST = {
-  command: string('0+'),
-  options: bytes('0+'),
-};
+export type CommandApi = Api<typeof REQUEST, typeof RESPONSE>;
 
-export type CommandApi = Api<typeof COMMAND_REQUEST, typeof COMMAND_RESPONSE>;
-
-/** Of the broker that leads the metadata. */
 export function defineCommandApi(key: number, name: string): CommandApi {
-  return defineApi({
-    key,
-    name,
-    versions: '0',
-    isPrivate: true,
-    flexible: '0+',
-    request: COMMAND_REQUEST,
-    response: COMMAND_RESPONSE,
-  });
+  return defineApi({ ...COMMON, key, name, request: REQUEST });
 }
+
+export const lakeApi = defineApi({
+  ...COMMON,
+  key: 10_000,
+  name: 'Lake',
+  request: { command: REQUEST.command, topic: string('0+', { nullable: '0+' }), options: REQUEST.options },
+});
+export const backupApi = defineCommandApi(10_001, 'Backup');
+export const restoreApi = defineCommandApi(10_002, 'Restore');
+export const placementApi = defineCommandApi(10_003, 'Placement');
+export const doctorApi = defineCommandApi(10_004, 'Doctor');
+export const recoveryApi = defineCommandApi(10_005, 'Recovery');

@@ -6,6 +6,12 @@
  * Stop: no new requests → leaderships move away → checkpoints → links, WAL and files close.
  */
 
+import { BACKUP } from '../admin-api/backup.ts';
+import { DOCTOR } from '../admin-api/doctor.ts';
+import type { Finding } from '../admin-api/finding.ts';
+import { LAKE } from '../admin-api/lake.ts';
+import { RESTORE } from '../admin-api/restore.ts';
+import { refuseAll, serve } from '../admin-api/serve.ts';
 import type { Cluster } from '../broker/cluster/cluster.ts';
 import { ClusterServices } from '../broker/cluster/cluster-services.ts';
 import { ClusterTime } from '../broker/cluster/cluster-time.ts';
@@ -30,7 +36,6 @@ import { EventLog } from '../broker/events/event-log.ts';
 import { eventStream } from '../broker/events/event-stream.ts';
 import { raftReport } from '../broker/events/raft-report.ts';
 import { findProblems, findProblemsInSteps } from '../broker/findings/find-problems.ts';
-import type { Finding } from '../broker/findings/finding.ts';
 import { activityOf, RecentActivity } from '../broker/findings/recent-activity.ts';
 import { AdminHttp } from '../broker/http/admin-http.ts';
 import { httpAddress, refuseStranger } from '../broker/http/http-access.ts';
@@ -64,6 +69,7 @@ import { CONSUMER_OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../kafka-protoc
 import { GroupCoordinator } from '../modules/groups/group-coordinator.ts';
 import { groupTopic } from '../modules/groups/group-topic.ts';
 import type { Lake } from '../modules/lake/export/lake.ts';
+import { lakeCommands } from '../modules/lake/lake-commands.ts';
 import { lakeSources } from '../modules/lake/lake-sources.ts';
 import type { TopicExportsOptions } from '../modules/lake/topic-exports.ts';
 import { serveTopicSources } from '../modules/lake/topic-source.ts';
@@ -716,25 +722,30 @@ export class BrokerInstance {
       quotas: replicas.quotas,
       coordinator,
       transactions: this.#transactions!,
-      recovery: this.#recovery!,
-      lake: this.#lake,
-      restores: this.#restores,
       remote: this.#remote,
-      reports: {
-        events: ({ after }) => replicas.events.page(Number.isSafeInteger(after) ? Number(after) : 0),
-        raft: () => raftReport(replicas.driver, services.controller.image, replicas.events.state),
-        tiers: () => tieredTopics({ tier: this.#remote?.tier, cluster: services.controller }),
-      },
-      findProblems: () => this.#findProblems?.(),
-      describe: () => ({
-        ...this.#admin!.status(),
-        brokers: registeredBrokers(services.controller, replicas.driver),
-        load: brokerLoad(
-          this.#processSources().process(),
-          this.#wal!.stats.flushDurationMs,
-          this.#config['disk.free.min.bytes'],
-        ),
-      }),
+      commands: [
+        ...services.mover.commands(),
+        ...this.#recovery!.commands(),
+        ...(this.#lake
+          ? lakeCommands(this.#lake)
+          : refuseAll(LAKE, 'Neither iceberg.warehouse nor iceberg.catalog.uri is set, so no topic is exported')),
+        ...(this.#restores?.commands ?? refuseAll(RESTORE, 'This broker reads no backups')),
+        ...(this.#remote?.backup?.commands() ??
+          refuseAll(BACKUP, 'This cluster has no backup: set remote.storage.url in the properties of all brokers')),
+        serve(DOCTOR.events, ({ after = 0 }) => replicas.events.page(after)),
+        serve(DOCTOR.raft, () => raftReport(replicas.driver, services.controller.image, replicas.events.state)),
+        serve(DOCTOR.tiers, () => tieredTopics({ tier: this.#remote?.tier, cluster: services.controller })),
+        serve(DOCTOR.problems, () => ({ problems: this.#findProblems!() })),
+        serve(DOCTOR.status, () => ({
+          ...this.#admin!.status(),
+          brokers: registeredBrokers(services.controller, replicas.driver),
+          load: brokerLoad(
+            this.#processSources().process(),
+            this.#wal!.stats.flushDurationMs,
+            this.#config['disk.free.min.bytes'],
+          ),
+        })),
+      ],
     });
     this.#admin = this.#createAdmin(services, replicas, coordinator);
     await this.#remote?.beforeServing(services.controller.image.ownership.owner);

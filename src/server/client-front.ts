@@ -1,18 +1,11 @@
 /** What clients see of a broker: who gets in, which handler answers, and what is limited and counted on the way. */
 
+import type { ServedCommand } from '../admin-api/serve.ts';
 import type { ClusterServices } from '../broker/cluster/cluster-services.ts';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
-import type { Finding } from '../broker/findings/finding.ts';
 import { Gateway } from '../broker/gateway/gateway.ts';
 import { GatewayMetrics } from '../broker/gateway/gateway-metrics.ts';
-import {
-  backupHandler,
-  type ControllerCommands,
-  placementHandler,
-  recoveryHandler,
-  restoreHandler,
-} from '../broker/handlers/controller-commands.ts';
-import { doctorHandler, type Reports } from '../broker/handlers/doctor.ts';
+import { commandHandlers } from '../broker/handlers/command-handlers.ts';
 import type { HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
@@ -30,10 +23,7 @@ import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
 import type { GroupCoordinator } from '../modules/groups/group-coordinator.ts';
 import { groupHandlers } from '../modules/groups/handlers/group-handlers.ts';
-import type { Lake } from '../modules/lake/export/lake.ts';
-import { lakeHandler } from '../modules/lake/lake-handler.ts';
 import type { RemoteStorage } from '../modules/remote/remote-storage.ts';
-import type { Restores } from '../modules/restore/restores.ts';
 import { transactionHandlers } from '../modules/transactions/handlers/transaction-handlers.ts';
 import type { TransactionCoordinator } from '../modules/transactions/transaction-coordinator.ts';
 import type { ForwardChannel } from '../raft/forward-channel.ts';
@@ -67,14 +57,8 @@ export interface ServedParts {
   readonly quotas: ClientQuotas;
   readonly coordinator: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  readonly recovery: ControllerCommands;
-  readonly lake: Lake | undefined;
-  readonly restores: Restores | undefined;
   readonly remote: RemoteStorage | undefined;
-  findProblems(): readonly Finding[] | undefined;
-  /** What `flotilla upgrade` has to know of this broker and the others. */
-  describe(): object;
-  readonly reports: Reports;
+  readonly commands: readonly ServedCommand[];
 }
 
 export class ClientFront {
@@ -148,7 +132,7 @@ export class ClientFront {
   #createListener(parts: ServedParts): ClientListener {
     const { config, machine, onFailure } = this.#options;
     const { clock, timers, random, log, network, disk } = machine;
-    const { services, raft, authorizer, quotas, coordinator, transactions, lake, restores, remote } = parts;
+    const { services, raft, authorizer, quotas, coordinator, transactions, remote } = parts;
     const cluster = services.controller;
     const sasl = new SaslServers({
       config,
@@ -188,12 +172,7 @@ export class ClientFront {
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
     for (const handler of groupHandlers(coordinator, transactions, this.#audit)) handlers.add(handler);
     for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
-    handlers.add(lakeHandler(lake, this.#audit));
-    handlers.add(restoreHandler(restores, this.#audit));
-    handlers.add(doctorHandler(parts));
-    handlers.add(placementHandler(services.mover, this.#audit));
-    handlers.add(recoveryHandler(parts.recovery, this.#audit));
-    handlers.add(backupHandler(remote?.backup, this.#audit));
+    for (const handler of commandHandlers(parts.commands, handlerServices)) handlers.add(handler);
     return new ClientListener({
       network,
       timers,

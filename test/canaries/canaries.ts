@@ -1327,8 +1327,8 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'interruptedRecovery',
     file: 'src/broker/recovery/recovery.ts',
-    find: '.holdsLossy === true',
-    replace: '.holdsLossy === 0',
+    find: 'loss.holdsLossy',
+    replace: 'false',
   },
   {
     name: 'gap-skips-segment',

@@ -1,6 +1,6 @@
 /** `/events` of a broker while another one stops and comes back. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { ClusterEvent } from '../../src/std/cluster-event.ts';
+import type { ClusterEvent } from '../../src/admin-api/cluster-event.ts';
 import { flotillaJson, runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster, until } from './test-cluster.ts';
 

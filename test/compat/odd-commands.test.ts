@@ -4,10 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openConnection } from '../../scripts/bench/raw-client.ts';
-import { backupApi } from '../../src/kafka-protocol/messages/backup.ts';
-import { placementApi } from '../../src/kafka-protocol/messages/placement.ts';
-import { recoveryApi } from '../../src/kafka-protocol/messages/recovery.ts';
-import { restoreApi } from '../../src/kafka-protocol/messages/restore.ts';
+import { backupApi, placementApi, recoveryApi, restoreApi } from '../../src/kafka-protocol/command-api.ts';
 import { runFlotilla } from '../support/run-flotilla.ts';
 import { TestCluster } from './test-cluster.ts';
 

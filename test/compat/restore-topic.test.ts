@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { RESTORE } from '../../src/admin-api/restore.ts';
 import type { MetadataStateMachine } from '../../src/broker/cluster/metadata-state-machine.ts';
 import { decodePartitionState, decodeProducers } from '../../src/broker/partition/partition-checkpoint.ts';
 import { parseEndpoints, withClient } from '../../src/cli/connection-options.ts';
-import type { Hole } from '../../src/cli/print-holes.ts';
-import { askController } from '../../src/client/ask-controller.ts';
-import { restoreApi } from '../../src/kafka-protocol/messages/restore.ts';
+import { runCommand } from '../../src/client/run-command.ts';
 import { BackupFolder } from '../../src/modules/remote/backup/backup-folder.ts';
+import type { Hole } from '../../src/modules/restore/repair-point.ts';
 import { FolderObjectStore } from '../../src/node/disk/folder-object-store.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
@@ -77,9 +77,7 @@ async function storedBy(broker: number, groupId: GroupId): Promise<Stored> {
 /** As several operators at a time. */
 function startRestore(topic: string, as: string): Promise<{ topic: string }> {
   const options = { bootstrapServer: parseEndpoints(cluster.bootstrap.join()), timeout: 15 };
-  return withClient(options, (client) =>
-    askController(client, restoreApi, { command: 'startTopic', options: { topic, as } }),
-  );
+  return withClient(options, (client) => runCommand(client, RESTORE.startTopic, { topic, as }));
 }
 
 async function createTopic(topic: string): Promise<void> {

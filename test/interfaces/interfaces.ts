@@ -2,6 +2,13 @@
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { metricsOf } from '../../scripts/metrics-page.ts';
+import { BACKUP } from '../../src/admin-api/backup.ts';
+import type { AdminCommand } from '../../src/admin-api/command.ts';
+import { DOCTOR } from '../../src/admin-api/doctor.ts';
+import { LAKE } from '../../src/admin-api/lake.ts';
+import { PLACEMENT } from '../../src/admin-api/placement.ts';
+import { RECOVERY } from '../../src/admin-api/recovery.ts';
+import { RESTORE } from '../../src/admin-api/restore.ts';
 import { parseCommandLine, USAGE } from '../../src/bin/command-line.ts';
 import { BROKER_PROPERTIES } from '../../src/broker/config/broker-properties.ts';
 import { TOPIC_CONFIGS } from '../../src/broker/config/topic-config.ts';
@@ -18,11 +25,13 @@ const TOOLS = {
   chaos: 'test/chaos/chaos.ts',
   bench: 'scripts/bench/bench.ts',
 };
-/** Where the results of Flotilla's own requests are made. */
-const RESULTS = {
-  backup: ['src/modules/remote/backup/backup.ts'],
-  restore: ['src/modules/restore'],
-  lake: ['src/modules/lake/export/lake-commands.ts', 'src/modules/lake/topic-exports.ts'],
+const ADMIN_APIS: Record<string, Record<string, AdminCommand>> = {
+  backup: BACKUP,
+  restore: RESTORE,
+  lake: LAKE,
+  doctor: DOCTOR,
+  placement: PLACEMENT,
+  recovery: RECOVERY,
 };
 const FINDINGS = [
   'src/broker/findings',
@@ -74,8 +83,12 @@ export async function listInterfaces(): Promise<Interfaces> {
       ),
       ...commandLists('./cluster.sh', await clusterProgram(), (words) => json.ofCommand('scripts/cluster.ts', words)),
     };
-    for (const [name, paths] of Object.entries(RESULTS)) {
-      lists[`results of ${name} requests`] = paths.flatMap((path) => json.ofResults(path));
+    for (const [api, commands] of Object.entries(ADMIN_APIS)) {
+      lists[`${api} requests`] = Object.values(commands).flatMap(({ name, needs, options }) => [
+        `${name} needs ${needs}`,
+        ...Object.keys(options).map((option) => `${name} ${option}`),
+      ]);
+      lists[`results of ${api} requests`] = json.ofResults(`src/admin-api/${api}.ts`);
     }
     for (const [name, file] of Object.entries(TOOLS)) {
       lists[`npm run ${name} --`] = matchesIn([file], /'(--[a-z-]+)(?: <[^>]+>)?'/g);

@@ -33,14 +33,14 @@ export class JsonKeys {
     return this.#printedBy(callback!, new Map(), []).flatMap((node) => this.#keysOfNode(node));
   }
 
-  /** What brokers respond with, which commands print unseen: results of commands, and values returned as `object`. */
+  /** What brokers respond with: the declared results of commands, and the body of /status. */
   ofResults(folder: string): string[] {
     return this.#nodesIn(folder).flatMap((node) => {
       if (ast.isPropertyAssignment(node) && node.name.getText() === 'result') return this.#keysOfNode(node.initializer);
       if (!ast.isReturnStatement(node) || node.expression === undefined) return [];
       let owner: ast.Node = node;
       while (!ast.isFunctionLikeDeclaration(owner)) owner = owner.parent;
-      return /^(object|Promise<object>)$/.test(owner.type?.getText() ?? '') ? this.#keysOfNode(node.expression) : [];
+      return owner.type?.getText() === 'HttpStatus' ? this.#keysOfNode(node.expression) : [];
     });
   }
 

@@ -1,6 +1,6 @@
 /** What each broker holds and what keeps it from giving that up, for the commands that wait for moves. */
 
-import type { PlacementStatus } from '../../kafka-protocol/messages/placement.ts';
+import type { PlacementStatus } from '../../admin-api/placement.ts';
 import { allVoters } from '../../raft/core/membership.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import type { BrokerId } from '../../std/brands.ts';

@@ -1,15 +1,7 @@
+import type { RegisteredBroker } from '../../admin-api/doctor.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Cluster } from './cluster.ts';
-
-export interface RegisteredBroker {
-  readonly id: number;
-  /** Of its first listener. */
-  readonly host: string;
-  readonly port: number;
-  /** It holds replicas or votes on the metadata, so its absence costs something. */
-  readonly isNeeded: boolean;
-}
 
 /** All that the cluster knows, also those that are away. */
 export function registeredBrokers(cluster: Cluster, raft: RaftGroups): RegisteredBroker[] {

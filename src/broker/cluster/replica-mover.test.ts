@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { callCommand } from '../../../test/fakes/call-command.ts';
 import { FakeMetadataCluster } from '../../../test/fakes/fake-metadata-cluster.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { loadOf } from './placement.ts';
@@ -20,7 +21,7 @@ async function createTopic(
 }
 
 const ask = (cluster: FakeMetadataCluster, name: string, options: object = {}) =>
-  cluster.time.settle(cluster.broker(1).services.mover.command(name, JSON.stringify(options)));
+  cluster.time.settle(callCommand(cluster.broker(1).services.mover, name, JSON.stringify(options)));
 const held = (cluster: FakeMetadataCluster): number[] =>
   cluster.brokers.map(({ id }) => loadOf(cluster.broker(1).controller.image).replicas.get(id) ?? 0);
 const voters = (cluster: FakeMetadataCluster): number[] =>
@@ -128,14 +129,14 @@ describe('ReplicaMover', () => {
   test('refuses options that name no broker', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     for (const options of ['', 'null', '{"broker":"1"}']) {
-      const answer = await cluster.broker(1).services.mover.command('drain', options);
+      const answer = await callCommand(cluster.broker(1).services.mover, 'drain', options);
       expect(answer).toMatchObject({ kind: 'refused', message: expect.stringContaining('"broker"') });
     }
   });
 
   test('has an answer on the broker that leads the metadata only', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
-    expect(await cluster.broker(2).services.mover.command('status', '{}')).toEqual({ kind: 'elsewhere' });
+    expect(await callCommand(cluster.broker(2).services.mover, 'status', '{}')).toEqual({ kind: 'elsewhere' });
     expect(await ask(cluster, 'drain', { broker: 9 })).toMatchObject({ kind: 'refused' });
   });
 });

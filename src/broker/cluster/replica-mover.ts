@@ -3,11 +3,16 @@
  * for good, and spread over the others when one arrives that holds next to nothing. A few partitions at a time, each
  * chosen when there is room for it, so that the next leader can go on.
  */
+
+import { CommandRefusal } from '../../admin-api/command-refusal.ts';
+import type { PlacementStatus } from '../../admin-api/placement.ts';
+import { PLACEMENT } from '../../admin-api/placement.ts';
+import type { ServedCommand } from '../../admin-api/serve.ts';
+import { serve } from '../../admin-api/serve.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
@@ -56,28 +61,35 @@ export class ReplicaMover {
     });
   }
 
-  /** What `flotilla cluster` asks; elsewhere than on the leader of the metadata there is no answer. */
-  async command(name: string, options: string): Promise<CommandAnswer> {
-    if (!this.#isLeader) return { kind: 'elsewhere' };
-    const refused = (message: string): CommandAnswer => ({ kind: 'refused', message });
+  commands(): ServedCommand[] {
+    const rules = { isHere: () => this.#isLeader };
+    return [
+      serve(PLACEMENT.status, () => this.#statusAfter(() => {}), rules),
+      serve(PLACEMENT.drain, ({ broker }) => this.#statusAfter(() => this.#setDrained(broker, true)), rules),
+      serve(PLACEMENT.undrain, ({ broker }) => this.#statusAfter(() => this.#setDrained(broker, false)), rules),
+      serve(PLACEMENT.rebalance, () => this.#statusAfter(() => this.#spread()), rules),
+    ];
+  }
+
+  async #setDrained(broker: number, isDrained: boolean): Promise<void> {
+    const change = { kind: 'drainBroker', brokerId: brokerId(broker), isDrained } as const;
+    const executed = await this.#options.changes.execute<'drainBroker'>(change, TIMEOUT_MS);
+    if (executed.kind === 'timedOut') throw new CommandRefusal(executed.reason);
+    if (executed.result.errorCode !== ErrorCode.NONE) throw new CommandRefusal(executed.result.errorMessage!);
+  }
+
+  #spread(): void {
+    this.#isAskedToSpread = true;
+    this.task.trigger();
+  }
+
+  async #statusAfter(act: () => void | Promise<void>): Promise<PlacementStatus> {
     const tooEarly = movesLevelRefusal(this.#options.stateMachine.image);
-    if (tooEarly !== undefined) return refused(tooEarly.errorMessage!);
-    if (name === 'drain' || name === 'undrain') {
-      const broker = brokerIn(options);
-      if (broker === undefined) return refused('The option "broker" must be the id of a broker, as in {"broker":4}');
-      const change = { kind: 'drainBroker', brokerId: broker, isDrained: name === 'drain' } as const;
-      const executed = await this.#options.changes.execute<'drainBroker'>(change, TIMEOUT_MS);
-      if (executed.kind === 'timedOut') return refused(executed.reason);
-      if (executed.result.errorCode !== ErrorCode.NONE) return refused(executed.result.errorMessage!);
-    } else if (name === 'rebalance') {
-      this.#isAskedToSpread = true;
-      this.task.trigger();
-    } else if (name !== 'status') {
-      return refused(`Brokers of this version have no command "${name}"`);
-    }
+    if (tooEarly !== undefined) throw new CommandRefusal(tooEarly.errorMessage!);
+    await act();
     const { membership } = this.#options.raft.get(METADATA_GROUP_ID)!;
     const desired = desiredMembership(membership, this.#options) ?? membership;
-    return { kind: 'done', result: placementStatus(this.#situation(), { membership, desired }) };
+    return placementStatus(this.#situation(), { membership, desired });
   }
 
   get #isLeader(): boolean {
@@ -132,14 +144,5 @@ export class ReplicaMover {
     const relievesRack = (id: BrokerId): boolean =>
       racks.get(id) !== null && placements.some((each) => betterRacks(each, [id], racks) !== undefined);
     for (const id of arrived) if ((replicas.get(id) ?? 0) < mean / 2 || relievesRack(id)) this.#newcomers.add(id);
-  }
-}
-
-function brokerIn(options: string): BrokerId | undefined {
-  try {
-    const { broker } = JSON.parse(options) as { readonly broker: unknown };
-    return typeof broker === 'number' ? brokerId(broker) : undefined;
-  } catch {
-    return undefined;
   }
 }

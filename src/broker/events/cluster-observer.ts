@@ -2,9 +2,10 @@
  * Turns changes in what leaders announce into events. Every broker hears every leader, so each sees the whole cluster,
  * without a message or a timer of its own. The first leader that it hears of for a group is no event.
  */
+
+import type { ClusterChange } from '../../admin-api/cluster-event.ts';
 import type { LeaderAnnouncement, RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
-import type { ClusterChange } from '../../std/cluster-event.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { MetadataImage } from '../cluster/metadata-image.ts';
 import { type PlacedGroup, placedGroups } from './placed-groups.ts';

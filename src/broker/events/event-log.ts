@@ -1,5 +1,5 @@
 /** The newest events, in a ring. Readers keep their own positions, so a slow one holds no memory. */
-import type { ClusterChange, ClusterEvent, EventLogState } from '../../std/cluster-event.ts';
+import type { ClusterChange, ClusterEvent, EventLogState } from '../../admin-api/cluster-event.ts';
 import type { Clock } from '../../std/environment.ts';
 
 const EVENTS_MAX = 10_000;

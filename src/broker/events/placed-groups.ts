@@ -1,5 +1,5 @@
+import type { NamedGroup } from '../../admin-api/cluster-event.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { NamedGroup } from '../../std/cluster-event.ts';
 import type { MetadataImage } from '../cluster/metadata-image.ts';
 
 export interface PlacedGroup {

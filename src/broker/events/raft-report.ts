@@ -1,6 +1,6 @@
+import type { EventLogState, RaftReport } from '../../admin-api/cluster-event.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { EventLogState, RaftReport } from '../../std/cluster-event.ts';
 import type { MetadataImage } from '../cluster/metadata-image.ts';
 import { placedGroups } from './placed-groups.ts';
 

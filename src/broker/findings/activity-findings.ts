@@ -1,10 +1,10 @@
 /** What is wrong going by the last minute of this broker: slowness, links that break, clients that are turned away. */
 
+import type { Finding } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { EXEMPT_CLIENT_IDS } from '../config/gateway-properties.ts';
 import type { Activity, MetricSources } from '../metrics/metric-sources.ts';
-import type { Finding } from './finding.ts';
 import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled'>;

@@ -1,8 +1,10 @@
 /** What is wrong with this broker's machine, or with how it is set up. */
+
+import type { Finding } from '../../admin-api/finding.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { type Finding, named } from './finding.ts';
+import { named } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<

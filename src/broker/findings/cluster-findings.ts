@@ -1,5 +1,6 @@
 /** What is wrong with brokers, quorums and replicas, as this broker sees it. */
 
+import type { Finding } from '../../admin-api/finding.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { counted } from '../../std/counted.ts';
@@ -8,7 +9,7 @@ import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
 import { absentVoters, whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { type Finding, named } from './finding.ts';
+import { named } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 const RESTART_WINDOW_MS = 900_000;

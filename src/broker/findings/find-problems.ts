@@ -1,8 +1,9 @@
+import type { Finding } from '../../admin-api/finding.ts';
+import { bySeverity } from '../../admin-api/finding.ts';
 import { transactionFindings } from '../../modules/transactions/transaction-findings.ts';
 import { activityFindings } from './activity-findings.ts';
 import { brokerFindings } from './broker-findings.ts';
 import { clusterFindings } from './cluster-findings.ts';
-import { bySeverity, type Finding } from './finding.ts';
 import { placementFindings } from './placement-findings.ts';
 import { producerFindings } from './producer-findings.ts';
 import { storageFindings } from './storage-findings.ts';

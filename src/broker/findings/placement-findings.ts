@@ -1,11 +1,13 @@
 /** What keeps partitions and votes from being where they should be. */
+
+import type { Finding } from '../../admin-api/finding.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { type Finding, named } from './finding.ts';
+import { named } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'raft'>;

@@ -1,8 +1,8 @@
 /** The limit on the producers that a broker remembers has an effect. */
 
+import type { Finding } from '../../admin-api/finding.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import type { Finding } from './finding.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'producerBudget'>;
 

@@ -1,8 +1,9 @@
 /** What is wrong with everything that leaves the brokers: backup, tiered topics, tables. */
 
+import type { Finding } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { type Finding, named } from './finding.ts';
+import { named } from './named.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'backup' | 'tier' | 'lake'>;
 

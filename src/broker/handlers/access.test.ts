@@ -3,13 +3,19 @@ import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import { type RequestVocabulary, randomRequest } from '../../../test/fakes/random-request.ts';
+import { BACKUP } from '../../admin-api/backup.ts';
+import type { AdminCommand } from '../../admin-api/command.ts';
+import { DOCTOR } from '../../admin-api/doctor.ts';
+import { LAKE } from '../../admin-api/lake.ts';
+import { PLACEMENT } from '../../admin-api/placement.ts';
+import { RECOVERY } from '../../admin-api/recovery.ts';
+import { RESTORE } from '../../admin-api/restore.ts';
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { listTransactionsApi } from '../../kafka-protocol/messages/list-transactions.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
-import { lakeHandler } from '../../modules/lake/lake-handler.ts';
 import type { TransactionPartition } from '../../modules/transactions/transaction-command.ts';
 import type { TransactionShard } from '../../modules/transactions/transaction-shard.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
@@ -17,14 +23,13 @@ import type { HandlerTable } from '../network/dispatch.ts';
 import { type Acl, aclKey } from '../security/acl.ts';
 import { AclAuthorizer, type ClientRights } from '../security/authorizer.ts';
 import type { Right } from '../security/rights.ts';
-import { backupHandler, placementHandler, restoreHandler } from './controller-commands.ts';
-import { doctorHandler } from './doctor.ts';
+import { commandHandlers } from './command-handlers.ts';
 
 const REQUESTS_PER_VERSION = 12;
 /** Of our own, which have one version and many commands. */
 const COMMANDS = 80;
 const WORDS: RequestVocabulary = {
-  strings: ['t', 'u', 'g', 'h', '1', '', 'status', 'rejects', 'user'],
+  strings: ['t', 'u', 'g', 'h', '1', '', 'status', 'rejects', 'plan', 'user'],
   // Of no topic: an id tells nobody anything, so whether it exists may be seen.
   uuids: [ZERO_UUID, 'AAAAAAAAAAAAAAAAAAAABg'],
   bytes: [new Uint8Array(0), encodeRecordBatch([{ timestamp: 1 }])],
@@ -48,20 +53,17 @@ class Served {
   constructor() {
     this.broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
     this.broker.principal = 'User:eve';
-    const commands = {
-      command: (name: string) => {
-        this.commands.push(name);
-        return Promise.resolve({ kind: 'done', result: { name: 't' } } as const);
-      },
-    };
+    const commands = [LAKE, DOCTOR, BACKUP, PLACEMENT, RESTORE, RECOVERY]
+      .flatMap((table) => Object.values<AdminCommand>(table))
+      .map((command) => ({
+        command,
+        run: () => {
+          this.commands.push(command.name);
+          return Promise.resolve({ kind: 'done', result: { name: 't' } } as const);
+        },
+      }));
     this.handlers = kafkaHandlers(this.broker);
-    const { audit } = this.broker.services;
-    const others = [
-      lakeHandler(commands, audit),
-      doctorHandler({ findProblems: () => [], describe: () => ({}) }),
-      ...[backupHandler, placementHandler, restoreHandler].map((create) => create(commands, audit)),
-    ];
-    for (const handler of others) this.handlers.add(handler);
+    for (const handler of commandHandlers(commands, this.broker.services)) this.handlers.add(handler);
   }
 
   /** Gives time for an answer, which may not come for longer. */

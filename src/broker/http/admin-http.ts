@@ -9,6 +9,8 @@
  *     /scrub     JSON: {pass, isRunning, rows}: the last search for damage in partition files, or the one that runs
  *     /scrub/now begins one at full speed; answers when it is complete, as /scrub does. By POST; GET is for scripts only (refuse-http-request.ts)
  */
+
+import type { HttpStatus } from '../../admin-api/doctor.ts';
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { type GroupId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { HttpReply } from '../../std/http.ts';
@@ -123,7 +125,7 @@ export class AdminHttp {
     return whatElects(membership, (broker) => live.has(broker));
   }
 
-  status(): object {
+  status(): HttpStatus {
     const { cluster, raft, openListeners, session } = this.#options;
     const obstacle = this.#obstacle();
     let leaders = 0;

@@ -1,4 +1,4 @@
-import type { BrokerLoad } from '../../std/broker-load.ts';
+import type { BrokerLoad } from '../../admin-api/doctor.ts';
 import type { HistogramView } from '../../std/histogram.ts';
 import type { ProcessFacts } from './metric-sources.ts';
 

@@ -1,11 +1,11 @@
 /** Where metrics are read from: plain counters that the parts of the broker keep anyway. */
 
+import type { Finding } from '../../admin-api/finding.ts';
 import type { MissingObject } from '../../modules/remote/tier/tier-repairs.ts';
 import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
-import type { Finding } from '../../std/finding.ts';
 import type { HistogramView } from '../../std/histogram.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import type { ListenerCertificate } from '../../std/network.ts';

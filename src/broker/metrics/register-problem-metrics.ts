@@ -1,6 +1,6 @@
 /** What `flotilla doctor` says, as numbers. */
 import type { Registry } from 'prom-client';
-import type { Finding } from '../../std/finding.ts';
+import type { Finding } from '../../admin-api/finding.ts';
 import { PAUSE, registerGauge } from './collected-metric.ts';
 import type { MetricSources } from './metric-sources.ts';
 

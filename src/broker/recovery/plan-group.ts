@@ -1,6 +1,6 @@
 /** What to do for one group without a leader, given what the brokers have left of it. Pure. */
 
-import type { GroupRecovery } from '../../kafka-protocol/messages/recovery.ts';
+import type { GroupRecovery } from '../../admin-api/recovery.ts';
 import { canElect, chooseSurvivor } from '../../raft/core/choose-survivor.ts';
 import type { Member } from '../../raft/core/types.ts';
 import { type GroupId, term } from '../../std/brands.ts';

@@ -7,15 +7,18 @@
  * metadata group: a lost replica never meets the new history.
  */
 
+import { CommandRefusal } from '../../admin-api/command-refusal.ts';
+import type { GroupRecovery, Loss, PartitionRecovery, RecoveryPlan } from '../../admin-api/recovery.ts';
+import { RECOVERY } from '../../admin-api/recovery.ts';
+import type { ServedCommand } from '../../admin-api/serve.ts';
+import { serve } from '../../admin-api/serve.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
-import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../../kafka-protocol/messages/recovery.ts';
 import type { OrphanedTransactions } from '../../modules/transactions/orphaned-transactions.ts';
 import { encodeTransactionCommand } from '../../modules/transactions/transaction-command.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
@@ -58,8 +61,6 @@ interface LostBroker {
 
 type PlannedPartition = Leaderless & { readonly plan: GroupPlan };
 
-class RefusedRecoveryError extends Error {}
-
 export class Recovery {
   readonly task: BackgroundTask;
   readonly #options: RecoveryOptions;
@@ -81,23 +82,17 @@ export class Recovery {
     });
   }
 
-  /** What `flotilla recover` asks: the controller answers, or any broker while there is none. */
-  async command(name: string, options: string): Promise<CommandAnswer> {
-    if (this.#hasController && !this.#isController) return { kind: 'elsewhere' };
-    try {
-      if (name === 'endTransactions') {
-        return { kind: 'done', result: { ended: (await this.#options.transactions.end()) ?? null } };
-      }
-      if (name !== 'plan' && name !== 'step') {
-        return { kind: 'refused', message: `Brokers of this version have no command "${name}"` };
-      }
-      const lost = this.#lostStores(options);
-      const holdsLossy = (JSON.parse(options) as Record<string, unknown>).holdsLossy === true;
-      return { kind: 'done', result: await this.#inTurn(() => this.#recover(lost, name === 'step', holdsLossy)) };
-    } catch (error) {
-      if (error instanceof RefusedRecoveryError) return { kind: 'refused', message: error.message };
-      throw error;
-    }
+  commands(): ServedCommand[] {
+    const rules = { isHere: () => !this.#hasController || this.#isController };
+    const recover = (loss: Loss, isExecuting: boolean): Promise<RecoveryPlan> => {
+      const lost = this.#lostStores(loss);
+      return this.#inTurn(() => this.#recover(lost, isExecuting, loss.holdsLossy));
+    };
+    return [
+      serve(RECOVERY.plan, (loss) => recover(loss, false), rules),
+      serve(RECOVERY.step, (loss) => recover(loss, true), rules),
+      serve(RECOVERY.endTransactions, async () => ({ ended: (await this.#options.transactions.end()) ?? null }), rules),
+    ];
   }
 
   get #hasController(): boolean {
@@ -118,19 +113,10 @@ export class Recovery {
    * Brokers are named for a plan and directories for a step: by then an empty directory may have taken a lost one's
    * place, and must not be retired with it.
    */
-  #lostStores(options: string): readonly string[] {
-    const { brokers = [], directoryIds = [] } = JSON.parse(options) as Record<string, unknown>;
-    const isList = <T>(list: unknown, isItem: (item: unknown) => boolean): list is T[] =>
-      Array.isArray(list) && list.every(isItem);
-    if (
-      !isList<number>(brokers, Number.isSafeInteger) ||
-      !isList<string>(directoryIds, (id) => typeof id === 'string')
-    ) {
-      throw new RefusedRecoveryError('The option "brokers" is a list of broker ids, and "directoryIds" one of strings');
-    }
+  #lostStores({ brokers = [], directoryIds = [] }: Loss): readonly string[] {
     const registered = [...this.#options.stateMachine.image.brokers.values()];
     const unknown = brokers.find((id) => registered.every((broker) => broker.brokerId !== id));
-    if (unknown !== undefined) throw new RefusedRecoveryError(`Broker ${unknown} is not registered in this cluster`);
+    if (unknown !== undefined) throw new CommandRefusal(`Broker ${unknown} is not registered in this cluster`);
     const lost = registered.filter(
       (broker) => brokers.includes(broker.brokerId) || directoryIds.includes(directoryId(broker.storeId)),
     );
@@ -142,14 +128,13 @@ export class Recovery {
     const { raft } = this.#options;
     const running = lost.find(({ brokerId, storeId }) => raft.liveStoreOf(brokerId) === storeId);
     if (running !== undefined) {
-      throw new RefusedRecoveryError(
+      throw new CommandRefusal(
         `Broker ${running.brokerId} is running, so its data directory is not lost. Leave it out of --lost`,
       );
     }
     return lost.map(({ storeId }) => storeId);
   }
 
-  /** `holdsLossy`: users' partitions that may have lost records get no leader yet. */
   async #recover(lostStoreIds: readonly string[], isExecuting: boolean, holdsLossy = false): Promise<RecoveryPlan> {
     const { image } = this.#options.stateMachine;
     const fresh = lostStoreIds.filter((storeId) => !image.retiredStores.has(storeId));
@@ -214,7 +199,7 @@ export class Recovery {
       if (metadata?.action !== 'blocked') return;
       log.warn({ waitsFor: metadata.waitsFor }, 'The metadata cannot be recovered before all other brokers run');
     } catch (error) {
-      if (!(error instanceof RefusedRecoveryError)) throw error;
+      if (!(error instanceof CommandRefusal)) throw error;
       log.warn({ reason: error.message }, 'recovery.lost.directory.ids has no effect');
     }
   }
@@ -258,7 +243,7 @@ export class Recovery {
   #requireLevel(survey: Survey, isLost: (storeId: string) => boolean): void {
     for (const { brokerId, storeId } of this.#options.stateMachine.image.brokers.values()) {
       if (isLost(storeId) || survey.storeIds.has(storeId)) continue;
-      throw new RefusedRecoveryError(
+      throw new CommandRefusal(
         `A recovery raises the cluster to feature level ${LEVEL.recovery}, and broker ${brokerId} does not answer or does not know that level. Start it with this version, or name it in --lost`,
       );
     }

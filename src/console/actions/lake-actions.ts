@@ -1,6 +1,7 @@
 import * as v from 'valibot';
+import { LAKE } from '../../admin-api/lake.ts';
 import { alterConfigs } from '../../client/configs.ts';
-import { replayRejects } from '../../client/lake.ts';
+import { runCommand } from '../../client/run-command.ts';
 import { counted, whole } from '../format.ts';
 import { LakeWatch } from '../watch/lake-watch.ts';
 import { change, NAME } from './action.ts';
@@ -23,7 +24,7 @@ export const LAKE_ACTIONS = {
 
   replayRejects: change(v.object({ topic: NAME }), async ({ topic }, context) => {
     const patient = context.client.fork();
-    const { replayed, rejects } = await replayRejects(patient, topic).finally(() => patient.close());
+    const { replayed, rejects } = await runCommand(patient, LAKE.replay, {}, topic).finally(() => patient.close());
     LakeWatch.of(context).recount(topic);
     return `${counted(replayed, 'record')} of \`${topic}\` taken into the table, ${whole(rejects)} still rejected`;
   }),

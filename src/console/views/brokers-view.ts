@@ -1,5 +1,5 @@
-import { askController } from '../../client/ask-controller.ts';
-import { placementApi } from '../../kafka-protocol/messages/placement.ts';
+import { PLACEMENT } from '../../admin-api/placement.ts';
+import { runCommand } from '../../client/run-command.ts';
 import { DISK_WARNING_MS } from '../watch/broker-problems.ts';
 import type { BrokerTrack } from '../watch/broker-track.ts';
 import type { Picture } from '../watch/cluster-watch.ts';
@@ -7,10 +7,6 @@ import type { Partition } from '../watch/look.ts';
 import type { ViewContext } from './view.ts';
 
 export type BrokerRow = ReturnType<typeof brokerRows>[number];
-
-interface Placement {
-  readonly brokers: readonly { readonly broker: number; readonly state: string }[];
-}
 
 export async function brokersView(context: ViewContext) {
   const { query, client, watch, look, history } = context;
@@ -21,9 +17,7 @@ export async function brokersView(context: ViewContext) {
     brokers.find(({ id }) => `${id}` === query.id) ?? brokers.toSorted((a, b) => percentUsed(b) - percentUsed(a))[0];
   const track = chosen && history.brokers.get(chosen.id);
   const hasController = !watch.outage && look.brokers.some(({ id, status }) => id === look.controller && status);
-  const placement = hasController
-    ? await askController<Placement>(client, placementApi, { command: 'status', options: {} }).catch(() => undefined)
-    : undefined;
+  const placement = hasController ? await runCommand(client, PLACEMENT.status, {}).catch(() => undefined) : undefined;
   return {
     atMs: look.atMs,
     isFlotilla: look.isFlotilla,

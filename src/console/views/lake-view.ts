@@ -1,4 +1,4 @@
-import type { TieredTopic } from '../../std/tiered-topic.ts';
+import type { TieredTopic } from '../../admin-api/doctor.ts';
 import { entryOf } from '../entry-of.ts';
 import { sum } from '../sum.ts';
 import { LakeWatch } from '../watch/lake-watch.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { ClusterChange } from '../../std/cluster-event.ts';
+import type { ClusterChange } from '../../admin-api/cluster-event.ts';
 import { tellEvents } from './tell-events.ts';
 
 it('tells a failure and the return from it in a few sentences', () => {

@@ -1,5 +1,5 @@
 /** A broker that fails makes an event for each of its partitions. People get one sentence for each such wave. */
-import type { ClusterEvent } from '../../std/cluster-event.ts';
+import type { ClusterEvent } from '../../admin-api/cluster-event.ts';
 import { duration, whole } from '../format.ts';
 
 type Wave = [ClusterEvent, ...ClusterEvent[]];

@@ -1,5 +1,7 @@
 /** What `flotilla doctor` finds, what metadata alone shows where brokers have no doctor, and disks that fill up. */
-import type { Problem as Finding } from '../../client/examine-cluster.ts';
+
+import type { Finding } from '../../admin-api/finding.ts';
+import { hasTrait } from '../../admin-api/finding.ts';
 import { nameOf } from '../../client/topic-partition.ts';
 import { bytes, counted, DAY_MS, duration, listed } from '../format.ts';
 import { link, topicLink } from '../links.ts';
@@ -9,8 +11,6 @@ import type { Look, Partition } from './look.ts';
 import type { Problem } from './problem.ts';
 
 export const DISK_WARNING_MS = DAY_MS;
-const RECOVERING = new Set(['replicas-behind', 'barred-replicas', 'next-failure-stops-writes']);
-const STOPS_WRITES = new Set(['no-leader', 'too-few-replicas', 'taken-over', 'disk-full']);
 const TO_BROKERS = [{ text: 'Look at the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Look, history: History): Problem[] {
@@ -36,8 +36,8 @@ function problemOf({ code, severity, problem, cause, consequence, remedy }: Find
   return {
     // Counts and lists change while a problem lasts; the broker that it is about does not.
     key: `${code} ${/broker (\d+)/i.exec(problem)?.[1]}`,
-    level: RECOVERING.has(code) ? 'watch' : severity === 'notice' ? 'fine' : 'act',
-    stopsWrites: STOPS_WRITES.has(code),
+    level: hasTrait({ code }, 'healsByItself') ? 'watch' : severity === 'notice' ? 'fine' : 'act',
+    stopsWrites: hasTrait({ code }, 'stopsWrites'),
     title,
     cause: names === undefined ? cause : `${cause} (${names})`,
     consequence,

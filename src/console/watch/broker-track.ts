@@ -1,4 +1,4 @@
-import type { BrokerLoad } from '../../std/broker-load.ts';
+import type { BrokerLoad } from '../../admin-api/doctor.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
 import { sum } from '../sum.ts';
 import { UNWATCHED_MS } from './look.ts';

@@ -1,8 +1,11 @@
 /** Follows exports and tiered topics while the page Lake is open. */
-import { askDoctor } from '../../client/examine-cluster.ts';
-import { type BrokerExports, type Export, exportsOf, rejectsOf } from '../../client/lake.ts';
-import type { RejectsSummary } from '../../std/rejects-summary.ts';
-import type { TieredTopic } from '../../std/tiered-topic.ts';
+
+import type { TieredTopic } from '../../admin-api/doctor.ts';
+import { DOCTOR } from '../../admin-api/doctor.ts';
+import type { Export, RejectsSummary } from '../../admin-api/lake.ts';
+import { LAKE } from '../../admin-api/lake.ts';
+import { type BrokerExports, exportsOf } from '../../client/lake.ts';
+import { runCommand } from '../../client/run-command.ts';
 import type { Context } from '../context.ts';
 import { entryOf } from '../entry-of.ts';
 import { HOUR_MS, MINUTE_MS } from '../format.ts';
@@ -74,7 +77,7 @@ export class LakeWatch {
     const latest = entryOf(this.#brokers, id, () => new LatestAnswer<BrokerLake>());
     await latest.renew(context, 0, async () => ({
       ...(await exportsOf(context.client, id)),
-      tiers: await askDoctor<TieredTopic[]>(context.client, id, 'tiers'),
+      tiers: await runCommand(context.client, DOCTOR.tiers, {}, id),
     }));
     return { id, latest };
   }
@@ -95,7 +98,7 @@ async function countRejects({ client }: Context, exports: readonly (Export & { t
   for (const { topic, rejects, track } of due) {
     track.counted = { atMs, rejects };
     try {
-      [track.rejects, track.rejectsError] = [await rejectsOf(patient, topic), undefined];
+      [track.rejects, track.rejectsError] = [await runCommand(patient, LAKE.rejects, {}, topic), undefined];
     } catch (error) {
       track.rejectsError = sentenceOf(error as Error);
     }

@@ -1,14 +1,17 @@
 /** One look at a cluster through Kafka's protocol: a few requests to each broker, however many topics and groups. */
+
+import type { BrokerStatus } from '../../admin-api/doctor.ts';
+import { DOCTOR } from '../../admin-api/doctor.ts';
+import type { Finding } from '../../admin-api/finding.ts';
 import { diagnoseCluster } from '../../client/diagnose-cluster.ts';
-import { askDoctor, type Problem as Finding, problemsOf } from '../../client/examine-cluster.ts';
 import { readFeatureLevel } from '../../client/feature-level.ts';
 import { type CommittedOffset, committedOffsetsAt } from '../../client/group-positions.ts';
 import { listGroupsOf } from '../../client/groups.ts';
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { listOffsets } from '../../client/list-offsets.ts';
+import { runCommand } from '../../client/run-command.ts';
 import type { TopicPartition } from '../../client/topic-partition.ts';
 import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
-import type { BrokerLoad } from '../../std/broker-load.ts';
 
 export const LOOK_MS = 5000;
 /** Two looks that are further apart say nothing of the time between them. */
@@ -42,12 +45,6 @@ export interface Group {
   readonly offsets: readonly CommittedOffset[];
 }
 
-interface Status {
-  readonly version: string;
-  readonly load?: BrokerLoad;
-  readonly brokers: readonly { readonly id: number }[];
-}
-
 export interface Broker {
   readonly id: number;
   /** away: the cluster misses it. silent: the cluster has it, but it does not answer the console. */
@@ -55,7 +52,7 @@ export interface Broker {
   readonly address?: string;
   readonly rack?: string | null;
   /** These two only from Flotilla, and for users who may describe the cluster. */
-  readonly status?: Status | undefined;
+  readonly status?: BrokerStatus | undefined;
   readonly findings?: readonly Finding[] | undefined;
 }
 
@@ -81,8 +78,12 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
     metadata.brokers.map(async ({ nodeId: id, host, port, rack }) => {
       const [groups, status, findings] = await Promise.all([
         groupsOf(client, id).catch(() => undefined),
-        isFlotilla ? askDoctor<Status>(client, id, 'status').catch(() => undefined) : undefined,
-        isFlotilla ? problemsOf(client, id).catch(() => undefined) : undefined,
+        isFlotilla ? runCommand(client, DOCTOR.status, {}, id).catch(() => undefined) : undefined,
+        isFlotilla
+          ? runCommand(client, DOCTOR.problems, {}, id)
+              .then(({ problems }) => problems)
+              .catch(() => undefined)
+          : undefined,
       ]);
       const state = (groups ?? status) === undefined ? 'silent' : 'up';
       return { groups, broker: { id, state, address: `${host}:${port}`, rack, status, findings } satisfies Broker };

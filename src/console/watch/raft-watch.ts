@@ -2,9 +2,11 @@
  * Follows Raft while the page Cluster is open. Each broker is asked one small question a second; events and the leaders
  * of all partitions are fetched when its answer shows that something happened.
  */
-import { askDoctor } from '../../client/examine-cluster.ts';
+
+import type { CatchUp, ClusterEvent, RaftReport } from '../../admin-api/cluster-event.ts';
+import { DOCTOR } from '../../admin-api/doctor.ts';
 import type { KafkaClient, Metadata } from '../../client/kafka-client.ts';
-import type { CatchUp, ClusterEvent, RaftReport } from '../../std/cluster-event.ts';
+import { runCommand } from '../../client/run-command.ts';
 import type { Context } from '../context.ts';
 import { entryOf } from '../entry-of.ts';
 import { LatestAnswer } from './latest-answer.ts';
@@ -59,7 +61,7 @@ export class RaftWatch {
 
   async #reportOf(broker: number, context: Context): Promise<Omit<Witness, 'events'>[]> {
     const latest = entryOf(this.#reports, broker, () => new LatestAnswer<RaftReport>());
-    await latest.renew(context, REPORT_MS, () => askDoctor(context.client, broker, 'raft'));
+    await latest.renew(context, REPORT_MS, () => runCommand(context.client, DOCTOR.raft, {}, broker));
     return latest.isCurrent ? [{ broker, report: latest.answer! }] : [];
   }
 
@@ -74,7 +76,7 @@ export class RaftWatch {
   async #hear(client: KafkaClient, { broker, report }: Omit<Witness, 'events'>): Promise<Witness> {
     let events = this.#eventsOf(broker, report) ?? [];
     for (let after = events.at(-1)?.number ?? 0; after < report.log.last; ) {
-      const page = await askDoctor<ClusterEvent[]>(client, broker, 'events', { after });
+      const page = await runCommand(client, DOCTOR.events, { after }, broker);
       events = [...events, ...page].slice(-EVENTS_MAX);
       after = page.at(-1)?.number ?? report.log.last;
     }

@@ -1,6 +1,6 @@
+import type { TieredTopic } from '../../admin-api/doctor.ts';
 import type { MetricSources } from '../../broker/metrics/metric-sources.ts';
 import { sumOf } from '../../broker/metrics/sum-of.ts';
-import type { TieredTopic } from '../../std/tiered-topic.ts';
 
 export function tieredTopics({ tier, cluster }: Pick<MetricSources, 'tier' | 'cluster'>): TieredTopic[] {
   const topics = new Map<string, TieredTopic>();

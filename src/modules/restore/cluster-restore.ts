@@ -3,6 +3,12 @@
  * themselves. So whoever asked may go away, and ask again.
  */
 
+import type {
+  ClusterRestoreRequest,
+  ClusterRestoreStatus,
+  FoundCluster,
+  PartialPoint,
+} from '../../admin-api/restore.ts';
 import type { RestoreClusterChange } from '../../broker/cluster/changes/restore-cluster.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import { ownUsers } from '../../broker/cluster/security-state.ts';
@@ -17,17 +23,6 @@ import { findLostSources } from './lost-sources.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import type { TakeOver } from './take-over.ts';
 
-export interface ClusterWish {
-  readonly from: string;
-  readonly clusterId?: string;
-  readonly asOfMs?: number;
-  readonly point?: number;
-  readonly replicationFactor?: number;
-  readonly skipDamaged?: boolean;
-  /** Whoever wrote the backup is gone for good. */
-  readonly takesOver?: boolean;
-}
-
 const ANSWER_MS = 5_000;
 
 export class ClusterRestore {
@@ -40,7 +35,7 @@ export class ClusterRestore {
   }
 
   /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
-  async restore(wish: ClusterWish, isCheck: boolean): Promise<object> {
+  async restore(wish: ClusterRestoreRequest, isCheck: boolean): Promise<FoundCluster> {
     const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
     const { restored, clusterId } = controller.image;
     const address = trimmedAddress(wish.from);
@@ -91,9 +86,17 @@ export class ClusterRestore {
     });
     const needs = { replicationFactor: wish.replicationFactor, staysInBucket };
     await access.checkBrokers(found, address, await diskBytes({ ...found, point }, needs));
-    const description = {
+    const { rows } = point;
+    const description: FoundCluster = {
       isDone: true,
-      ...describe(point),
+      clusterId: point.clusterId,
+      point: point.number,
+      startedMs: point.startedMs,
+      isEven: isConsistent(point),
+      topics: new Set(rows.map(({ topicId }) => topicId)).size,
+      partitions: rows.length,
+      bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
+      incomplete: rows.filter(isIncomplete).length,
       passedOver: passedOver && describePartial(passedOver),
       holes: describeHoles([...holes, ...sourceless], captured),
       ownUsers: ownUsers(controller.image.security, captured.security),
@@ -125,7 +128,7 @@ export class ClusterRestore {
     }
   }
 
-  async status(): Promise<object> {
+  async status(): Promise<ClusterRestoreStatus> {
     const { controller, progress } = this.#parts;
     const { restored } = controller.image;
     if (restored === undefined) return { isBegun: false };
@@ -152,23 +155,8 @@ export class ClusterRestore {
   }
 }
 
-function describePartial({ number, startedMs, gaps, rows, metadata }: Point): object {
+function describePartial({ number, startedMs, gaps, rows, metadata }: Point): PartialPoint {
   const { topicNames } = decodeMetadataState(metadata);
   const topicIds = new Set([...gaps, ...rows.filter(isIncomplete)].map(({ topicId }) => topicId));
   return { point: number, startedMs, partialTopics: [...topicIds].map((id) => topicNames.get(id) ?? id) };
-}
-
-export function describe(point: Point): object {
-  const { clusterId, number, startedMs, rows } = point;
-  return {
-    clusterId,
-    point: number,
-    startedMs,
-    isEven: isConsistent(point),
-    topics: new Set(rows.map(({ topicId }) => topicId)).size,
-    partitions: rows.length,
-    bytes: rows.reduce((sum, row) => sum + sizeOfRecords(row), 0),
-    /** Their first records were not uploaded yet. */
-    incomplete: rows.filter(isIncomplete).length,
-  };
 }

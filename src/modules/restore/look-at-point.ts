@@ -1,3 +1,4 @@
+import type { NamedHole } from '../../admin-api/restore.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
 import type { Environment } from '../../std/environment.ts';
@@ -19,7 +20,6 @@ export async function lookAtPoint(found: FoundPoint, options: LookOptions): Prom
   return { point: found.point, holes: [] };
 }
 
-/** For people. */
-export function describeHoles(holes: readonly Hole[], captured: MetadataState): object[] {
+export function describeHoles(holes: readonly Hole[], captured: MetadataState): NamedHole[] {
   return holes.map(({ topicId, ...hole }) => ({ topic: captured.topicById(topicId)?.name ?? topicId, ...hole }));
 }

@@ -2,6 +2,7 @@
  * What a backup still has, where some of it is missing or damaged: each log begins behind its last hole. All of it is read for that, so that nothing is found out when there is a cluster that waits for it.
  */
 
+import type { NamedHole } from '../../admin-api/restore.ts';
 import {
   type CompactionRules,
   NOT_COMPACTED,
@@ -22,16 +23,7 @@ import { type Extent, type Place, type Point, type PointRow, restoredExtents } f
 import { readInPieces } from '../remote/backup/read-in-pieces.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 
-export interface Hole {
-  readonly topicId: string;
-  readonly partition: number;
-  /** Records that are not restored: up to below the second. Equal: only the state is lost. */
-  readonly from: number;
-  readonly to: number;
-  /** Of a coordinator this is all that there is: the offsets of its groups. */
-  readonly isStateLost: boolean;
-  readonly problem: string;
-}
+export type Hole = Omit<NamedHole, 'topic'> & { readonly topicId: string };
 
 export interface RepairedPoint {
   readonly point: Point;

@@ -1,4 +1,6 @@
 /** How far the replicas are that begin with what a backup has: each broker tells of its own. */
+
+import type { Left } from '../../admin-api/restore.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { PartitionPlacement } from '../../broker/cluster/metadata-image.ts';
@@ -9,14 +11,6 @@ import { PartitionStateMachine } from '../../broker/partition/partition-state-ma
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { RecordCopies } from './record-copies.ts';
-
-export interface Left {
-  /** Replicas here that lack something; undefined while this broker does not know all of them. */
-  readonly replicas?: number;
-  /** Those of them that serve already, and read from the backup what they lack. */
-  readonly copying?: number;
-  readonly problem?: string | undefined;
-}
 
 interface LeftQuestion {
   readonly index: number;

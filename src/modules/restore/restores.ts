@@ -1,25 +1,25 @@
 /** Restoring as a part of each broker: the one that leads the metadata does what people ask for, and sees to the end of it; all fill their own replicas. */
 
+import { RESTORE } from '../../admin-api/restore.ts';
+import type { ServedCommand } from '../../admin-api/serve.ts';
+import { serve } from '../../admin-api/serve.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
 import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { CommandAnswer } from '../../std/command-answer.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
-import { LongCommands } from '../../std/long-commands.ts';
-import { messageOf } from '../../std/message-of.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { BackupAccess } from './backup-access.ts';
-import { ClusterRestore, type ClusterWish } from './cluster-restore.ts';
+import { ClusterRestore } from './cluster-restore.ts';
 import { RecordCopies, type RecordCopiesOptions } from './record-copies.ts';
 import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
 import type { RestoreSource } from './restore-source.ts';
 import { TakeOver } from './take-over.ts';
-import { TopicRestore, type TopicRestoreOptions, type TopicWish } from './topic-restore.ts';
+import { TopicRestore, type TopicRestoreOptions } from './topic-restore.ts';
 
 export interface RestoresOptions {
   readonly openStore: OpenStore;
@@ -44,19 +44,17 @@ export interface RestoresOptions {
 const FINISH_MS = 1_000;
 
 export class Restores {
+  readonly commands: readonly ServedCommand[];
   readonly #options: RestoresOptions;
   readonly #cluster: ClusterRestore;
   readonly #topics: TopicRestore;
   readonly #finishing: BackgroundTask;
   readonly #copies: RecordCopies;
-  readonly #commands: Readonly<Record<string, (options: string) => Promise<object>>>;
-  readonly #running: LongCommands;
 
   constructor(options: RestoresOptions) {
     this.#options = options;
     const { openStore, controller, driver, time, environment, log, ownBackup, freeBytesMin, fail } = options;
     const { random, timers } = environment;
-    this.#running = new LongCommands(timers);
     const access = new BackupAccess({ openStore, controller, raft: driver, environment, log, freeBytesMin });
     this.#copies = new RecordCopies({
       source: options.source,
@@ -87,16 +85,17 @@ export class Restores {
       ownBackup,
       isBackedUp: (partitions) => options.isBackedUp(partitions),
     });
-    this.#commands = {
-      check: (asked) => this.#cluster.restore(JSON.parse(asked) as ClusterWish, true),
-      start: (asked) => this.#cluster.restore(JSON.parse(asked) as ClusterWish, false),
-      status: () => this.#cluster.status(),
-      takeOver: (asked) => takeOver.run((JSON.parse(asked) as { insteadOf?: string }).insteadOf),
-      checkTopic: (asked) => this.#topics.restore(JSON.parse(asked) as TopicWish, true),
-      startTopic: (asked) => this.#topics.restore(JSON.parse(asked) as TopicWish, false),
-      topicStatus: (asked) => this.#topics.status(JSON.parse(asked)),
-      topicGroups: (asked) => this.#topics.groups(JSON.parse(asked)),
-    };
+    const rules = { isHere: () => this.#isLeader, reportsAllErrors: true };
+    this.commands = [
+      serve(RESTORE.check, (request) => this.#cluster.restore(request, true), rules),
+      serve(RESTORE.start, (request) => this.#cluster.restore(request, false), rules),
+      serve(RESTORE.status, () => this.#cluster.status(), rules),
+      serve(RESTORE.takeOver, ({ insteadOf }) => takeOver.run(insteadOf), rules),
+      serve(RESTORE.checkTopic, (request) => this.#topics.restore(request, true), rules),
+      serve(RESTORE.startTopic, (request) => this.#topics.restore(request, false), rules),
+      serve(RESTORE.topicStatus, ({ topic }) => this.#topics.status(topic), rules),
+      serve(RESTORE.topicGroups, ({ topic, next }) => this.#topics.groups(topic, next), rules),
+    ];
     this.#finishing = new BackgroundTask({
       timers,
       intervalMs: FINISH_MS,
@@ -119,19 +118,6 @@ export class Restores {
   stop(): void {
     this.#copies.stop();
     this.#finishing.stop();
-  }
-
-  async command(name: string, options: string): Promise<CommandAnswer> {
-    if (!this.#isLeader) return { kind: 'elsewhere' };
-    const execute = Object.hasOwn(this.#commands, name) ? this.#commands[name] : undefined;
-    if (execute === undefined) return { kind: 'refused', message: `This broker does not know the command ${name}` };
-    return this.#running.answer(`${name} ${options}`, async () => {
-      try {
-        return { kind: 'done', result: await execute(options) };
-      } catch (error) {
-        return { kind: 'refused', message: messageOf(error) };
-      }
-    });
   }
 
   get #isLeader(): boolean {

@@ -1,5 +1,6 @@
 /** A restored cluster becomes the owner of the backups that it goes on from: the clusters that wrote them are gone for good, and take no records should they come back. */
 
+import type { TakeOverResult } from '../../admin-api/restore.ts';
 import type { TakenOverBackup } from '../../broker/cluster/ownership-state.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { LEVEL, needsLevel } from '../../std/feature-level.ts';
@@ -27,7 +28,7 @@ export class TakeOver {
   }
 
   /** May be ended anywhere, and repeated. `insteadOf`: another cluster that took over and is gone, too. */
-  async run(insteadOf?: string): Promise<object> {
+  async run(insteadOf?: string): Promise<TakeOverResult> {
     this.#checkLevel();
     const { image } = this.#parts.controller;
     const { restored, ownership } = image;

@@ -1,5 +1,6 @@
 /** Where consumer groups were in a topic that was restored by itself, as its backup says. */
 
+import type { GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
 import { decodePartitionState } from '../../broker/partition/partition-checkpoint.ts';
@@ -17,22 +18,6 @@ import { openPoint } from './open-point.ts';
 
 /** Offsets in one answer, more or less: a coordinator's partition is not divided. */
 const OFFSETS_MIN = 10_000;
-
-export interface GroupPositions {
-  readonly group: string;
-  readonly offsets: readonly {
-    readonly partition: number;
-    readonly offset: number;
-    readonly leaderEpoch: number;
-    readonly metadata: string;
-  }[];
-}
-
-export interface GroupPositionsPart {
-  readonly groups: readonly GroupPositions[];
-  /** Where the next answer begins; undefined: these were the last. */
-  readonly next: number | undefined;
-}
 
 /** `first`: where the answer before ended. */
 export async function readGroupPositions(

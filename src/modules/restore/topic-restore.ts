@@ -3,6 +3,7 @@
  * metadata creates it, and the brokers do the rest.
  */
 
+import type { FoundTopic, GroupPositionsPart, RestoreStatus, TopicRestoreRequest } from '../../admin-api/restore.ts';
 import type { RestoreTopicChange } from '../../broker/cluster/changes/restore-topic.ts';
 import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
@@ -31,19 +32,6 @@ import { partOfPoint } from './part-of-point.ts';
 import { originAt, type RestoreParts, refuseNewerPoint, refuseWithoutHold, trimmedAddress } from './restore-parts.ts';
 import { readGroupPositions } from './topic-groups.ts';
 
-export interface TopicWish {
-  readonly topic: string;
-  /** Undefined: as it was called. */
-  readonly as?: string;
-  /** Undefined: the backup of this cluster. */
-  readonly from?: string;
-  readonly clusterId?: string;
-  readonly asOfMs?: number;
-  readonly point?: number;
-  readonly replicationFactor?: number;
-  readonly skipDamaged?: boolean;
-}
-
 export interface TopicRestoreOptions extends RestoreParts {
   readonly random: Random;
   readonly config: Pick<BrokerConfig, 'fileValues'>;
@@ -68,7 +56,7 @@ export class TopicRestore {
   }
 
   /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
-  async restore(wish: TopicWish, isCheck: boolean): Promise<object> {
+  async restore(wish: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
     const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
     if (image.featureLevel < LEVEL.topicRestore) {
@@ -106,9 +94,16 @@ export class TopicRestore {
       name: config,
       reason: LEFT_OUT[config as keyof typeof LEFT_OUT],
     }));
-    const description = {
+    const description: FoundTopic = {
       isDone: true,
-      ...describeTopic(name, point, topic),
+      topic: name,
+      clusterId: point.clusterId,
+      point: point.number,
+      startedMs: point.startedMs,
+      partitions: topic.partitions.length,
+      isInBackup: isInBackup(topic),
+      behind: point.gaps.length,
+      incomplete: point.rows.filter(isIncomplete).length,
       mayTearTransactions: decisions.gaps.length > 0 || (decisions.rows.length > 0 && !isConsistent(point)),
       bytes,
       configsLeftOut,
@@ -130,7 +125,7 @@ export class TopicRestore {
   }
 
   /** Of the topic that has this name now. */
-  async status({ topic }: { readonly topic: string }): Promise<object> {
+  async status(topic: string): Promise<RestoreStatus> {
     const { controller, progress } = this.#options;
     const restored = this.#restoredAs(topic);
     const { topicId } = controller.image.topics.get(topic)!;
@@ -144,7 +139,7 @@ export class TopicRestore {
   }
 
   /** Where groups were in it. `next`: where the answer before ended. */
-  groups({ topic, next = 0 }: { readonly topic: string; readonly next?: number }): Promise<object> {
+  groups(topic: string, next = 0): Promise<GroupPositionsPart> {
     const source = this.#restoredAs(topic);
     const { image } = this.#options.controller;
     return readGroupPositions(this.#options.openStore, { topicId: image.topics.get(topic)!.topicId, source }, next);
@@ -184,7 +179,10 @@ export class TopicRestore {
   }
 
   /** An earlier command may have done it, or be at it. */
-  #begunBefore({ topic, from, clusterId, asOfMs, point: wanted }: TopicWish, name: string): object | undefined {
+  #begunBefore(
+    { topic, from, clusterId, asOfMs, point: wanted }: TopicRestoreRequest,
+    name: string,
+  ): FoundTopic | undefined {
     const { image } = this.#options.controller;
     const existing = image.topics.get(name);
     if (existing === undefined) return undefined;
@@ -203,7 +201,7 @@ export class TopicRestore {
   }
 
   /** The point with nothing but the topic; `offsets`: with nothing but where groups were. */
-  async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicWish): Promise<{
+  async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicRestoreRequest): Promise<{
     readonly address: string;
     readonly found: FoundPoint;
     readonly offsets: Point;
@@ -278,21 +276,4 @@ export class TopicRestore {
 
 function withRowsOf(point: Point, { rows, objects }: Point): Point {
   return { ...point, rows: [...point.rows, ...rows], objects: new Map([...point.objects, ...objects]) };
-}
-
-function describeTopic(name: string, point: Point, topic: TopicImage): object {
-  const { partitions } = topic;
-  const { clusterId, number, startedMs, gaps, rows } = point;
-  return {
-    topic: name,
-    clusterId,
-    point: number,
-    startedMs,
-    partitions: partitions.length,
-    isInBackup: isInBackup(topic),
-    /** They lack what was written last before the point. */
-    behind: gaps.length,
-    /** Their first records were not uploaded yet. */
-    incomplete: rows.filter(isIncomplete).length,
-  };
 }

@@ -1,6 +1,7 @@
 /** Transactions that keep readers of committed records waiting, of those that this broker coordinates. */
 
-import { type Finding, named } from '../../broker/findings/finding.ts';
+import type { Finding } from '../../admin-api/finding.ts';
+import { named } from '../../broker/findings/named.ts';
 import type { MetricSources } from '../../broker/metrics/metric-sources.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import type { UnfinishedTransaction } from './transaction-coordinator.ts';

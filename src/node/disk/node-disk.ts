@@ -18,9 +18,6 @@ import { NodeFile } from './node-file.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
-/** How Node reports the end of a file operation. */
-export type DiskCallback<Result> = (error: NodeJS.ErrnoException | null, result?: Result) => void;
-
 const { O_RDWR, O_RDONLY, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Linux only; elsewhere direct files are ordinary ones. */
 const O_DIRECT = fs.constants.O_DIRECT ?? 0;

@@ -6,7 +6,6 @@ import * as fs from 'node:fs';
 import { assert } from '../../std/assert.ts';
 import { DiskError, type DiskFile } from '../../std/disk.ts';
 import type { AlignedMemory } from './aligned-memory.ts';
-import type { DiskCallback } from './node-disk.ts';
 
 /** Buffers that one system call takes (IOV_MAX). */
 const BUFFERS_MAX = 1024;
@@ -35,6 +34,9 @@ interface FileOwner {
   ): Promise<Result>;
   closeFile(fd: number, priority: 'wal' | 'bulk', path: string): Promise<void>;
 }
+
+/** How Node reports the end of a file operation. */
+export type DiskCallback<Result> = (error: NodeJS.ErrnoException | null, result?: Result) => void;
 
 export class NodeFile implements DiskFile {
   readonly path: string;

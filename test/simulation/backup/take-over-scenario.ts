@@ -5,6 +5,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
 import { becomeOwner, TakenOverError } from '../../../src/modules/remote/backup/ownership.ts';
+import { callCommand } from '../../fakes/call-command.ts';
 import { HEALTHY_BUCKET, LATE_MS } from '../simulated-object-store.ts';
 import { BackedUpCluster } from './backed-up-cluster.ts';
 import { Scenario, SETTINGS } from './backup-scenario.ts';
@@ -142,7 +143,7 @@ async function takeOver({ time, random, bucket }: Scenario, clusterId: string): 
 
 async function reopen({ cluster, time }: Scenario): Promise<void> {
   for (;;) {
-    const answer = await cluster.backups.get(cluster.keepers[0]!)?.backup.command('reopen', '{}');
+    const answer = await callCommand(cluster.backups.get(cluster.keepers[0]!)?.backup, 'reopen', '{}');
     if (answer?.kind === 'done') return;
     await new Promise<void>((resolve) => void time.after(100, resolve));
   }

@@ -1,11 +1,11 @@
 /** Somebody who looks after exported tables: asks brokers what `flotilla lake` asks, and gives a table the column that rejected records need. */
+
+import type { Replay, VerifiedPartition } from '../../../src/admin-api/lake.ts';
 import type { Catalog } from '../../../src/iceberg/catalog.ts';
 import { currentSchema } from '../../../src/iceberg/table-metadata.ts';
 import type { Field } from '../../../src/iceberg/table-schema.ts';
+import { lakeApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { lakeApi } from '../../../src/kafka-protocol/messages/lake.ts';
-import type { Replay } from '../../../src/modules/lake/export/table-repairs.ts';
-import type { VerifiedPartition } from '../../../src/modules/lake/export/verify-table.ts';
 import { identifierOf } from './lake-plan.ts';
 import { MIXED_FIELD } from './record-value.ts';
 import { RoutedConnection, type VirtualClient } from './virtual-client.ts';

@@ -1,13 +1,10 @@
 /** Does what `flotilla doctor` and `flotilla recover --execute` do, on a simulated cluster. */
+
+import type { Finding } from '../../../src/admin-api/finding.ts';
+import type { EndedTransactions, RecoveryPlan } from '../../../src/admin-api/recovery.ts';
 import type { CommandApi } from '../../../src/kafka-protocol/command-api.ts';
+import { doctorApi, recoveryApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { doctorApi } from '../../../src/kafka-protocol/messages/doctor.ts';
-import {
-  type EndedTransactions,
-  type RecoveryPlan,
-  recoveryApi,
-} from '../../../src/kafka-protocol/messages/recovery.ts';
-import type { Finding } from '../../../src/std/finding.ts';
 import { Violation } from '../raft-oracle.ts';
 import type { VirtualClient } from './virtual-client.ts';
 

@@ -4,8 +4,8 @@ import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.t
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
 import { decodePartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
 import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { HOLDS, type PartitionId, pointKey } from '../../../src/modules/remote/backup/backup-keys.ts';
 import {
   decodePoint,

@@ -1,7 +1,7 @@
 /** An operator who brings topics back from the backup of a simulated cluster, under other names, while everything goes wrong; and looks at the end whether each is what its point has. */
 import { decodePartitionState, decodeProducers } from '../../../src/broker/partition/partition-checkpoint.ts';
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { contentOf } from '../../support/write-backup.ts';
 import { Violation } from '../raft-oracle.ts';

@@ -1,7 +1,8 @@
 /** The stage of stories about a cluster that backs itself up and restores its own topics. */
+
+import type { TopicRestoreRequest } from '../../../src/admin-api/restore.ts';
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
-import type { TopicWish } from '../../../src/modules/restore/topic-restore.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { SimulatedTime } from '../simulated-clock.ts';
@@ -37,7 +38,7 @@ export async function formBackedUpCluster(
 }
 
 /** Resolves when the restore has begun. */
-export async function restoreTopic(cluster: StoryCluster, wish: TopicWish): Promise<void> {
+export async function restoreTopic(cluster: StoryCluster, wish: TopicRestoreRequest): Promise<void> {
   const { client } = cluster;
   const options = Buffer.from(JSON.stringify(wish));
   const start = async (): Promise<true | string | undefined> => {

@@ -2,8 +2,9 @@
  * Two new topics get more than one object of records before their first point. The smaller one must be in it whole. The
  * larger one is uploaded from its end, and no point may be called consistent until all of it is there.
  */
+
+import { backupApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { backupApi } from '../../../src/kafka-protocol/messages/backup.ts';
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster } from './backed-up-stage.ts';
 import type { StoryCluster } from './story-cluster.ts';

@@ -3,8 +3,10 @@
  * off, and an operator moves partitions and thinks better of it. In some runs one of the two that leave is not drained:
  * it dies for good while partitions are on their way to it.
  */
+
+import type { PlacementStatus } from '../../../src/admin-api/placement.ts';
+import { placementApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { type PlacementStatus, placementApi } from '../../../src/kafka-protocol/messages/placement.ts';
 import { unregisterBrokerApi } from '../../../src/kafka-protocol/messages/unregister-broker.ts';
 import { newestImage } from '../cluster/node-image.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';

@@ -1,6 +1,7 @@
 /** What clusters do that want the place of a lost one. */
+
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import type { StoryCluster } from './story-cluster.ts';
 
 const ANSWER_MS = 10_000;

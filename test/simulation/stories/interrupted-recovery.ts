@@ -3,13 +3,14 @@
  * the partition gets its leader, and with even ones the group's coordinator waits for a broker. The group must end up at
  * the first new record all the same.
  */
-import { askRecovery } from '../../../src/client/ask-recovery.ts';
+
+import { RECOVERY } from '../../../src/admin-api/recovery.ts';
 import { commitOffsets, committedOffsets } from '../../../src/client/group-positions.ts';
 import { KafkaClient } from '../../../src/client/kafka-client.ts';
 import { type RecoveryOutcome, recoverCluster } from '../../../src/client/recover-cluster.ts';
+import { runCommand } from '../../../src/client/run-command.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import { alterPartitionReassignmentsApi } from '../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
-import type { RecoveryPlan } from '../../../src/kafka-protocol/messages/recovery.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';
 
@@ -78,11 +79,7 @@ export async function interruptedRecovery(seed: number): Promise<void> {
 
 async function recover(client: KafkaClient): Promise<RecoveryOutcome> {
   await client.metadata([]);
-  return recoverCluster(
-    client,
-    await askRecovery<RecoveryPlan>(client, 'plan', { brokers: LOST_BROKERS }),
-    () => undefined,
-  );
+  return recoverCluster(client, await runCommand(client, RECOVERY.plan, { brokers: LOST_BROKERS }), () => undefined);
 }
 
 function clientOf({ nodes, clients, time }: StoryCluster): KafkaClient {

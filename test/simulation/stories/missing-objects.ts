@@ -1,6 +1,7 @@
 /** Objects of a tiered topic vanish from the bucket while its partition still names them. */
+
+import { backupApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { backupApi } from '../../../src/kafka-protocol/messages/backup.ts';
 import { imageOf } from '../cluster/node-image.ts';
 import { findingsOf, recover } from '../cluster/recovery-operator.ts';
 import type { SimulatedBackup } from '../cluster/simulated-backup.ts';

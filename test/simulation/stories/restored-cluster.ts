@@ -5,10 +5,10 @@
 
 import { storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
 import { decodePartitionState, type PartitionState } from '../../../src/broker/partition/partition-checkpoint.ts';
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { ConsumerOffsetsExtension } from '../../../src/modules/groups/consumer-offsets-extension.ts';
 import { MapObjectStore } from '../../fakes/map-object-store.ts';
 import { contentOf, type PartitionContent, writeBackup } from '../../support/write-backup.ts';

@@ -3,8 +3,8 @@
  * all the time.
  */
 import { decodePartitionState, decodeProducers } from '../../../src/broker/partition/partition-checkpoint.ts';
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { MapObjectStore } from '../../fakes/map-object-store.ts';
 import { contentOf, writeBackup } from '../../support/write-backup.ts';
 import { imageOf } from '../cluster/node-image.ts';

@@ -5,9 +5,9 @@
  */
 
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
+import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
-import { restoreApi } from '../../../src/kafka-protocol/messages/restore.ts';
 import { decodePoint, encodePoint } from '../../../src/modules/remote/backup/point.ts';
 import { END_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { SimulatedBackup } from '../cluster/simulated-backup.ts';

@@ -2,8 +2,9 @@
  * A cluster is lost, and two others want its place, whose brokers die meanwhile: one gets it. Then the lost one comes back, with all that it had. It must take no record from the first moment on and leave
  * its backup alone, which its heir removes in the end; until somebody says that it is to go on.
  */
+
+import { backupApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
-import { backupApi } from '../../../src/kafka-protocol/messages/backup.ts';
 import { fetchApi } from '../../../src/kafka-protocol/messages/fetch.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';

@@ -1,21 +1,5 @@
 import { Histogram } from '../../../std/histogram.ts';
 
-/** What an exporter tells of itself, for operators and metrics. */
-export interface ExportStatus {
-  readonly topic: string;
-  /** Where the table is; undefined before it was opened. */
-  readonly location: string | undefined;
-  readonly state: 'running' | 'paused' | 'failing';
-  /** Of the last attempt, if that failed: for people. */
-  readonly problem: string | undefined;
-  readonly next: ReadonlyMap<number, number>;
-  readonly lagRecords: number;
-  /** How old the oldest record may be that is not in the table; 0 if all are, as of a recent cycle. */
-  readonly lagMs: number;
-  /** Everything that was acknowledged before is in the table, milliseconds since 1970; undefined before the first commit. */
-  readonly completeUntilMs: number | undefined;
-}
-
 export const ERROR_TYPES = [
   'unavailable',
   'denied',

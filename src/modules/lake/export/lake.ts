@@ -3,21 +3,19 @@
  * otherwise. Tables are in one warehouse.
  */
 
+import type { ExportStatus } from '../../../admin-api/lake.ts';
 import type { Catalog, TableIdentifier } from '../../../iceberg/catalog.ts';
 import { CatalogMaintenance } from '../../../iceberg/catalog-maintenance.ts';
 import { openExportTable } from '../../../iceberg/catalog-table.ts';
 import type { ExportTable } from '../../../iceberg/export-table.ts';
 import { currentSchema } from '../../../iceberg/table-metadata.ts';
 import type { Field, TableSchema } from '../../../iceberg/table-schema.ts';
-import type { CommandAnswer } from '../../../std/command-answer.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
-import { LongCommands } from '../../../std/long-commands.ts';
 import type { Encoder, PartitionSpec, TableMode } from './encoder.ts';
 import { columnPrefix, initialColumns, rejectsColumns } from './encoding/initial-columns.ts';
-import type { ExportCounters, ExportStatus } from './export-status.ts';
+import type { ExportCounters } from './export-status.ts';
 import { WATERMARK_PREFIX } from './export-watermark.ts';
-import { describeExport, runLakeCommand } from './lake-commands.ts';
 import { countTableRows, liveFiles } from './live-files.ts';
 import { TableExporter } from './table-exporter.ts';
 import { TaskGate } from './task-gate.ts';
@@ -68,14 +66,12 @@ interface RunningExport {
 export class Lake {
   readonly #options: LakeOptions;
   readonly #gate = new TaskGate(TASKS_MAX);
-  readonly #commands: LongCommands;
   /** By topic id. */
   readonly #exports = new Map<string, RunningExport>();
   #timer: TimerHandle | undefined;
 
   constructor(options: LakeOptions) {
     this.#options = options;
-    this.#commands = new LongCommands(options.environment.timers);
   }
 
   start(): void {
@@ -94,14 +90,8 @@ export class Lake {
     for (const { exporter } of this.#exports.values()) yield exporter;
   }
 
-  /** `topic` undefined: all that this broker exports. */
-  async command(name: string, topic: string | undefined, options: string): Promise<CommandAnswer> {
-    if (name === 'status') return { kind: 'done', result: { exports: [...this.exports()].map(describeExport) } };
-    const running = [...this.#exports.values()].find((each) => each.topic.topic === topic);
-    const execute = (): Promise<CommandAnswer> => runLakeCommand(name, options, running?.exporter);
-    // Older clients wait as long as it takes.
-    const asksAgain = running !== undefined && options.includes('asksAgain');
-    return asksAgain ? this.#commands.answer(`${name} ${topic} ${options}`, execute) : execute();
+  exporterOf(topic: string): TableExporter | undefined {
+    return [...this.#exports.values()].find((each) => each.topic.topic === topic)?.exporter;
   }
 
   #look(): void {

@@ -1,18 +1,8 @@
+import type { Rewind, RewindTarget } from '../../../admin-api/lake.ts';
 import { ExportError } from './export-error.ts';
 import type { ExportWatermark, NextOffset, PartitionRange } from './export-watermark.ts';
 import { lengthOf, without } from './exported-rows.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
-
-/** Offsets by partition, or one end of all. */
-export type RewindTarget = 'earliest' | 'latest' | Readonly<Record<string, number>>;
-
-/** What becomes of records when the export goes on from other offsets. */
-export interface Rewind {
-  /** They are exported again: unless their rows were deleted, they are in the table twice. */
-  readonly repeated: number;
-  /** They are never exported. */
-  readonly skipped: number;
-}
 
 export interface PlannedRewind extends Pick<ExportWatermark, 'first' | 'next' | 'lost' | 'withoutRows'> {
   readonly meaning: Rewind;

@@ -1,5 +1,5 @@
 /** Counts rejects by their reasons, with a bounded effort. */
-import type { RejectReason, RejectsSummary } from '../../../std/rejects-summary.ts';
+import type { RejectReason, RejectsSummary } from '../../../admin-api/lake.ts';
 import type { LiveFile } from './live-files.ts';
 
 const COLUMNS = [['partition'], ['offset'], ['timestamp'], ['reason']];

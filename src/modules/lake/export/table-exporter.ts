@@ -4,21 +4,26 @@
  * ended, the next one goes on behind the watermark that it finds.
  */
 
+import type {
+  ExportStatus,
+  RejectsSummary,
+  Replay,
+  Rewind,
+  RewindTarget,
+  VerifiedPartition,
+} from '../../../admin-api/lake.ts';
 import { TableError } from '../../../iceberg/table-error.ts';
 import { flotillaCommand } from '../../../std/command-text.ts';
 import type { TimerHandle, Timers } from '../../../std/environment.ts';
 import { messageOf } from '../../../std/message-of.ts';
-import type { RejectsSummary } from '../../../std/rejects-summary.ts';
 import { errorTypeOf } from './export-error.ts';
 import type { Committed, ExportRun, Moment } from './export-run.ts';
-import { type ExportCounters, type ExportStatus, newCounters } from './export-status.ts';
-import type { Rewind, RewindTarget } from './plan-rewind.ts';
+import { type ExportCounters, newCounters } from './export-status.ts';
 import { summarizeRejects } from './summarize-rejects.ts';
-import { type Mismatch, mismatchOf, type Replay, TableRepairs } from './table-repairs.ts';
+import { type Mismatch, mismatchOf, TableRepairs } from './table-repairs.ts';
 import { TaskGate } from './task-gate.ts';
 import type { PartitionPosition } from './topic-cursor.ts';
 import { remakeHint, TopicTables, type TopicTablesOptions } from './topic-tables.ts';
-import type { VerifiedPartition } from './verify-table.ts';
 
 const BACKOFF_MS_MIN = 500;
 const BACKOFF_MS_MAX = 30_000;

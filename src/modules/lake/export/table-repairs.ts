@@ -1,4 +1,6 @@
 /** What operators do with an exported topic beside exporting it: compare it with its table, set it back, take in what was rejected. */
+
+import type { Replay, Rewind, RewindTarget, VerifiedPartition } from '../../../admin-api/lake.ts';
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
@@ -8,20 +10,13 @@ import { encodeWatermark } from './export-watermark.ts';
 import { exportedRows, lengthOf } from './exported-rows.ts';
 import type { LiveFile } from './live-files.ts';
 import { offsetsWithoutRecords } from './offsets-without-records.ts';
-import { offsetsOf, planRewind, type Rewind, type RewindTarget } from './plan-rewind.ts';
+import { offsetsOf, planRewind } from './plan-rewind.ts';
 import { slicesOfRejects, withoutOverlaps } from './replay-rejects.ts';
 import { TableAppender } from './table-appender.ts';
 import { TableWriter } from './table-writer.ts';
 import { TopicCursor } from './topic-cursor.ts';
 import type { TopicTables, TopicTablesOptions } from './topic-tables.ts';
-import { type VerifiedPartition, type VerifiedWatermark, verifyTable } from './verify-table.ts';
-
-export interface Replay {
-  /** Records that are in the table now. */
-  readonly replayed: number;
-  /** Those that still do not fit. */
-  readonly rejects: number;
-}
+import { type VerifiedWatermark, verifyTable } from './verify-table.ts';
 
 /** Rows that are there too often, and records that have none. */
 export interface Mismatch {

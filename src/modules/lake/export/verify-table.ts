@@ -2,35 +2,13 @@
  * Compares a table with what was exported: every offset between the first one and the watermark is there once, in the table or among its
  * rejects, or is known to be lost or to have no record, or somebody else deleted its row. Rows of earlier topics of the same name are there besides.
  */
-import type { OffsetRange } from './encoder.ts';
+
+import type { VerifiedPartition } from '../../../admin-api/lake.ts';
 import type { ExportWatermark, PartitionRange } from './export-watermark.ts';
 import { exportedRows, lengthOf } from './exported-rows.ts';
 import { FoundOffsets, findOffsets } from './found-offsets.ts';
 import type { LiveFile } from './live-files.ts';
 import type { Comparison } from './offset-counts.ts';
-
-export interface VerifiedPartition {
-  readonly partition: number;
-  readonly first: number;
-  /** Exclusive. */
-  readonly next: number;
-  readonly rows: number;
-  readonly rejects: number;
-  readonly lost: number;
-  /** Offsets that had no record to export: transaction markers, aborted records, and what compaction had removed. */
-  readonly empty: number;
-  /** Records whose rows or rejects were deleted by other engines. */
-  readonly deleted: number;
-  /** Of the rows, rejects and deleted ones, those of topics that had the same name before. */
-  readonly earlier: number;
-  /** Rows whose offset is there already. */
-  readonly duplicates: number;
-  readonly missing: number;
-  /** Others deleted some rows, but fewer than are missing: so many of these may be among them, and which ones nobody knows. */
-  readonly perhapsDeleted: number;
-  /** Some of the missing offsets, or of the deleted ones if none are missing. */
-  readonly gaps: readonly OffsetRange[];
-}
 
 export type VerifiedWatermark = Pick<
   ExportWatermark,

@@ -1,5 +1,18 @@
 /** The backup of a cluster as a part of each of its brokers: one of them keeps it, all upload what they lead, and all know how far it is. */
-import type { CommandAnswer } from '../../../std/command-answer.ts';
+
+import type {
+  BackupStatus,
+  DeletedTopicsPage,
+  PointFacts,
+  RestorableTopic,
+  TopicsOfPoint,
+  VerifiedPoint,
+  WantedPoint,
+} from '../../../admin-api/backup.ts';
+import { BACKUP } from '../../../admin-api/backup.ts';
+import { CommandRefusal } from '../../../admin-api/command-refusal.ts';
+import type { ServedCommand } from '../../../admin-api/serve.ts';
+import { serve } from '../../../admin-api/serve.ts';
 import { CountedStore } from '../../../std/counted-store.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
@@ -167,48 +180,34 @@ export class Backup {
     return this.#keeper.damagedObjects;
   }
 
-  async command(name: string, options: string): Promise<CommandAnswer> {
-    const { cluster } = this.#options;
-    if (!cluster.isKeeper()) return { kind: 'elsewhere' };
-    try {
-      const { refusal } = this.#options.ownership;
-      const asked = JSON.parse(options) as Record<string, unknown>;
-      switch (name) {
-        case 'now':
-          if (refusal !== undefined) return { kind: 'refused', message: refusal };
-          return { kind: 'done', result: await this.#now(asked) };
-        case 'status':
-          return { kind: 'done', result: this.#status() };
-        case 'reopen':
-          return { kind: 'done', result: await this.#reopen() };
-        case 'verify':
-          return { kind: 'done', result: await this.#verify(asked) };
-        case 'topics':
-          return { kind: 'done', result: this.#topics(await this.#pointOf(undefined)) };
-        case 'deletedTopics':
-          return { kind: 'done', result: await this.#deletedTopics(asked) };
-        default:
-          return { kind: 'refused', message: `This broker does not know the command ${name}` };
-      }
-    } catch (error) {
-      return { kind: 'refused', message: (error as Error).message };
-    }
+  commands(): ServedCommand[] {
+    const rules = { isHere: () => this.#options.cluster.isKeeper(), reportsAllErrors: true };
+    return [
+      serve(BACKUP.now, ({ broker, wanted }) => this.#now(broker, wanted), rules),
+      serve(BACKUP.status, () => this.#status(), rules),
+      serve(BACKUP.reopen, async () => ({ sinceMs: await this.#reopen() }), rules),
+      serve(BACKUP.verify, ({ number, next }) => this.#verify(number, next), rules),
+      serve(BACKUP.topics, async () => this.#topics(await this.#pointOf(undefined)), rules),
+      serve(BACKUP.deletedTopics, ({ after }) => this.#deletedTopics(after), rules),
+    ];
   }
 
-  async #now({ broker, wanted }: { readonly broker?: unknown; readonly wanted?: unknown }): Promise<object> {
+  async #now(broker: number | undefined, wanted: number | undefined): Promise<WantedPoint> {
+    const { refusal } = this.#options.ownership;
+    if (refusal !== undefined) throw new CommandRefusal(refusal);
     const { brokerId } = this.#options.cluster;
-    const number = broker === brokerId && typeof wanted === 'number' ? wanted : this.#keeper.want({ isPoint: true });
+    const number = broker === brokerId && wanted !== undefined ? wanted : this.#keeper.want({ isPoint: true });
     // A broker that lost the backup meanwhile does not know the newest point: the client asks the next one.
     const isDone = (await this.#until(() => this.#keeper.isDone(number))) && this.#keeper.kept !== undefined;
     return { broker: brokerId, wanted: number, isDone, ...this.#status() };
   }
 
   /** The answer may get lost, so that it is asked again. */
-  async #reopen(): Promise<object> {
+  async #reopen(): Promise<number | undefined> {
     const { cluster, ownership } = this.#options;
     const owner = await ownership.reopen(cluster.nowMs());
     if (owner !== undefined) await cluster.noteOwner(owner);
-    return { sinceMs: owner?.sinceMs };
+    return owner?.sinceMs;
   }
 
   async #until(
@@ -224,7 +223,7 @@ export class Backup {
     return isMet();
   }
 
-  #status(): object {
+  #status(): BackupStatus {
     const { cluster } = this.#options;
     const { kept, oldest } = this.#keeper;
     const { successor, refusal } = this.#options.ownership;
@@ -249,13 +248,12 @@ export class Backup {
     };
   }
 
-  /** `next`: where the answer before ended; without it only names and sizes are compared. */
-  async #verify({ number, next }: { readonly number?: unknown; readonly next?: unknown }): Promise<object> {
+  async #verify(number: number | undefined, next: number | undefined): Promise<VerifiedPoint> {
     const { clock } = this.#options.environment;
     const point = await this.#pointOf(number);
     const endMs = clock.monotonicMs() + ANSWER_MS;
     const describeFlaw = ({ topicId, ...flaw }: Flaw) => ({ topic: this.#options.cluster.topicOf(topicId), ...flaw });
-    if (typeof next !== 'number') {
+    if (next === undefined) {
       const flaws = await verifyNames(this.#folder, point);
       this.#keeper.replace(flaws.map(({ key }) => key));
       return { ...describe(point), flaws: flaws.map(describeFlaw) };
@@ -265,7 +263,7 @@ export class Backup {
     return { ...describe(point), readBytes: part.bytes, next: part.next, flaws: part.flaws.map(describeFlaw) };
   }
 
-  #topics({ number, startedMs, metadata, rows }: Point): object {
+  #topics({ number, startedMs, metadata, rows }: Point): TopicsOfPoint {
     const topics = new Map(
       [...this.#options.cluster.topicNamesIn(metadata)].map(([topicId, name]) => [
         topicId,
@@ -280,15 +278,14 @@ export class Backup {
     return { number, startedMs, topics: [...topics.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
   }
 
-  /** `after`: where the answer before ended. */
-  async #deletedTopics({ after }: { readonly after?: unknown }): Promise<object> {
+  async #deletedTopics(after: string | undefined): Promise<DeletedTopicsPage> {
     const { cluster } = this.#options;
     // What was deleted just now is noted with the next point.
     const wanted = after === undefined ? this.#keeper.want({ isPoint: false }) : 0;
     await this.#until(() => this.#keeper.isDone(wanted));
-    const topics: object[] = [];
+    const topics: RestorableTopic[] = [];
     for await (const note of lastNotes(this.#folder)) {
-      if (typeof after === 'string' && compareObjectKeys(note.key, after) <= 0) continue;
+      if (after !== undefined && compareObjectKeys(note.key, after) <= 0) continue;
       const topic = await readDeletedTopic(this.#folder, note);
       if (topic !== undefined) topics.push({ ...topic, isNameTaken: cluster.isNameTaken(topic.name) });
       if (topics.length === TOPICS_MAX) return { topics, next: note.key };
@@ -296,9 +293,9 @@ export class Backup {
     return { topics };
   }
 
-  async #pointOf(number: unknown): Promise<Point> {
+  async #pointOf(number: number | undefined): Promise<Point> {
     const newest = this.#keeper.kept?.last;
-    const wanted = typeof number === 'number' ? number : newest?.number;
+    const wanted = number ?? newest?.number;
     if (wanted === undefined || wanted === 0) throw new Error('There is no point yet');
     const point = wanted === newest?.number ? newest : await this.#folder.readPoint(wanted);
     if (point === undefined) throw new Error(`There is no point ${wanted}`);
@@ -306,7 +303,7 @@ export class Backup {
   }
 }
 
-function describe(point: Point): object {
+function describe(point: Point): PointFacts {
   const { number, startedMs, objects, rows } = point;
   const bytes = rows.reduce((sum, row) => sum + sizeOfRecords(row), 0);
   return { number, startedMs, isEven: isConsistent(point), partitions: rows.length, objects: objects.size, bytes };

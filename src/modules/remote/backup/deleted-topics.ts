@@ -2,24 +2,13 @@
  * Topics that somebody deleted, each with the last point that has it: an object `deleted/NAME/POINT-TOPIC`. It is created before the
  * first point that lacks the topic. As long as it is there that point stays, whatever becomes of its neighbors.
  */
+
+import type { DeletedTopic } from '../../../admin-api/backup.ts';
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment } from '../../../std/environment.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { DELETED, deletedKey, deletedTopicOf, nameOf } from './backup-keys.ts';
 import { firstOffset, type Point, type PointRow, sizeOfRecords } from './point.ts';
-
-export interface DeletedTopic {
-  readonly name: string;
-  readonly topicId: string;
-  /** The last one that has it. */
-  readonly point: number;
-  /** Everything that was acknowledged before is in there. */
-  readonly startedMs: number;
-  readonly partitions: number;
-  readonly bytes: number;
-  /** Partitions that lack records, because the topic was deleted before they were uploaded. */
-  readonly incomplete: number;
-}
 
 export interface DeletedTopicNote {
   readonly key: string;

@@ -2,8 +2,9 @@
  * One or two faults last for minutes. Whatever stands still by then, doctor has a finding that explains it. After the
  * faults end, everything moves again and doctor has no warning left.
  */
+
+import type { Finding } from '../../../../src/admin-api/finding.ts';
 import { alterPartitionReassignmentsApi } from '../../../../src/kafka-protocol/messages/alter-partition-reassignments.ts';
-import type { Finding } from '../../../../src/std/finding.ts';
 import { findingsOf } from '../../cluster/recovery-operator.ts';
 import { Violation } from '../../raft-oracle.ts';
 import type { StoryCluster } from '../story-cluster.ts';

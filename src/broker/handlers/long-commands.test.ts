@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedTime } from '../../test/simulation/simulated-clock.ts';
-import type { CommandAnswer } from './command-answer.ts';
+import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
+import type { CommandAnswer } from '../../admin-api/serve.ts';
 import { LongCommands } from './long-commands.ts';
 
 const DONE: CommandAnswer = { kind: 'done', result: { rows: 7 } };

@@ -1,9 +1,32 @@
-/** Recovery (key 10005): what `flotilla recover` asks. `plan` changes nothing; `step` does what can be done at once. */
-import { defineCommandApi } from '../command-api.ts';
+/** The commands of `flotilla recover`. The controller serves them, or any broker while there is none. */
 
-export const recoveryApi = defineCommandApi(10_005, 'Recovery');
+import { recoveryApi } from '../kafka-protocol/command-api.ts';
+import { as, defineCommand } from './command.ts';
+import type { OptionsOf } from './options.ts';
+import { flag, integer, listOf, optional, text } from './options.ts';
 
-/** The result of both commands. For `step` it is the plan that the step acted on. */
+const COMMON = { api: recoveryApi, at: 'any' } as const;
+const LOSS = {
+  brokers: optional(listOf(integer)),
+  directoryIds: optional(listOf(text)),
+  /** Users' partitions that may have lost records get no leader yet. */
+  holdsLossy: flag,
+};
+export type Loss = OptionsOf<typeof LOSS>;
+
+export const RECOVERY = {
+  plan: defineCommand({ ...COMMON, name: 'plan', needs: 'describe', options: LOSS, result: as<RecoveryPlan>() }),
+  /** Does what can be done at once, and returns the plan that it acted on. */
+  step: defineCommand({ ...COMMON, name: 'step', needs: 'alter', options: LOSS, result: as<RecoveryPlan>() }),
+  endTransactions: defineCommand({
+    ...COMMON,
+    name: 'endTransactions',
+    needs: 'alter',
+    options: {},
+    result: as<EndedTransactions>(),
+  }),
+};
+
 export interface RecoveryPlan {
   /** The data directories that are declared lost, and are fenced from then on. */
   readonly lost: readonly { readonly broker: number; readonly directoryId: string }[];
@@ -40,7 +63,6 @@ export interface PartitionRecovery extends GroupRecovery {
   readonly damagedOn: readonly number[];
 }
 
-/** The result of `endTransactions`. */
 export interface EndedTransactions {
   /** Null: a coordinator did not answer, ask again. */
   readonly ended: number | null;

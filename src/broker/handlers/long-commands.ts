@@ -1,8 +1,9 @@
 /**
  * Commands that may take longer than clients wait for an answer. Those who ask again in the same words get the answer of the one that is under way, or the last one that nobody heard.
  */
-import type { CommandAnswer } from './command-answer.ts';
-import type { Timers } from './environment.ts';
+
+import type { CommandAnswer } from '../../admin-api/serve.ts';
+import type { Timers } from '../../std/environment.ts';
 
 const ANSWER_MS = 5_000;
 const ANSWER_KEPT_MS = 30_000;

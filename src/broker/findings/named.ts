@@ -1,14 +1,3 @@
-import type { Finding } from '../../std/finding.ts';
-
-export type { Finding };
-
-const SEVERITIES = ['critical', 'warning', 'notice'] as const;
-
-/** The worst first. */
-export function bySeverity(some: Finding, other: Finding): number {
-  return SEVERITIES.indexOf(some.severity) - SEVERITIES.indexOf(other.severity);
-}
-
 /** `orders-0, orders-3 and 5 more`. Internal topics come last: people know their own. */
 export function named(names: readonly string[], most = 5): string {
   const isInternal = (name: string): number => Number(name.startsWith('__'));

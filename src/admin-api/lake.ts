@@ -1,0 +1,121 @@
+/** The commands of `flotilla lake`. The leader of a topic's partition 0 exports the topic. */
+
+import { lakeApi } from '../kafka-protocol/command-api.ts';
+import { as, defineCommand } from './command.ts';
+import { flag, integer, option } from './options.ts';
+
+const ALTERS = { api: lakeApi, at: 'topic', needs: 'alterTopic', options: {} } as const;
+const LONG = { ...ALTERS, isLong: true };
+const TARGET = option<RewindTarget>(
+  'earliest, latest, or offsets by partition',
+  (to) => to === 'earliest' || to === 'latest' || (to instanceof Object && Object.values(to).every(integer.accepts)),
+);
+
+export const LAKE = {
+  status: defineCommand({
+    api: lakeApi,
+    name: 'status',
+    at: 'broker',
+    needs: 'describe',
+    options: {},
+    result: as<{ readonly exports: readonly Export[] }>(),
+  }),
+  trigger: defineCommand({ ...ALTERS, name: 'trigger', result: as<object>() }),
+  rewind: defineCommand({
+    ...ALTERS,
+    name: 'rewind',
+    options: { to: TARGET, isConfirmed: flag },
+    result: as<Rewind>(),
+  }),
+  /** The reasons quote from records. */
+  rejects: defineCommand({ ...LONG, name: 'rejects', needs: 'readTopic', result: as<RejectsSummary>() }),
+  replay: defineCommand({ ...LONG, name: 'replay', result: as<Replay>() }),
+  verify: defineCommand({
+    ...LONG,
+    name: 'verify',
+    result: as<{ readonly partitions: readonly VerifiedPartition[] }>(),
+  }),
+};
+
+/** The counters begin when this broker begins to export the topic. */
+export interface Export
+  extends Omit<ExportStatus, 'next'>,
+    Readonly<Record<'rows' | 'bytes' | 'rejects' | 'commits' | 'lostRecords', number>> {
+  readonly next: Readonly<Record<string, number>>;
+}
+
+/** What an exporter tells of itself, for operators and metrics. */
+export interface ExportStatus {
+  readonly topic: string;
+  /** Where the table is; undefined before it was opened. */
+  readonly location: string | undefined;
+  readonly state: 'running' | 'paused' | 'failing';
+  /** Of the last attempt, if that failed: for people. */
+  readonly problem: string | undefined;
+  readonly next: ReadonlyMap<number, number>;
+  readonly lagRecords: number;
+  /** How old the oldest record may be that is not in the table; 0 if all are, as of a recent cycle. */
+  readonly lagMs: number;
+  /** Everything that was acknowledged before is in the table, milliseconds since 1970; undefined before the first commit. */
+  readonly completeUntilMs: number | undefined;
+}
+
+/** Offsets by partition, or one end of all. */
+export type RewindTarget = 'earliest' | 'latest' | Readonly<Record<string, number>>;
+
+/** What becomes of records when the export goes on from other offsets. */
+export interface Rewind {
+  /** They are exported again: unless their rows were deleted, they are in the table twice. */
+  readonly repeated: number;
+  /** They are never exported. */
+  readonly skipped: number;
+}
+
+export interface Replay {
+  /** Records that are in the table now. */
+  readonly replayed: number;
+  /** Those that still do not fit. */
+  readonly rejects: number;
+}
+
+export interface VerifiedPartition {
+  readonly partition: number;
+  readonly first: number;
+  /** Exclusive. */
+  readonly next: number;
+  readonly rows: number;
+  readonly rejects: number;
+  readonly lost: number;
+  /** Offsets without a record to export: markers, aborted and compacted records. Older brokers do not send it. */
+  readonly empty: number;
+  /** Records whose rows or rejects were deleted by other engines. */
+  readonly deleted: number;
+  /** Of the rows, rejects and deleted ones, those of topics that had the same name before. */
+  readonly earlier: number;
+  /** Rows whose offset is there already. */
+  readonly duplicates: number;
+  readonly missing: number;
+  /** Others deleted some rows, but fewer than are missing: so many of these may be among them, and which ones nobody knows. */
+  readonly perhapsDeleted: number;
+  /** Some of the missing offsets, or of the deleted ones if none are missing. */
+  readonly gaps: readonly { readonly from: number; readonly to: number }[];
+}
+
+/** What waits in the table of a topic's rejects. */
+export interface RejectsSummary {
+  /** The most frequent first. */
+  readonly reasons: readonly RejectReason[];
+  /** False: there are more rejects than were counted. */
+  readonly isComplete: boolean;
+}
+
+export interface RejectReason {
+  /** As given for the oldest record, which `partition` and `offset` name. */
+  readonly reason: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly records: number;
+  /** Timestamps of the records. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+}

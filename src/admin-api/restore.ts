@@ -1,0 +1,137 @@
+/** The commands of `flotilla restore`. Each `check` is the dry run of its `start`. */
+
+import { restoreApi } from '../kafka-protocol/command-api.ts';
+import { as, defineCommand } from './command.ts';
+import type { OptionsOf } from './options.ts';
+import { flag, integer, option, optional, text } from './options.ts';
+
+const READS = { api: restoreApi, at: 'controller', isLong: true, needs: 'describe' } as const;
+const ALTERS = { ...READS, needs: 'alter' } as const;
+const POINT = {
+  clusterId: optional(text),
+  asOfMs: optional(option<number>('a time in milliseconds', Number.isFinite)),
+  point: optional(integer),
+  replicationFactor: optional(integer),
+  skipDamaged: flag,
+};
+/** `takesOver`: the cluster that wrote the backup is gone for good. */
+const CLUSTER = { ...POINT, from: text, takesOver: flag };
+/** By default the topic keeps its name, and comes from this cluster's own backup. */
+const TOPIC = { ...POINT, topic: text, as: optional(text), from: optional(text) };
+
+export type ClusterRestoreRequest = OptionsOf<typeof CLUSTER>;
+export type TopicRestoreRequest = OptionsOf<typeof TOPIC>;
+
+export const RESTORE = {
+  check: defineCommand({ ...ALTERS, name: 'check', options: CLUSTER, result: as<FoundCluster>() }),
+  start: defineCommand({ ...ALTERS, name: 'start', options: CLUSTER, result: as<FoundCluster>() }),
+  status: defineCommand({ ...READS, name: 'status', options: {}, result: as<ClusterRestoreStatus>() }),
+  takeOver: defineCommand({
+    ...ALTERS,
+    name: 'takeOver',
+    options: { insteadOf: optional(text) },
+    result: as<TakeOverResult>(),
+  }),
+  checkTopic: defineCommand({ ...ALTERS, name: 'checkTopic', options: TOPIC, result: as<FoundTopic>() }),
+  startTopic: defineCommand({ ...ALTERS, name: 'startTopic', options: TOPIC, result: as<FoundTopic>() }),
+  topicStatus: defineCommand({ ...READS, name: 'topicStatus', options: { topic: text }, result: as<RestoreStatus>() }),
+  topicGroups: defineCommand({
+    ...ALTERS,
+    name: 'topicGroups',
+    options: { topic: text, next: optional(integer) },
+    result: as<GroupPositionsPart>(),
+  }),
+};
+
+interface Source {
+  readonly clusterId: string;
+  readonly point: number;
+  readonly startedMs: number;
+}
+
+/** `isRepeat`: an earlier command began this restore. */
+type Found<Details> = Source & { readonly isDone: true } & ({ readonly isRepeat: true } | Details);
+
+interface Content {
+  readonly isRepeat?: false;
+  readonly partitions: number;
+  readonly bytes: number;
+  /** Partitions whose first records were not uploaded yet. */
+  readonly incomplete: number;
+  readonly holes: readonly NamedHole[];
+}
+
+interface ClusterContent extends Content {
+  /** The recovery point is consistent. */
+  readonly isEven: boolean;
+  readonly topics: number;
+  /** Older brokers do not send it. */
+  readonly ownUsers?: readonly string[];
+  readonly passedOver: PartialPoint | undefined;
+}
+
+interface TopicContent extends Content {
+  readonly isInBackup: boolean;
+  /** Partitions that lack the last records before the recovery point. */
+  readonly behind: number;
+  /** The cluster has transactions, and the point lacks records of the topic or of their coordinators. */
+  readonly mayTearTransactions: boolean;
+  readonly configsLeftOut: readonly { readonly name: string; readonly reason: string }[];
+  /** Older brokers do not send it. */
+  readonly configsAdded?: readonly { readonly name: string; readonly value: string }[];
+}
+
+export type FoundCluster = Found<ClusterContent>;
+export type FoundTopic = Found<TopicContent> & { readonly topic: string };
+export type PartialPoint = Omit<Source, 'clusterId'> & { readonly partialTopics: readonly string[] };
+
+/** What a restore leaves out, because it is missing or corrupt in the backup. */
+export interface NamedHole {
+  readonly topic: string;
+  readonly partition: number;
+  /** The offsets that are not restored; `to` is exclusive. They are equal if only the state is lost. */
+  readonly from: number;
+  readonly to: number;
+  /** A coordinator's partition has nothing but its state, such as the offsets of its groups. */
+  readonly isStateLost: boolean;
+  readonly problem: string;
+}
+
+export interface RestoreStatus {
+  readonly isComplete: boolean;
+  /** Every partition has a leader. A broker that is offline gets its replicas when it returns. */
+  readonly isServing?: boolean;
+  readonly brokers: readonly ({ readonly broker: number } & Left)[];
+}
+
+export type ClusterRestoreStatus = { readonly isBegun: false } | ({ readonly isBegun: true } & RestoreStatus & Source);
+
+export interface TakeOverResult {
+  readonly clusterId: string;
+  readonly address: string;
+  readonly sinceMs: number;
+}
+
+export interface Left {
+  /** Replicas here that lack something; undefined while this broker does not know all of them. */
+  readonly replicas?: number;
+  /** Those of them that serve already, and read from the backup what they lack. */
+  readonly copying?: number;
+  readonly problem?: string | undefined;
+}
+
+export interface GroupPositions {
+  readonly group: string;
+  readonly offsets: readonly {
+    readonly partition: number;
+    readonly offset: number;
+    readonly leaderEpoch: number;
+    readonly metadata: string;
+  }[];
+}
+
+export interface GroupPositionsPart {
+  readonly groups: readonly GroupPositions[];
+  /** Where the next answer begins; undefined: these were the last. */
+  readonly next: number | undefined;
+}

@@ -1,0 +1,84 @@
+/**
+ * Flotilla's own APIs (10000 and up): one handler for each API that the given commands use.
+ *
+ * Behaviour: a refusal is INVALID_REQUEST with a message. A command that another broker serves gets NOT_CONTROLLER, or
+ * NOT_LEADER_OR_FOLLOWER if it is about a topic.
+ */
+import type { AdminCommand } from '../../admin-api/command.ts';
+import type { CommandAnswer, ServedCommand } from '../../admin-api/serve.ts';
+import { OPERATION, RESOURCE_TYPE } from '../../kafka-protocol/acl-codes.ts';
+import type { ResponseOf } from '../../kafka-protocol/api.ts';
+import type { CommandApi, lakeApi } from '../../kafka-protocol/command-api.ts';
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { assert } from '../../std/assert.ts';
+import { groupBy } from '../../std/group-by.ts';
+import type { AnyHandler } from '../network/dispatch.ts';
+import { defineHandler } from '../network/dispatch.ts';
+import type { Right } from '../security/rights.ts';
+import { CLUSTER, TOPIC } from '../security/rights.ts';
+import { shortened } from '../security/shortened.ts';
+import type { HandlerServices } from './handler-services.ts';
+import { LongCommands } from './long-commands.ts';
+
+/** The strongest comes last. */
+const RIGHTS: Readonly<Record<AdminCommand['needs'], Right>> = {
+  describe: CLUSTER.describe,
+  readTopic: TOPIC.read,
+  alterTopic: TOPIC.alter,
+  alter: CLUSTER.alter,
+};
+
+type Services = Pick<HandlerServices, 'audit' | 'timers'>;
+
+export function commandHandlers(commands: readonly ServedCommand[], services: Services): AnyHandler[] {
+  return Array.from(
+    groupBy(commands, ({ command }) => command.api),
+    ([api, own]) => commandHandler(api, own, services),
+  );
+}
+
+function commandHandler(
+  api: AdminCommand['api'],
+  commands: readonly ServedCommand[],
+  { audit, timers }: Services,
+): AnyHandler {
+  const byName = new Map(commands.map((served) => [served.command.name, served]));
+  assert(byName.size === commands.length, `Two commands of the API ${api.name} have the same name`);
+  const access = Object.values(RIGHTS).filter((right) =>
+    commands.some(({ command }) => RIGHTS[command.needs] === right),
+  );
+  const longCommands = new LongCommands(timers);
+  return defineHandler({
+    api: api as typeof lakeApi,
+    access,
+    async handle(request, context) {
+      const { command: name } = request;
+      const topic = request.topic ?? '';
+      const served = byName.get(name);
+      const right = served === undefined ? access.at(-1)! : RIGHTS[served.command.needs];
+      const isAboutTopic = right.resourceType === RESOURCE_TYPE.topic;
+      if (!context.isAllowed(right, isAboutTopic ? topic : undefined)) return respond(right.errorCode);
+      if (served === undefined) {
+        return respond(ErrorCode.INVALID_REQUEST, `Brokers of this version have no command "${shortened(name)}"`);
+      }
+      if (served.isHere?.(topic) === false) {
+        return respond(isAboutTopic ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NOT_CONTROLLER);
+      }
+      const json = Buffer.from(request.options).toString();
+      const run = (): Promise<CommandAnswer> => served.run(json, topic);
+      // Older clients do not retry a command about a topic; they wait as long as it takes.
+      const isPolled = served.command.isLong === true && (!isAboutTopic || json.includes('asksAgain'));
+      const answer = await (isPolled ? longCommands.answer(`${name} ${topic} ${json}`, run) : run());
+      if (answer.kind === 'refused') return respond(ErrorCode.INVALID_REQUEST, answer.message);
+      if (right.operation === OPERATION.alter) {
+        const subject = isAboutTopic ? { topic } : { options: shortened(json) };
+        audit.commanded(context, api.name.toLowerCase(), { command: name, ...subject });
+      }
+      return { ...respond(ErrorCode.NONE), result: Buffer.from(JSON.stringify(answer.result)) };
+    },
+  });
+}
+
+function respond(errorCode: ErrorCode, errorMessage: string | null = null): ResponseOf<CommandApi> {
+  return { throttleTimeMs: 0, errorCode, errorMessage, result: new Uint8Array(0) };
+}

@@ -1,0 +1,35 @@
+import { CommandRefusal } from '../../admin-api/command-refusal.ts';
+import type { Export } from '../../admin-api/lake.ts';
+import { LAKE } from '../../admin-api/lake.ts';
+import type { ServedCommand } from '../../admin-api/serve.ts';
+import { serve } from '../../admin-api/serve.ts';
+import { flotillaCommand } from '../../std/command-text.ts';
+import type { Lake } from './export/lake.ts';
+import type { TableExporter } from './export/table-exporter.ts';
+
+export function lakeCommands(lake: Lake): ServedCommand[] {
+  const rules = { isHere: (topic: string) => lake.exporterOf(topic) !== undefined, reportsAllErrors: true };
+  const exporter = (topic: string): TableExporter => lake.exporterOf(topic)!;
+  return [
+    serve(LAKE.status, () => ({ exports: Array.from(lake.exports(), describeExport) })),
+    serve(LAKE.trigger, (_, topic) => trigger(exporter(topic)), rules),
+    serve(LAKE.rewind, ({ to, isConfirmed = false }, topic) => exporter(topic).rewind(to, isConfirmed), rules),
+    serve(LAKE.rejects, (_, topic) => exporter(topic).rejects(), rules),
+    serve(LAKE.replay, (_, topic) => exporter(topic).replay(), rules),
+    serve(LAKE.verify, async (_, topic) => ({ partitions: await exporter(topic).verify() }), rules),
+  ];
+}
+
+function trigger(exporter: TableExporter): object {
+  const { state, topic } = exporter.status;
+  if (state === 'paused')
+    throw new CommandRefusal(`The export is paused: ${flotillaCommand('lake', 'resume', { operand: topic })}`);
+  exporter.trigger();
+  return {};
+}
+
+function describeExport({ status, counters }: Pick<TableExporter, 'status' | 'counters'>): Export {
+  const { next, ...rest } = status;
+  const { rows, bytes, rejects, commits, lostRecords } = counters;
+  return { ...rest, next: Object.fromEntries(next), rows, bytes, rejects, commits, lostRecords };
+}
