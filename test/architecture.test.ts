@@ -33,8 +33,7 @@ const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
   restore: ['remote', 'transactions', 'groups'],
 };
 /** Files that still import against these rules, until the modules have their seam. */
-const EXCEPTIONS =
-  /^\S+\/(broker-metrics|metric-sources|find-coordinator|handlers|handler-services|partitions|find-problems|recovery|group-handlers|cluster-backup)\.ts imports src\/modules\//;
+const EXCEPTIONS = /^\S+\/(broker-metrics|metric-sources|partitions|find-problems|recovery)\.ts imports src\/modules\//;
 /** Folder of src/broker → the folders of src/broker that it may import, besides itself. `.` is the files directly in it. */
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   security: [],
@@ -42,11 +41,11 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   network: ['config', 'security'],
   partition: ['config'],
   cluster: ['config', 'partition', 'security'],
-  coordinator: ['cluster'],
+  coordinator: ['cluster', 'config', 'partition', 'security'],
   events: ['cluster'],
-  replicas: ['cluster', 'config', 'partition'],
-  recovery: ['cluster', 'partition'],
-  handlers: ['cluster', 'config', 'network', 'partition', 'security'],
+  replicas: ['cluster', 'config', 'coordinator', 'partition'],
+  recovery: ['cluster', 'coordinator', 'partition'],
+  handlers: ['cluster', 'config', 'coordinator', 'network', 'partition', 'security'],
   gateway: ['cluster', 'config', 'handlers', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security'],
   findings: ['cluster', 'config', 'metrics', 'partition'],

@@ -15,7 +15,6 @@ import { refuseAll, serve } from '../admin-api/serve.ts';
 import type { Cluster } from '../broker/cluster/cluster.ts';
 import { ClusterServices } from '../broker/cluster/cluster-services.ts';
 import { ClusterTime } from '../broker/cluster/cluster-time.ts';
-import { InternalTopic } from '../broker/cluster/internal-topic.ts';
 import { securityLevelRefusal } from '../broker/cluster/level-refusals.ts';
 import { MetadataFreshness } from '../broker/cluster/metadata-freshness.ts';
 import type { MetadataState } from '../broker/cluster/metadata-state.ts';
@@ -30,7 +29,8 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { hasLake } from '../broker/config/lake-properties.ts';
 import { HTTP_LISTENER } from '../broker/config/listener.ts';
 import { openListeners } from '../broker/config/open-listeners.ts';
-import { type ReplicationFactorName, replicationFactor } from '../broker/config/replication-factor.ts';
+import { replicationFactor } from '../broker/config/replication-factor.ts';
+import type { Coordinator } from '../broker/coordinator/coordinator.ts';
 import { ClusterObserver } from '../broker/events/cluster-observer.ts';
 import { EventLog } from '../broker/events/event-log.ts';
 import { eventStream } from '../broker/events/event-stream.ts';
@@ -65,9 +65,7 @@ import { PatientDisk } from '../broker/replicas/patient-disk.ts';
 import { SpaceWatcher } from '../broker/replicas/space-watcher.ts';
 import { type Authorizer, NO_AUTHORIZER } from '../broker/security/authorizer.ts';
 import { ClientQuotas } from '../broker/security/client-quotas.ts';
-import { CONSUMER_OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from '../kafka-protocol/internal-topics.ts';
 import { GroupCoordinator } from '../modules/groups/group-coordinator.ts';
-import { groupTopic } from '../modules/groups/group-topic.ts';
 import type { Lake } from '../modules/lake/export/lake.ts';
 import { lakeCommands } from '../modules/lake/lake-commands.ts';
 import { lakeSources } from '../modules/lake/lake-sources.ts';
@@ -79,8 +77,7 @@ import { RestoreSource } from '../modules/restore/restore-source.ts';
 import { Restores } from '../modules/restore/restores.ts';
 import { UncopiedRecords } from '../modules/restore/uncopied-records.ts';
 import { OrphanedTransactions } from '../modules/transactions/orphaned-transactions.ts';
-import type { TransactionCoordinator } from '../modules/transactions/transaction-coordinator.ts';
-import { createTransactionCoordinator, transactionTopic } from '../modules/transactions/transaction-topic.ts';
+import { TransactionCoordinator } from '../modules/transactions/transaction-coordinator.ts';
 import { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { COMMIT_BUCKETS_MS } from '../raft/driver/raft-driver-metrics.ts';
 import { type VoterAddress, voterListProblem } from '../raft/identity/cluster-identity.ts';
@@ -113,13 +110,8 @@ import { ClientFront } from './client-front.ts';
 
 const WAL_DIRECTORY = 'wal';
 const WAL_POSITION_INTERVAL_MS = 10_000;
-const OFFSETS_TOPIC_TIMEOUT_MS = 10_000;
 /** After a start; until then nobody is missed. */
 const LINKS_EXPECTED_MS = 2_000;
-const INTERNAL_REPLICATION_FACTORS: ReadonlyMap<string, ReplicationFactorName> = new Map([
-  [CONSUMER_OFFSETS_TOPIC, 'offsets.topic.replication.factor'],
-  [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],
-]);
 const METADATA_ATTEMPTS_UNSAID = 3;
 const METADATA_REFRESH_TIMEOUT_MS = 2_000;
 const METADATA_RETRY_MS = 50;
@@ -425,6 +417,7 @@ export class BrokerInstance {
       image: () => stateMachine.image,
       refresh,
       onFailure: this.#onFailure,
+      coordinatorOf: (topic) => this.#coordinatorOf(topic),
       onRemoteDamage: (partition, damage) => this.#remote?.tier.foundDamage(partition, damage),
     });
     this.#partitions = partitions;
@@ -555,10 +548,7 @@ export class BrokerInstance {
       founders: formed.initialVoters.length,
       replaceAfterMs: config['auto.replace.after.ms'],
       rebalances: config['auto.rebalance.enable'],
-      replicasWanted: (topic) => {
-        const property = INTERNAL_REPLICATION_FACTORS.get(topic);
-        return property && replicationFactor(config, property, stateMachine.image.brokers.size);
-      },
+      replicasWanted: (topic) => this.#coordinatorOf(topic)?.replicationFactor,
       isDiskFull: (broker) => isDiskFull(driver, broker),
       damagedReplicas: () => driver.damagedReplicas(),
       fail: this.#onFailure,
@@ -567,42 +557,17 @@ export class BrokerInstance {
     return services;
   }
 
-  #createCoordinator(replicas: Replicas, { controller }: ClusterServices): GroupCoordinator {
-    const config = this.#config;
-    const { driver, partitions, stateMachine, time } = replicas;
-    const offsetsTopic = new InternalTopic({
-      cluster: controller,
-      name: CONSUMER_OFFSETS_TOPIC,
-      partitionCount: config['offsets.topic.num.partitions'],
-      get replicationFactor() {
-        return replicationFactor(config, 'offsets.topic.replication.factor', stateMachine.image.brokers.size);
-      },
-      timeoutMs: OFFSETS_TOPIC_TIMEOUT_MS,
-    });
-    const coordinator = new GroupCoordinator({
-      cluster: controller,
-      raft: driver,
-      timers: this.#machine.timers,
-      config: {
-        initialRebalanceDelayMs: config['group.initial.rebalance.delay.ms'],
-        sessionTimeoutMinMs: config['group.min.session.timeout.ms'],
-        sessionTimeoutMaxMs: config['group.max.session.timeout.ms'],
-        membersMax: config['group.max.size'],
-        offsetMetadataLengthMax: config['offset.metadata.max.bytes'],
-        offsetsRetentionMs: config['offsets.retention.minutes'] * 60_000,
-        retentionCheckIntervalMs: config['offsets.retention.check.interval.ms'],
-      },
-      ensureTopic: () => offsetsTopic.ensure(),
-    });
-    this.#coordinator = coordinator;
+  #createCoordinator({ driver, partitions, time }: Replicas, { controller }: ClusterServices): GroupCoordinator {
     const environment = this.#machine;
-    const options = { cluster: controller, raft: driver, partitions, environment, time, config };
-    this.#transactions = createTransactionCoordinator(options);
-    partitions.useCoordinators([
-      groupTopic({ coordinator, environment, time, image: () => stateMachine.image }),
-      transactionTopic(this.#transactions, options),
-    ]);
-    return coordinator;
+    const core = { cluster: controller, raft: driver, config: this.#config, environment, time, log: environment.log };
+    this.#coordinator = new GroupCoordinator(core);
+    this.#transactions = new TransactionCoordinator(core);
+    partitions.useTransactions(this.#transactions.ask);
+    return this.#coordinator;
+  }
+
+  #coordinatorOf(topic: string): Coordinator | undefined {
+    return [this.#coordinator, this.#transactions].find((each) => each?.definition.topic === topic);
   }
 
   /** Replicas are restored, links are made, and what this broker does for the cluster begins. */
@@ -656,6 +621,7 @@ export class BrokerInstance {
       stateMachine,
       changes: cluster.changes,
       transactions: new OrphanedTransactions({ cluster, raft: driver, coordinator: this.#transactions! }),
+      coordinatorOf: (topic) => this.#coordinatorOf(topic),
       lostStoreIds: this.#config['recovery.lost.directory.ids'] ?? [],
       timers,
       log,

@@ -6,6 +6,7 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { Gateway } from '../broker/gateway/gateway.ts';
 import { GatewayMetrics } from '../broker/gateway/gateway-metrics.ts';
 import { commandHandlers } from '../broker/handlers/command-handlers.ts';
+import { findCoordinatorHandler } from '../broker/handlers/find-coordinator.ts';
 import type { HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
@@ -156,7 +157,6 @@ export class ClientFront {
       records: this.records,
       audit: this.#audit,
       log,
-      transactions,
       responseMemory: this.responseMemory,
       recordRefusal: () => remote?.ownership.refusal,
       space: () => disk.space(),
@@ -170,7 +170,8 @@ export class ClientFront {
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
-    for (const handler of groupHandlers(coordinator, transactions, this.#audit)) handlers.add(handler);
+    handlers.add(findCoordinatorHandler([coordinator, transactions]));
+    for (const handler of groupHandlers(coordinator, this.#audit)) handlers.add(handler);
     for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
     for (const handler of commandHandlers(parts.commands, handlerServices)) handlers.add(handler);
     return new ClientListener({

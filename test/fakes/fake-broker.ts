@@ -10,6 +10,7 @@ import { MetadataState } from '../../src/broker/cluster/metadata-state.ts';
 import { planChange } from '../../src/broker/cluster/plan-change.ts';
 import { NO_SECURITY, type SecurityState } from '../../src/broker/cluster/security-state.ts';
 import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
+import type { CoordinatorCore } from '../../src/broker/coordinator/coordinator.ts';
 import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
 import type { RequestContext } from '../../src/broker/network/dispatch.ts';
 import { MemoryBudget } from '../../src/broker/network/memory-budget.ts';
@@ -26,6 +27,7 @@ import { type Authorizer, type Client, NO_AUTHORIZER } from '../../src/broker/se
 import { ANONYMOUS, type Principal } from '../../src/broker/security/principal.ts';
 import type { Right } from '../../src/broker/security/rights.ts';
 import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
+import type { TransactionCoordinator } from '../../src/modules/transactions/transaction-coordinator.ts';
 import type { LeaderAnnouncement, RaftGroup, RaftGroups } from '../../src/raft/raft-group.ts';
 import { brokerId, type GroupId, groupId, type Offset, offset, replicaId, term } from '../../src/std/brands.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../src/std/feature-level.ts';
@@ -235,6 +237,7 @@ export class FakeBroker {
   principal: Principal = ANONYMOUS;
   recordRefusal: string | undefined;
   readonly services: HandlerServices;
+  readonly transactions: TransactionCoordinator;
   #nextGroup = 1;
 
   constructor(properties = '') {
@@ -253,9 +256,9 @@ export class FakeBroker {
     const voters = 'controller.quorum.voters=1@127.0.0.1:9192';
     const { config } = parseBrokerConfig(`node.id=1\n${voters}\nlog.dirs=/data\n${properties}`);
     const cluster = this.#cluster();
+    this.transactions = fakeTransactions({ cluster, clock: this.machine, timers: this.machine });
     this.services = {
       cluster,
-      transactions: fakeTransactions({ cluster, clock: this.machine, timers: this.machine }),
       raft: { leaderOf: (id: number) => this.leaders.get(id) } as unknown as RaftGroups,
       elections: {
         elect: (groupIds) => {
@@ -273,6 +276,11 @@ export class FakeBroker {
       recordRefusal: () => this.recordRefusal,
       space: () => Promise.resolve({ freeBytes: 10, totalBytes: 100 }),
     };
+  }
+
+  get core(): CoordinatorCore {
+    const environment = { clock: this.machine, timers: this.machine, random: new SeededRandom(1) };
+    return { ...this.services, environment, time: { agreedMs: () => undefined, stampNowMs: () => 0 } };
   }
 
   /** A topic whose partitions are led as given, by broker id. */

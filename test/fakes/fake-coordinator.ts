@@ -1,6 +1,5 @@
 /** The group coordinator of a {@link FakeBroker} that leads `__consumer_offsets`, whose commands are applied one turn later. */
 
-import { ErrorCode } from '../../src/kafka-protocol/error-codes.ts';
 import { decodeGroupCommand } from '../../src/modules/groups/group-command.ts';
 import { GroupCoordinator } from '../../src/modules/groups/group-coordinator.ts';
 import { GroupShard } from '../../src/modules/groups/group-shard.ts';
@@ -17,18 +16,12 @@ const CONFIG = {
   membersMax: 20,
   offsetMetadataLengthMax: 4096,
   offsetsRetentionMs: 1_000_000,
-  retentionCheckIntervalMs: 60_000,
 };
 
 export function fakeCoordinator(broker: FakeBroker, random = new SeededRandom(1)): GroupCoordinator {
-  const { cluster, raft, timers, clock } = broker.services;
-  const coordinator = new GroupCoordinator({
-    cluster,
-    raft,
-    timers,
-    config: CONFIG,
-    ensureTopic: () => Promise.resolve(ErrorCode.NONE),
-  });
+  const { cluster, timers, clock } = broker.services;
+  const coordinator = new GroupCoordinator(broker.core);
+  Object.assign(coordinator.config, CONFIG);
   const state = new GroupState();
   const shard = new GroupShard({
     log: {

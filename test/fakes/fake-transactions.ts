@@ -1,6 +1,8 @@
 /** The transaction coordinator of a fake broker, whose commands are applied one turn later and whose partitions confirm every end. */
 
+import type { CoordinatorDefinition } from '../../src/broker/coordinator/coordinator.ts';
 import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';
+import { TRANSACTIONAL_ID } from '../../src/broker/security/rights.ts';
 import { ConnectionOrder } from '../../src/modules/transactions/connection-order.ts';
 import { decodeTransactionCommand } from '../../src/modules/transactions/transaction-command.ts';
 import type { TransactionCoordinator } from '../../src/modules/transactions/transaction-coordinator.ts';
@@ -43,6 +45,7 @@ export function fakeTransactions({
   shard.leadershipChanged();
   const coordinator: Partial<TransactionCoordinator> = {
     config: CONFIG,
+    definition: { keyType: 1, right: TRANSACTIONAL_ID.describe } as CoordinatorDefinition,
     isEnabled: true,
     connections: new ConnectionOrder(true),
     groupConnections: new ConnectionOrder(true),

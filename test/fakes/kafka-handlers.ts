@@ -1,16 +1,28 @@
+import { findCoordinatorHandler } from '../../src/broker/handlers/find-coordinator.ts';
 import { createHandlers } from '../../src/broker/handlers/handlers.ts';
 import type { HandlerTable } from '../../src/broker/network/dispatch.ts';
 import { groupHandlers } from '../../src/modules/groups/handlers/group-handlers.ts';
+import { initProducerIdHandler } from '../../src/modules/transactions/handlers/init-producer-id.ts';
 import { transactionHandlers } from '../../src/modules/transactions/handlers/transaction-handlers.ts';
+import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import { FakeBroker } from './fake-broker.ts';
 import { fakeCoordinator } from './fake-coordinator.ts';
 
 /** The handlers of all of Kafka's APIs that are served. */
-export function kafkaHandlers(broker = new FakeBroker()): HandlerTable {
-  const { cluster, transactions } = broker.services;
-  const groups = fakeCoordinator(broker);
+export function kafkaHandlers(broker = new FakeBroker(), random?: SeededRandom): HandlerTable {
+  const { transactions } = broker;
+  const { cluster, audit } = broker.services;
+  const groups = fakeCoordinator(broker, random);
   const handlers = createHandlers(broker.services);
-  for (const handler of groupHandlers(groups, transactions, broker.services.audit)) handlers.add(handler);
+  handlers.add(findCoordinatorHandler([groups, transactions]));
+  for (const handler of groupHandlers(groups, audit)) handlers.add(handler);
   for (const handler of transactionHandlers({ transactions, groups, cluster })) handlers.add(handler);
+  return handlers;
+}
+
+/** The handlers that a producer or an admin client needs: the core's, and InitProducerId. */
+export function basicHandlers({ services, transactions }: FakeBroker): HandlerTable {
+  const handlers = createHandlers(services);
+  handlers.add(initProducerIdHandler(transactions, services.cluster));
   return handlers;
 }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { partitionOf } from '../../../src/broker/coordinator/coordinator-locator.ts';
+import { partitionOf } from '../../../src/broker/coordinator/partition-of.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';
 import { groupBy } from '../../../src/std/group-by.ts';

@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome } from '../../raft/raft-group.ts';
+import type { Partition } from '../partition/partition.ts';
 
 /** The partition of an internal topic that a coordinator lives on. */
 export interface ReplicatedLog {
@@ -11,6 +12,22 @@ export interface ReplicatedLog {
   readonly isReady: boolean;
   propose(command: Uint8Array, done: (outcome: ProposalOutcome) => void): void;
   readBarrier(done: (confirmed: boolean) => void): void;
+}
+
+export function replicatedLog(partition: Partition): ReplicatedLog & { readonly term: number } {
+  return {
+    get isLeader() {
+      return partition.isLeader;
+    },
+    get isReady() {
+      return partition.isReady;
+    },
+    get term() {
+      return partition.group.currentTerm;
+    },
+    propose: (command, done) => partition.proposeExtension([command], done),
+    readBarrier: (done) => partition.group.readBarrier(done),
+  };
 }
 
 export class CoordinatorLog {

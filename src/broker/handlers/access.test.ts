@@ -176,7 +176,7 @@ async function openTransaction(
   transactionalId: string,
   place: TransactionPartition,
 ): Promise<void> {
-  const shard = broker.services.transactions.shardOf(transactionalId) as TransactionShard;
+  const shard = broker.transactions.shardOf(transactionalId) as TransactionShard;
   const request = { transactionalId, isGone: () => false };
   shard.init({ ...request, identity: undefined, timeoutMs: 2 ** 31 - 1 }, ({ identity }) =>
     shard.join({ ...request, identity, partitions: [place] }, () => undefined),

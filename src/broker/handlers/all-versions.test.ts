@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
+import { basicHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ALL_APIS } from '../../kafka-protocol/api-keys.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
-import { createHandlers } from './handlers.ts';
 
 /** What is missing in a version is left out, so that one request serves all versions. */
 function onlyFieldsOf(api: AnyApi, version: number, body: Record<string, unknown>): object {
@@ -235,7 +235,7 @@ function newBroker(): FakeBroker {
 }
 
 const served = new Set(
-  createHandlers(newBroker().services)
+  basicHandlers(newBroker())
     .served()
     .map(({ key }) => key),
 );
@@ -258,7 +258,7 @@ describe('every API in every version that is served', () => {
       const frame = Buffer.concat(
         encodeRequest(api, version, header, onlyFieldsOf(api, version, body) as never),
       ).subarray(4);
-      const handler = createHandlers(broker.services).find(api.key, version)!;
+      const handler = basicHandlers(broker).find(api.key, version)!;
       const pending = Promise.resolve(handler.handle(decodeRequest(api, frame).body, broker.context(version)));
       for (const log of [broker.partition('t'), broker.partition('elsewhere')]) {
         for (const { done } of log.produced) {

@@ -1,20 +1,17 @@
 /** Requests of every API and version made of what clients never send: whatever they ask, an answer can be encoded, or the connection ends. Anything else would stop the broker. */
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
-import { fakeCoordinator } from '../../../test/fakes/fake-coordinator.ts';
+import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import { randomRequest } from '../../../test/fakes/random-request.ts';
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { ALL_APIS } from '../../kafka-protocol/api-keys.ts';
-
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, decodeResponse, encodeResponse } from '../../kafka-protocol/headers.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { encodeRecordBatch } from '../../kafka-protocol/records.ts';
-import { groupHandlers } from '../../modules/groups/handlers/group-handlers.ts';
-import { transactionHandlers } from '../../modules/transactions/handlers/transaction-handlers.ts';
 import { SeededRandom } from '../../std/seeded-random.ts';
-import { createHandlers } from './handlers.ts';
+import type { HandlerTable } from '../network/dispatch.ts';
 
 const REQUESTS_PER_VERSION = 12;
 const LONG = 'é'.repeat(16_383);
@@ -23,7 +20,7 @@ const BYTES = [new Uint8Array(0), Buffer.alloc(70), encodeRecordBatch([{ timesta
 /** A broker with some topics and groups; answers to Produce come at once. */
 class AnyBroker {
   readonly broker = new FakeBroker();
-  readonly handlers = createHandlers(this.broker.services);
+  readonly handlers: HandlerTable;
   readonly random: SeededRandom;
   asked: Uint8Array = BYTES[0]!;
   /** Strings to ask for: those that mean something, and those that were answered. */
@@ -40,11 +37,7 @@ class AnyBroker {
       log.produce = (_records, _options, done) =>
         done({ errorCode: 0, baseOffset: 3, logAppendTimeMs: 5, logStartOffset: 1, errorMessage: LONG });
     }
-    const groups = fakeCoordinator(broker, this.random);
-    const { transactions } = broker.services;
-    for (const handler of groupHandlers(groups, transactions, this.broker.services.audit)) this.handlers.add(handler);
-    const options = { transactions, groups, cluster: broker.services.cluster };
-    for (const handler of transactionHandlers(options)) this.handlers.add(handler);
+    this.handlers = kafkaHandlers(broker, this.random);
   }
 
   /** Sends a request and gives what its handler answers, encoded and read again; undefined if it is still parked. */

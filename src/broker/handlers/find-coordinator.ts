@@ -8,19 +8,9 @@
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';
-import type { GroupCoordinator } from '../../modules/groups/group-coordinator.ts';
-import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
+import type { Coordinator } from '../coordinator/coordinator.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../network/dispatch.ts';
-import { TRANSACTIONS_NEED_LEVEL } from '../partition/transaction.ts';
-import { GROUP, TRANSACTIONAL_ID } from '../security/rights.ts';
-
-const KEY_TYPE_GROUP = 0;
-const KEY_TYPE_TRANSACTION = 1;
-
-interface Coordinators {
-  readonly groups: GroupCoordinator;
-  readonly transactions: TransactionCoordinator;
-}
+import { GROUP } from '../security/rights.ts';
 
 interface Located {
   readonly key: string;
@@ -31,12 +21,12 @@ interface Located {
   readonly port: number;
 }
 
-export function findCoordinatorHandler(groups: GroupCoordinator, transactions: TransactionCoordinator): AnyHandler {
+export function findCoordinatorHandler(coordinators: readonly Coordinator[]): AnyHandler {
   return defineHandler({
     api: findCoordinatorApi,
-    access: [GROUP.describe, TRANSACTIONAL_ID.describe],
+    access: [...new Set(coordinators.map(({ definition }) => definition.right))],
     async handle(request, context) {
-      const locateHere = (key: string, keyType: number) => locate({ groups, transactions }, context, key, keyType);
+      const locateHere = (key: string, keyType: number) => locate(coordinators, context, key, keyType);
       if (context.apiVersion >= 4) {
         const { keyType, coordinatorKeys } = request;
         return { coordinators: await Promise.all(coordinatorKeys.map((key) => locateHere(key, keyType))) };
@@ -48,7 +38,7 @@ export function findCoordinatorHandler(groups: GroupCoordinator, transactions: T
 }
 
 async function locate(
-  { groups, transactions }: Coordinators,
+  coordinators: readonly Coordinator[],
   context: RequestContext,
   key: string,
   keyType: number,
@@ -61,15 +51,13 @@ async function locate(
     host: '',
     port: -1,
   });
-  const right = keyType === KEY_TYPE_TRANSACTION ? TRANSACTIONAL_ID.describe : GROUP.describe;
+  const coordinator = coordinators.find(({ definition }) => definition.keyType === keyType);
+  const right = coordinator?.definition.right ?? GROUP.describe;
   if (!context.isAllowed(right, key)) return failed(right.errorCode, 'Authorization failed.');
-  if (keyType !== KEY_TYPE_GROUP && keyType !== KEY_TYPE_TRANSACTION) {
+  if (coordinator === undefined) {
     return failed(ErrorCode.UNSUPPORTED_VERSION, 'Only consumer groups and transactional ids have a coordinator');
   }
-  if (keyType === KEY_TYPE_TRANSACTION && !transactions.isEnabled) {
-    return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE, TRANSACTIONS_NEED_LEVEL);
-  }
-  const coordinator = keyType === KEY_TYPE_GROUP ? groups : transactions;
+  if (coordinator.obstacle !== undefined) return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE, coordinator.obstacle);
   const broker = await coordinator.locate(key, context.listener);
   if (typeof broker === 'number') return failed(broker, 'The coordinator is being elected');
   return {

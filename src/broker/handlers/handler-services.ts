@@ -1,6 +1,5 @@
-/** What handlers work with. One object per broker, made by main.ts. */
+/** What handlers work with. One object per broker, made by server/client-front.ts. */
 
-import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Histogram } from '../../std/histogram.ts';
@@ -30,7 +29,6 @@ export interface HandlerServices {
   readonly records: RecordCounters;
   readonly audit: AuditLog;
   readonly log: Log;
-  readonly transactions: TransactionCoordinator;
   /** Bytes of responses made and not yet sent, of all connections. */
   readonly responseMemory: MemoryBudget;
   /** Why no broker of this cluster takes records; undefined: they do. */

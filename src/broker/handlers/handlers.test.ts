@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
+import { basicHandlers } from '../../../test/fakes/kafka-handlers.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import type { RequestContext } from '../network/dispatch.ts';
-import { createHandlers } from './handlers.ts';
 
 let broker: FakeBroker;
 beforeEach(() => {
@@ -14,7 +14,7 @@ beforeEach(() => {
 /** Sends a decoded request through the table; the shape of answers is the schema's, which the compiler checks in the handlers. */
 // biome-ignore lint/suspicious/noExplicitAny: answers of all APIs go through one function here
 async function ask(apiKey: number, apiVersion: number, request: object, context?: RequestContext): Promise<any> {
-  const handler = createHandlers(broker.services).find(apiKey, apiVersion);
+  const handler = basicHandlers(broker).find(apiKey, apiVersion);
   expect(handler, `API ${apiKey} version ${apiVersion}`).toBeDefined();
   return handler!.handle(request, context ?? broker.context(apiVersion));
 }
@@ -27,7 +27,7 @@ describe('ApiVersions', () => {
       60, 64,
     ]);
     expect(apiKeys[0]).toEqual({ apiKey: 0, minVersion: 0, maxVersion: 12 });
-    expect(createHandlers(broker.services).find(0, 2)).toBeUndefined();
+    expect(basicHandlers(broker).find(0, 2)).toBeUndefined();
   });
 
   test.each([

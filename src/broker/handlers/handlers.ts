@@ -1,6 +1,5 @@
-/** All handlers but those of consumer groups, as one table. What is in the table is what ApiVersions names. */
+/** The core's handlers, in the table to which the modules add theirs. ApiVersions lists what the table holds. */
 
-import { initProducerIdHandler } from '../../modules/transactions/handlers/init-producer-id.ts';
 import { type AnyHandler, HandlerTable } from '../network/dispatch.ts';
 import { alterClientQuotasHandler } from './alter-client-quotas.ts';
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from './alter-configs.ts';
@@ -48,7 +47,6 @@ export function createHandlers(
     ...leaders,
     createTopicsHandler(services),
     deleteTopicsHandler(services),
-    initProducerIdHandler(services),
     offsetForLeaderEpochHandler(services),
     describeConfigsHandler(services),
     alterConfigsHandler(services),

@@ -52,8 +52,6 @@ export interface PartitionExtension {
    * The log comes back empty at its old end. `committers`: the producers whose open transactions count.
    */
   restoredState(captured: Uint8Array, logs: RestoredLogs, committers: ReadonlySet<number>): Uint8Array;
-  /** After every change of role, leader, term or readiness. */
-  leadershipChanged?(): void;
 }
 
 /** What the state of one partition may say of others. The same for all that are restored together. */

@@ -282,7 +282,6 @@ export class PartitionStateMachine implements StateMachine {
 
   leadershipChanged(): void {
     this.onLeadershipChanged();
-    this.#extension?.leadershipChanged?.();
   }
 
   async restore(checkpoint: StateCheckpoint | undefined): Promise<void> {

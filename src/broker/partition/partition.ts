@@ -82,6 +82,7 @@ export interface PartitionOptions {
   readonly restored?: RestoredRecords | undefined;
   /** Undefined: nobody coordinates transactions. */
   readonly askTransaction?: AskTransaction | undefined;
+  readonly onLeadershipChanged?: (() => void) | undefined;
 }
 
 export class Partition implements PartitionLog {
@@ -223,6 +224,7 @@ export class Partition implements PartitionLog {
       this.#queue.leadershipChanged();
       this.tier.makeRoom();
       this.#changed();
+      options.onLeadershipChanged?.();
     };
     this.#noteLeadership();
     this.#machine.onDestroyed = () => {

@@ -12,9 +12,7 @@ import type { GroupRecovery, Loss, PartitionRecovery, RecoveryPlan } from '../..
 import { RECOVERY } from '../../admin-api/recovery.ts';
 import type { ServedCommand } from '../../admin-api/serve.ts';
 import { serve } from '../../admin-api/serve.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { OrphanedTransactions } from '../../modules/transactions/orphaned-transactions.ts';
-import { encodeTransactionCommand } from '../../modules/transactions/transaction-command.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -28,6 +26,7 @@ import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
 import { originOf } from '../cluster/origin-of.ts';
+import type { Coordinator } from '../coordinator/coordinator.ts';
 import { encodeExtensionHeader } from '../partition/partition-command.ts';
 import { type GroupPlan, planGroup } from './plan-group.ts';
 import { ReplicaSurvey, type Survey } from './replica-survey.ts';
@@ -46,6 +45,7 @@ export interface RecoveryOptions {
   readonly lostStoreIds: readonly string[];
   readonly timers: Timers;
   readonly log: Log;
+  coordinatorOf(topic: string): Coordinator | undefined;
   fail(error: unknown): void;
 }
 
@@ -270,7 +270,10 @@ export class Recovery {
       if (appointment === undefined) return [];
       const facts = { topic: topic.name, partition, action, broker, endOffset, isComplete };
       log.warn(facts, 'A partition lost its majority and gets a leader without an election');
-      return { ...appointment, commands: topic.name === TRANSACTION_STATE_TOPIC && !isComplete ? [fenceAll()] : [] };
+      const command = isComplete ? undefined : this.#options.coordinatorOf(topic.name)?.definition.afterLoss;
+      const commands =
+        command === undefined ? [] : [Buffer.concat([encodeExtensionHeader(-1), command]).toString('base64')];
+      return { ...appointment, commands };
     });
     await this.#survey.appoint(appointments);
 
@@ -307,11 +310,6 @@ export class Recovery {
 
 function needsAppointment(plan: GroupPlan | undefined): boolean {
   return plan?.action === 'continue' || plan?.action === 'empty';
-}
-
-/** A coordinator that forgot its last entries would take a producer's next commit for the retry of an earlier one. */
-function fenceAll(): string {
-  return Buffer.concat([encodeExtensionHeader(-1), encodeTransactionCommand({ kind: 'fenceAll' })]).toString('base64');
 }
 
 function describeGroup({ action, broker, isComplete, lastWriteMs, waitsFor }: GroupPlan): GroupRecovery {

@@ -1,6 +1,6 @@
 /**
  * The partitions of one broker as objects: makes their state machines and logs, keeps their settings up to date, and runs
- * their housekeeping. A table says on which topics coordinators live.
+ * their housekeeping.
  */
 
 import type { RestoredReplica } from '../../modules/restore/record-copies.ts';
@@ -23,12 +23,12 @@ import { throttledRate } from '../config/own-configs.ts';
 import { leavesDisks } from '../config/remote-storage-rules.ts';
 import { resolveTopicSettings } from '../config/topic-config.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
+import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinator.ts';
 import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
 import type { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
 import { Partition } from '../partition/partition.ts';
-import type { PartitionExtension } from '../partition/partition-extension.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 import { ProducerBudget } from '../partition/producer-budget.ts';
@@ -58,22 +58,10 @@ export interface PartitionsOptions {
   image(): MetadataImage & { topicById(topicId: string): TopicImage | undefined };
   /** Resolves with true once the image has everything that was committed before the call. */
   refresh(): Promise<boolean>;
+  coordinatorOf(topic: string): Coordinator | undefined;
   onFailure(error: unknown): void;
   /** Records of a partition, by its name, that are not on this broker are damaged or gone where they should be. */
   onRemoteDamage(partition: string, damage: PartitionDamageError): void;
-}
-
-/** An internal topic on whose partitions a coordinator lives. */
-export interface CoordinatedTopic {
-  readonly name: string;
-  /** Before the replica's state is restored, which needs the extension. */
-  createPartition(): CoordinatedPartition;
-  closed(partition: number): void;
-}
-
-export interface CoordinatedPartition {
-  readonly extension: PartitionExtension;
-  opened(log: Partition): void;
 }
 
 interface LocalPartition {
@@ -102,7 +90,6 @@ export class Partitions {
   #scrubber: Scrubber | undefined;
   #cleaner: LogCleaner | undefined;
   #producerBudget: ProducerBudget | undefined;
-  #coordinatedTopics: readonly CoordinatedTopic[] = [];
   #askTransaction: AskTransaction | undefined;
   #timer: TimerHandle | undefined;
   #tidyTimer: TimerHandle | undefined;
@@ -209,11 +196,6 @@ export class Partitions {
   }
 
   /** Set once, before the driver starts. */
-  useCoordinators(topics: readonly CoordinatedTopic[]): void {
-    this.#coordinatedTopics = topics;
-  }
-
-  /** Set once, before the driver starts. */
   useTransactions(ask: AskTransaction): void {
     this.#askTransaction = ask;
   }
@@ -223,7 +205,7 @@ export class Partitions {
     const decoded = decodeReplicaDescriptor(descriptor);
     if (decoded.kind === 'metadata') return metadata;
     const { topic, topicId, partition } = decoded;
-    const coordinated = this.#coordinatedTopics.find(({ name }) => name === topic)?.createPartition();
+    const coordinated = this.#options.coordinatorOf(topic)?.createPartition();
     const configs = this.#options.image().topicById(topicId)?.configs ?? NO_CONFIGS;
     const stateMachine = new PartitionStateMachine({
       resources: this.#resources,
@@ -300,6 +282,7 @@ export class Partitions {
       isSpaceShort: this.#options.isSpaceShort,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
       askTransaction: this.#askTransaction,
+      onLeadershipChanged: local.coordinated?.leadershipChanged,
     });
     this.#open.add(log);
     local.coordinated?.opened(log);
@@ -331,7 +314,7 @@ export class Partitions {
     // A new replica of the group may have taken the place already.
     if (this.#targets.get(groupId)?.log === local?.machine.log) this.#targets.delete(groupId);
     this.#byStateMachine.delete(log.group.stateMachine);
-    this.#coordinatedTopics.find(({ name }) => name === log.topic)?.closed(log.partition);
+    this.#options.coordinatorOf(log.topic)?.removeShard(log.partition);
   }
 
   /** All replicas, as who copies their records to the bucket sees them. */

@@ -20,8 +20,6 @@ const KEPT_RECORDS = 10_000;
 
 export class ConsumerOffsetsExtension implements PartitionExtension {
   readonly state = new GroupState();
-  /** Told after every change of leadership or readiness; set by whoever runs the shard. */
-  onLeadershipChanged: () => void = () => undefined;
 
   apply(command: Uint8Array, context: ExtensionContext): ExtensionEffects {
     const { index, transaction } = context;
@@ -52,10 +50,6 @@ export class ConsumerOffsetsExtension implements PartitionExtension {
     state.restore(decodeGroupSnapshot(captured));
     for (const producerId of committers) state.endTransaction(producerId, true);
     return encodeGroupSnapshot(restoredGroups(state.snapshot(), logs));
-  }
-
-  leadershipChanged(): void {
-    this.onLeadershipChanged();
   }
 }
 

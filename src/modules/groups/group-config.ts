@@ -11,6 +11,4 @@ export interface GroupConfig {
   readonly offsetMetadataLengthMax: number;
   /** offsets.retention.minutes */
   readonly offsetsRetentionMs: number;
-  /** offsets.retention.check.interval.ms */
-  readonly retentionCheckIntervalMs: number;
 }

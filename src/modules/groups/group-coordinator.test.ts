@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
+import type { NewTopicOutcome } from '../../broker/cluster/change-requests.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
@@ -11,18 +12,12 @@ let ensured: number;
 beforeEach(() => {
   broker = new FakeBroker();
   ensured = 0;
-  const { cluster, raft, timers } = broker.services;
-  coordinator = new GroupCoordinator({
-    cluster,
-    raft,
-    timers,
-    config: {} as never,
-    ensureTopic: () => {
-      ensured++;
-      broker.addTopic(CONSUMER_OFFSETS_TOPIC, [2]);
-      return Promise.resolve(ErrorCode.NONE);
-    },
-  });
+  broker.services.cluster.createTopics = async () => {
+    ensured++;
+    broker.addTopic(CONSUMER_OFFSETS_TOPIC, [2]);
+    return [{ errorCode: ErrorCode.NONE } as NewTopicOutcome];
+  };
+  coordinator = new GroupCoordinator(broker.core);
 });
 
 describe('locate', () => {

@@ -24,7 +24,6 @@ const CONFIG = {
   membersMax: 5,
   offsetMetadataLengthMax: 4096,
   offsetsRetentionMs: 1_000_000,
-  retentionCheckIntervalMs: 60_000,
 };
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 /** Of commands that belong to no transaction. */

@@ -1,41 +1,31 @@
 /** The transaction coordinator of one broker: the shard of each transactional id that it coordinates, by partition of `__transaction_state`, and its word with the partitions of all brokers. */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
-import { CoordinatorLocator, type LocatedCoordinator } from '../../broker/coordinator/coordinator-locator.ts';
+import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
+import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
+import { Coordinator } from '../../broker/coordinator/coordinator.ts';
+import { replicatedLog } from '../../broker/coordinator/coordinator-log.ts';
+import { Partition } from '../../broker/partition/partition.ts';
 import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
-import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import { TRANSACTIONS_NEED_LEVEL } from '../../broker/partition/transaction.ts';
+import { TRANSACTIONAL_ID } from '../../broker/security/rights.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
-import type { RaftGroups } from '../../raft/raft-group.ts';
-import type { TimerHandle, Timers } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { groupBy } from '../../std/group-by.ts';
-import type { Log } from '../../std/log.ts';
 import { ConnectionOrder } from './connection-order.ts';
 import { CoordinatorQuestions } from './coordinator-questions.ts';
+import { receiveMarkers } from './marker-receiver.ts';
 import { MarkerSender } from './marker-sender.ts';
+import type { TransactionPartition } from './transaction-command.ts';
+import { encodeTransactionCommand } from './transaction-command.ts';
 import type { TransactionOutcomes } from './transaction-endings.ts';
+import { TransactionExtension } from './transaction-extension.ts';
 import { decodeQuestions, encodeAnswers, JOIN_SERVICE } from './transaction-messages.ts';
-import type { TransactionConfig, TransactionShard } from './transaction-shard.ts';
+import { type TransactionConfig, TransactionShard } from './transaction-shard.ts';
 import type { TransactionalId } from './transactional-id.ts';
 import { serveCommitHolds } from './without-commits.ts';
 
-export interface TransactionCoordinatorOptions {
-  readonly cluster: Cluster;
-  readonly raft: RaftGroups;
-  readonly timers: Timers;
-  readonly log: Log;
-  readonly config: TransactionConfig;
-  /** transaction.remove.expired.transaction.cleanup.interval.ms */
-  readonly expiryIntervalMs: number;
-  /** transaction.connection.order.enable */
-  readonly keepsConnectionOrder: boolean;
-  /** Creates `__transaction_state` if it does not exist yet; NONE once it does. */
-  readonly ensureTopic: () => Promise<ErrorCode>;
-  /** What changes are stamped with. */
-  readonly stampMs: () => number;
-  /** Asked once a round of expiry; undefined: then nothing expires. */
-  readonly deletionTimeMs: () => number | undefined;
-}
+const PRODUCER_ID_TIMEOUT_MS = 1_000;
 
 export interface UnfinishedTransaction extends TransactionalId {
   readonly ageMs: number;
@@ -43,7 +33,7 @@ export interface UnfinishedTransaction extends TransactionalId {
   readonly unchangedMs: number;
 }
 
-export class TransactionCoordinator {
+export class TransactionCoordinator extends Coordinator<TransactionExtension, TransactionShard> {
   readonly outcomes: TransactionOutcomes = { committed: 0, aborted: 0, timed_out: 0 };
   readonly config: TransactionConfig;
   readonly markers: MarkerSender;
@@ -52,83 +42,79 @@ export class TransactionCoordinator {
   readonly groupConnections: ConnectionOrder;
   /** For the partitions that this broker leads. */
   readonly ask: AskTransaction;
-  readonly #options: TransactionCoordinatorOptions;
-  readonly #locator: CoordinatorLocator;
-  readonly #shards = new Map<number, TransactionShard>();
-  #expiryTimer: TimerHandle | undefined;
+  readonly #deletionTime: DeletionTime;
 
-  constructor(options: TransactionCoordinatorOptions) {
-    const { raft, timers } = options;
-    this.#options = options;
-    this.config = options.config;
-    this.#locator = new CoordinatorLocator({ ...options, topic: TRANSACTION_STATE_TOPIC });
-    this.connections = new ConnectionOrder(options.keepsConnectionOrder);
-    this.groupConnections = new ConnectionOrder(options.keepsConnectionOrder);
-    this.markers = new MarkerSender(options);
-    this.ask = new CoordinatorQuestions({
-      raft,
-      timers,
-      coordinatorOf: (transactionalId) => this.#locator.leaderOf(transactionalId),
-    }).ask;
-    serveCommitHolds(raft, this.#shards);
+  constructor(core: CoordinatorCore) {
+    const { cluster, raft, config, environment, time, log } = core;
+    const { clock, timers } = environment;
+    super(core, {
+      topic: TRANSACTION_STATE_TOPIC,
+      partitionCount: config['transaction.state.log.num.partitions'],
+      replicationFactor: 'transaction.state.log.replication.factor',
+      keyType: 1,
+      right: TRANSACTIONAL_ID.describe,
+      expiryIntervalMs: config['transaction.remove.expired.transaction.cleanup.interval.ms'],
+      // Without its last entries, a coordinator would take a producer's next commit for the retry of an earlier one.
+      afterLoss: encodeTransactionCommand({ kind: 'fenceAll' }),
+    });
+    this.config = {
+      timeoutMaxMs: config['transaction.max.timeout.ms'],
+      settleWaitMs: config['transaction.settle.wait.ms'],
+      idExpirationMs: config['transactional.id.expiration.ms'],
+    };
+    this.#deletionTime = new DeletionTime(() => time.agreedMs(), clock);
+    this.connections = new ConnectionOrder(config['transaction.connection.order.enable']);
+    this.groupConnections = new ConnectionOrder(config['transaction.connection.order.enable']);
+    this.markers = new MarkerSender({ cluster, raft, timers, log });
+    this.ask = new CoordinatorQuestions({ raft, timers, coordinatorOf: (id) => this.leaderOf(id) }).ask;
+    serveCommitHolds(raft, this.shardsByPartition());
     raft.serve(JOIN_SERVICE, async (_, payload) => encodeAnswers(await this.#answer(decodeQuestions(payload))));
+    receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });
   }
 
   /** Whether all brokers know transactions. */
   get isEnabled(): boolean {
-    return this.#options.cluster.image.featureLevel >= LEVEL.transactions;
+    return this.core.cluster.image.featureLevel >= LEVEL.transactions;
+  }
+
+  override get obstacle(): string | undefined {
+    return this.isEnabled ? undefined : TRANSACTIONS_NEED_LEVEL;
   }
 
   nowMs(): number {
-    return this.#options.stampMs();
+    return this.core.time.stampNowMs();
   }
 
-  start(): void {
-    this.#expiryTimer = this.#options.timers.after(this.#options.expiryIntervalMs, () => {
-      const nowMs = this.#options.deletionTimeMs();
-      if (nowMs !== undefined) for (const shard of this.#shards.values()) shard.expire(nowMs);
-      this.start();
+  protected createExtension(): TransactionExtension {
+    return new TransactionExtension();
+  }
+
+  protected createShard(partition: Partition, extension: TransactionExtension): TransactionShard {
+    const { cluster, environment, time } = this.core;
+    const shard = new TransactionShard({
+      log: replicatedLog(partition),
+      state: extension.state,
+      environment,
+      config: this.config,
+      markers: this.markers,
+      outcomes: this.outcomes,
+      newProducerId: () => cluster.allocateProducerId(PRODUCER_ID_TIMEOUT_MS),
+      stampMs: () => time.stampNowMs(),
+      agreedMs: () => time.agreedMs(),
     });
+    extension.onApplied = (transactionalId) => shard.applied(transactionalId);
+    return shard;
   }
 
-  stop(): void {
-    this.#expiryTimer?.cancel();
-  }
-
-  /** Registers the local replica of a `__transaction_state` partition. */
-  addShard(partition: number, shard: TransactionShard): void {
-    this.#shards.set(partition, shard);
-  }
-
-  removeShard(partition: number): void {
-    this.#shards.get(partition)?.resign();
-    this.#shards.delete(partition);
-  }
-
-  /** The shard that answers for a transactional id here, or NOT_COORDINATOR. Whether it may answer now it says itself. */
-  shardOf(transactionalId: string): TransactionShard | ErrorCode {
-    if (!this.isEnabled) return ErrorCode.UNSUPPORTED_VERSION;
-    return this.#shards.get(this.#locator.partitionOf(transactionalId) ?? -1) ?? ErrorCode.NOT_COORDINATOR;
-  }
-
-  /** Shards that have a replica here, whether it leads or not. */
-  shardsByPartition(): ReadonlyMap<number, TransactionShard> {
-    return this.#shards;
-  }
-
-  shards(): Iterable<TransactionShard> {
-    return this.#shards.values();
-  }
-
-  /** The broker that coordinates a transactional id; creates the topic on first use. */
-  locate(transactionalId: string, listener: string): Promise<LocatedCoordinator | ErrorCode> {
-    return this.#locator.locate(transactionalId, listener);
+  protected expire(): void {
+    const nowMs = this.#deletionTime.next();
+    if (nowMs !== undefined) for (const shard of this.shards()) shard.expire(nowMs);
   }
 
   /** Transactions that this broker coordinates, and that are open or ending. */
   unfinished(): UnfinishedTransaction[] {
     const nowMs = this.nowMs();
-    const all = [...this.#shards.values()].flatMap((shard) => shard.unfinished());
+    const all = [...this.shards()].flatMap((shard) => shard.unfinished());
     return all.map((each) => ({ ...each, ageMs: nowMs - each.startedMs, unchangedMs: nowMs - each.touchedMs }));
   }
 
@@ -142,4 +128,11 @@ export class TransactionCoordinator {
     }
     return Promise.all(questions.map((question) => answers.get(question) ?? ({ kind: 'busy' } as const)));
   }
+}
+
+function replicaOf(cluster: Cluster, { topicId, partition }: TransactionPartition): Partition | undefined {
+  const topic = cluster.image.topicById(topicId);
+  const log = topic && cluster.partition(topic.name, partition);
+  // A replica of an earlier topic of that name may still be on its way out.
+  return log instanceof Partition && log.topicId === topicId ? log : undefined;
 }

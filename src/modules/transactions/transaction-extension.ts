@@ -10,8 +10,6 @@ import { decodeTransactionalIds, encodeTransactionalIds, transactionalIdPieces }
 
 export class TransactionExtension implements PartitionExtension {
   readonly state = new TransactionState();
-  /** Told after every change of leadership or readiness; set by whoever runs the shard. */
-  onLeadershipChanged: () => void = () => undefined;
   /** Told after every command; must not propose anything before it returns. */
   onApplied: (transactionalId: string) => void = () => undefined;
 
@@ -40,9 +38,5 @@ export class TransactionExtension implements PartitionExtension {
    */
   restoredState(): Uint8Array {
     return new Uint8Array(0);
-  }
-
-  leadershipChanged(): void {
-    this.onLeadershipChanged();
   }
 }

@@ -1,11 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../../test/fakes/fake-broker.ts';
-import { fakeCoordinator } from '../../../../test/fakes/fake-coordinator.ts';
-import { HandlerTable } from '../../../broker/network/dispatch.ts';
+import { kafkaHandlers } from '../../../../test/fakes/kafka-handlers.ts';
+import type { HandlerTable } from '../../../broker/network/dispatch.ts';
 import { consumerProtocolSubscription, encodeVersioned } from '../../../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../kafka-protocol/internal-topics.ts';
-import { groupHandlers } from './group-handlers.ts';
 
 let broker: FakeBroker;
 let handlers: HandlerTable;
@@ -14,9 +13,7 @@ beforeEach(() => {
   broker.addTopic(CONSUMER_OFFSETS_TOPIC, [1]);
   broker.addTopic('t', [1, 1]);
   broker.addTopic('u', [1]);
-  handlers = new HandlerTable(
-    groupHandlers(fakeCoordinator(broker), broker.services.transactions, broker.services.audit),
-  );
+  handlers = kafkaHandlers(broker);
 });
 
 // biome-ignore lint/suspicious/noExplicitAny: answers of all APIs go through one function here

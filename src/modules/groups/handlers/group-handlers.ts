@@ -1,9 +1,7 @@
 /** The group APIs, for the table of served APIs. */
 
-import { findCoordinatorHandler } from '../../../broker/handlers/find-coordinator.ts';
 import type { AnyHandler } from '../../../broker/network/dispatch.ts';
 import type { AuditLog } from '../../../broker/security/audit-log.ts';
-import type { TransactionCoordinator } from '../../transactions/transaction-coordinator.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';
 import { deleteGroupsHandler } from './delete-groups.ts';
 import { describeGroupsHandler } from './describe-groups.ts';
@@ -16,12 +14,8 @@ import { offsetDeleteHandler } from './offset-delete.ts';
 import { offsetFetchHandler } from './offset-fetch.ts';
 import { syncGroupHandler } from './sync-group.ts';
 
-export function groupHandlers(
-  coordinator: GroupCoordinator,
-  transactions: TransactionCoordinator,
-  audit: AuditLog,
-): AnyHandler[] {
-  const ofGroups = [
+export function groupHandlers(coordinator: GroupCoordinator, audit: AuditLog): AnyHandler[] {
+  return [
     joinGroupHandler,
     syncGroupHandler,
     heartbeatHandler,
@@ -33,5 +27,4 @@ export function groupHandlers(
     deleteGroupsHandler,
     offsetDeleteHandler,
   ].map((make) => make(coordinator, audit));
-  return [findCoordinatorHandler(coordinator, transactions), ...ofGroups];
 }

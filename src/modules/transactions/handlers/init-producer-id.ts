@@ -7,7 +7,7 @@
  * Version notes: 3+ may carry the identity that the client has; 4+ may be told PRODUCER_FENCED.
  */
 
-import type { HandlerServices } from '../../../broker/handlers/handler-services.ts';
+import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import { type AnyHandler, defineHandler, type RequestContext } from '../../../broker/network/dispatch.ts';
 import { CLUSTER, TOPIC, TRANSACTIONAL_ID } from '../../../broker/security/rights.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
@@ -22,7 +22,7 @@ const NONE = -1;
 
 const failed = (errorCode: ErrorCode) => ({ errorCode, producerId: NONE, producerEpoch: NONE });
 
-export function initProducerIdHandler({ cluster, transactions }: HandlerServices): AnyHandler {
+export function initProducerIdHandler(transactions: TransactionCoordinator, cluster: Cluster): AnyHandler {
   return defineHandler({
     api: initProducerIdApi,
     access: [CLUSTER.idempotentWrite, TOPIC.write, TRANSACTIONAL_ID.write],

@@ -1,13 +1,14 @@
 /** The APIs of transactions alone, for the table of served APIs. */
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
-import { describeProducersHandler } from '../../../broker/handlers/describe-producers.ts';
 import type { AnyHandler } from '../../../broker/network/dispatch.ts';
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts';
 import type { TransactionCoordinator } from '../transaction-coordinator.ts';
 import { addOffsetsToTxnHandler } from './add-offsets-to-txn.ts';
 import { addPartitionsToTxnHandler } from './add-partitions-to-txn.ts';
+import { describeProducersHandler } from './describe-producers.ts';
 import { describeTransactionsHandler } from './describe-transactions.ts';
 import { endTxnHandler } from './end-txn.ts';
+import { initProducerIdHandler } from './init-producer-id.ts';
 import { listTransactionsHandler } from './list-transactions.ts';
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts';
 
@@ -19,6 +20,7 @@ export interface TransactionHandlersOptions {
 
 export function transactionHandlers({ transactions, groups, cluster }: TransactionHandlersOptions): AnyHandler[] {
   return [
+    initProducerIdHandler(transactions, cluster),
     addPartitionsToTxnHandler(transactions, cluster),
     addOffsetsToTxnHandler(transactions, groups),
     endTxnHandler(transactions),

@@ -1,12 +1,12 @@
 /** DescribeProducers (61): the producers that a replica remembers, and where their open transactions begin. A follower answers from what it has applied: tools ask one by its broker id. The epoch of a coordinator is not remembered: −1. */
 
-import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
-import { describeProducersApi } from '../../kafka-protocol/messages/describe-producers.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
-import { TOPIC } from '../security/rights.ts';
-import { distinctPartitions } from './distinct.ts';
-import { confirmed, localPartition } from './partition-access.ts';
+import type { Cluster } from '../../../broker/cluster/cluster.ts';
+import { distinctPartitions } from '../../../broker/handlers/distinct.ts';
+import { confirmed, localPartition } from '../../../broker/handlers/partition-access.ts';
+import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
+import { TOPIC } from '../../../broker/security/rights.ts';
+import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
+import { describeProducersApi } from '../../../kafka-protocol/messages/describe-producers.ts';
 
 export function describeProducersHandler(cluster: Cluster): AnyHandler {
   return defineHandler({

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { partitionOf } from './coordinator-locator.ts';
+import { partitionOf } from './partition-of.ts';
 
 describe('partitionOf()', () => {
   it('agrees with Java', () => {

@@ -1,0 +1,190 @@
+/**
+ * What all coordinators share. A coordinator keeps its state on the partitions of an internal topic, which is created
+ * on first use. Each local replica has a shard, and the shard of the leader serves the keys of its partition.
+ */
+
+import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
+import type { RaftGroups } from '../../raft/raft-group.ts';
+import type { BrokerId } from '../../std/brands.ts';
+import type { Environment, TimerHandle } from '../../std/environment.ts';
+import type { Log } from '../../std/log.ts';
+import type { BrokerAddress, Cluster } from '../cluster/cluster.ts';
+import type { ClusterTime } from '../cluster/cluster-time.ts';
+import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { ReplicationFactorName } from '../config/replication-factor.ts';
+import { replicationFactor } from '../config/replication-factor.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { PartitionExtension } from '../partition/partition-extension.ts';
+import type { Right } from '../security/rights.ts';
+import { partitionOf } from './partition-of.ts';
+
+const CREATE_TIMEOUT_MS = 10_000;
+
+export interface CoordinatorCore {
+  readonly cluster: Cluster;
+  readonly raft: RaftGroups;
+  readonly config: BrokerConfig;
+  readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
+  readonly time: Pick<ClusterTime, 'agreedMs' | 'stampNowMs'>;
+  readonly log: Log;
+}
+
+export interface CoordinatorDefinition {
+  readonly topic: string;
+  readonly partitionCount: number;
+  readonly replicationFactor: ReplicationFactorName;
+  /** The key type in FindCoordinator, and the permission that a client needs on the key. */
+  readonly keyType: number;
+  readonly right: Right;
+  readonly expiryIntervalMs: number;
+  /** A command that a recovery appends to a partition that may have lost entries. */
+  readonly afterLoss?: Uint8Array;
+}
+
+export interface Shard {
+  /** Called after every change of role, leader, term or readiness. */
+  leadershipChanged(): void;
+  /** Called when the replica leaves this broker. */
+  resign?(): void;
+}
+
+export interface CoordinatedPartition {
+  readonly extension: PartitionExtension;
+  opened(partition: Partition): void;
+  leadershipChanged(): void;
+}
+
+export interface LocatedCoordinator extends BrokerAddress {
+  readonly brokerId: BrokerId;
+}
+
+export abstract class Coordinator<
+  Extension extends PartitionExtension = PartitionExtension,
+  OwnShard extends Shard = Shard,
+> {
+  readonly definition: CoordinatorDefinition;
+  protected readonly core: CoordinatorCore;
+  readonly #shards = new Map<number, OwnShard>();
+  #creation: Promise<boolean> | undefined;
+  #expiryTimer: TimerHandle | undefined;
+
+  constructor(core: CoordinatorCore, definition: CoordinatorDefinition) {
+    this.core = core;
+    this.definition = definition;
+  }
+
+  protected abstract createExtension(): Extension;
+  protected abstract createShard(partition: Partition, extension: Extension): OwnShard;
+  protected abstract expire(): void;
+
+  /** Why the cluster cannot use this coordinator yet, if it cannot. */
+  get obstacle(): string | undefined {
+    return undefined;
+  }
+
+  /** The factor that the topic would get now. It grows with the cluster. */
+  get replicationFactor(): number {
+    const { config, cluster } = this.core;
+    return replicationFactor(config, this.definition.replicationFactor, cluster.image.brokers.size);
+  }
+
+  start(): void {
+    this.#expiryTimer = this.core.environment.timers.after(this.definition.expiryIntervalMs, () => {
+      this.expire();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#expiryTimer?.cancel();
+  }
+
+  /** The extension has to exist before the replica is recovered; the shard follows when the partition opens. */
+  createPartition(): CoordinatedPartition {
+    const extension = this.createExtension();
+    let shard: OwnShard | undefined;
+    return {
+      extension,
+      opened: (partition) => {
+        shard = this.createShard(partition, extension);
+        this.addShard(partition.partition, shard);
+        shard.leadershipChanged();
+      },
+      leadershipChanged: () => shard?.leadershipChanged(),
+    };
+  }
+
+  addShard(partition: number, shard: OwnShard): void {
+    this.#shards.set(partition, shard);
+  }
+
+  removeShard(partition: number): void {
+    this.#shards.get(partition)?.resign?.();
+    this.#shards.delete(partition);
+  }
+
+  /** The local shard of a key. The shard itself checks that it leads. */
+  shardOf(key: string): OwnShard | ErrorCode {
+    if (this.obstacle !== undefined) return ErrorCode.UNSUPPORTED_VERSION;
+    return this.#shards.get(this.#placementOf(key)?.partition ?? -1) ?? ErrorCode.NOT_COORDINATOR;
+  }
+
+  /** The shards of all local replicas, followers included. */
+  shardsByPartition(): ReadonlyMap<number, OwnShard> {
+    return this.#shards;
+  }
+
+  shards(): Iterable<OwnShard> {
+    return this.#shards.values();
+  }
+
+  leaderOf(key: string): BrokerId | undefined {
+    const placement = this.#placementOf(key);
+    return placement && this.core.raft.leaderOf(placement.groupId)?.leader;
+  }
+
+  /** The broker that coordinates a key, at its address on a listener. */
+  async locate(key: string, listener: string): Promise<LocatedCoordinator | ErrorCode> {
+    const { cluster } = this.core;
+    if (this.#topic === undefined && !(await this.#createOnce())) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    const leader = this.leaderOf(key);
+    // A client that is sent to a dead broker retries much later, so the leader must also be listed in Metadata.
+    if (leader === undefined || !cluster.liveBrokers().includes(leader)) return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    const address = cluster.addressOf(leader, listener);
+    return address === undefined ? ErrorCode.COORDINATOR_NOT_AVAILABLE : { brokerId: leader, ...address };
+  }
+
+  /** The partition that holds the state of a key. */
+  async placeOf(key: string): Promise<{ topicId: string; partition: number } | undefined> {
+    if (this.#topic === undefined) await this.#createOnce();
+    return this.#topic && { topicId: this.#topic.topicId, partition: this.#placementOf(key)!.partition };
+  }
+
+  get #topic(): TopicImage | undefined {
+    return this.core.cluster.image.topics.get(this.definition.topic);
+  }
+
+  #placementOf(key: string): PartitionPlacement | undefined {
+    const partitions = this.#topic?.partitions;
+    return partitions?.[partitionOf(key, partitions.length)];
+  }
+
+  async #createOnce(): Promise<boolean> {
+    this.#creation ??= this.#create();
+    return this.#creation;
+  }
+
+  /** True once the local image has the topic. */
+  async #create(): Promise<boolean> {
+    const { cluster } = this.core;
+    const { topic: name, partitionCount } = this.definition;
+    const [outcome] = await cluster.createTopics(
+      [{ name, partitionCount, replicationFactor: this.replicationFactor, assignments: [], configs: [] }],
+      { validateOnly: false, timeoutMs: CREATE_TIMEOUT_MS, internal: true },
+    );
+    this.#creation = undefined;
+    if (outcome?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return await cluster.refresh(CREATE_TIMEOUT_MS);
+    return outcome?.errorCode === ErrorCode.NONE;
+  }
+}
