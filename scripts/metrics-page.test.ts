@@ -1,16 +1,20 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { METRIC_GROUPS } from '../src/broker/metrics/broker-metrics.ts';
 import { RELEASED } from '../test/interfaces/interfaces.ts';
-import { ALARMS, METRICS_PAGE, metricsOf, metricsPage, WATCH } from './metrics-page.ts';
+import { ALARMS, METRICS, METRICS_PAGE, metricsPage } from './metrics-page.ts';
+
+const metrics = [...METRICS.values()].flat();
+const names = new Set(metrics.map(({ name }) => name));
 
 test('docs/metrics.md is what the code is; run `npm run generate`', () => {
   expect(readFileSync(METRICS_PAGE, 'utf8')).toBe(metricsPage());
 });
 
 test('alarms and advice name metrics that exist', () => {
-  const names = new Set(Object.keys(METRIC_GROUPS).flatMap((group) => metricsOf(group).map(({ name }) => name)));
-  const advice = [...Object.keys(WATCH), ...Object.values(WATCH), ...ALARMS.map(({ expression }) => expression)];
+  const advice = [
+    ...metrics.flatMap(({ name, watch }) => (watch === undefined ? [] : [name, watch])),
+    ...ALARMS.map(({ expression }) => expression),
+  ];
   const named = advice.flatMap((text) => text.match(/\b(?:flotilla|process|offload|watermark)_\w+/g) ?? []);
   expect(named.length).toBeGreaterThan(40);
   expect(named.filter((name) => !names.has(name))).toEqual([]);
@@ -19,7 +23,6 @@ test('alarms and advice name metrics that exist', () => {
 const read = (name: string) => readFileSync(new URL(`../${name}`, import.meta.url), 'utf8');
 
 test('rules and dashboards name metrics that exist', () => {
-  const names = new Set(Object.keys(METRIC_GROUPS).flatMap((group) => metricsOf(group).map(({ name }) => name)));
   for (const file of readdirSync(new URL('../monitoring', import.meta.url))) {
     if (file.endsWith('.test.yml')) continue;
     const named = read(`monitoring/${file}`).match(/\b(?:flotilla|process|offload|watermark)_[a-z]\w+/g) ?? [];

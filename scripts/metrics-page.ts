@@ -1,9 +1,9 @@
 /** Writes docs/metrics.md from what the broker registers. Its test fails while the page is out of date: `npm run generate`. */
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Registry } from 'prom-client';
 import { METRIC_GROUPS } from '../src/broker/metrics/broker-metrics.ts';
-import type { MetricSources } from '../src/broker/metrics/metric-sources.ts';
+import type { CollectedMetric, MetricTable } from '../src/broker/metrics/collected-metric.ts';
 
 export const METRICS_PAGE = fileURLToPath(new URL('../docs/metrics.md', import.meta.url));
 
@@ -43,97 +43,32 @@ export const ALARMS: readonly Alarm[] = [
   },
 ];
 
-/** What a value says that its meaning does not. Metrics without a line here explain the others. */
-export const WATCH: Readonly<Record<string, string>> = {
-  flotilla_ready: '0 for long after a start, or without one',
-  flotilla_build_info: 'two versions, when no upgrade is under way',
-  flotilla_event_loop_delay_seconds: 'a 99th percentile above 0.1: the broker has more to do than its core can',
-  flotilla_process_unaccounted_memory_bytes: 'growth over days',
-  flotilla_log_lines_dropped_total: 'growth: the disk or the reader of the log does not keep up',
-  flotilla_disk_free_bytes: 'below `disk.free.min.bytes` the broker counts as full',
-  flotilla_disk_refuses_produce: '1',
-  process_start_time_seconds: 'changes: the broker started again',
-  process_open_fds: 'near `process_max_fds`',
-  flotilla_cluster_live_brokers: 'below `flotilla_cluster_registered_brokers`',
-  flotilla_cluster_live_metadata_voters: 'half of `flotilla_cluster_metadata_voters` or fewer: no quorum',
-  flotilla_cluster_is_controller: 'a sum other than 1 over all brokers',
-  flotilla_cluster_metadata_applied_index: 'a broker that stays behind the others',
-  flotilla_cluster_disk_full: '1',
-  flotilla_cluster_time_disagreement_seconds: 'above 0 for minutes',
-  flotilla_clock_offset_seconds: 'more than a minute: the time of the others is used',
-  flotilla_replicas_behind: 'above 0 for long, without falling',
-  flotilla_replica_size_bytes: 'a refill, against `flotilla_partition_size_bytes`, as above',
-  flotilla_replicas_barred: 'above 0',
-  flotilla_partitions_leaderless: 'above 0 for longer than an election takes',
-  flotilla_partitions_under_replicated: 'above 0 while no broker restarts',
-  flotilla_partitions_at_min_isr: 'above 0: stop no broker now. Topics with one replica always count',
-  flotilla_partitions_under_min_isr: 'above 0',
-  flotilla_problems: 'any with severity critical or warning: `flotilla doctor` says what to do',
-  flotilla_consumer_group_lag: 'growth',
-  flotilla_consumer_group_offset:
-    'where `flotilla_partition_high_watermark` was minutes ago: the group is behind by more',
-  flotilla_partitions_damaged: 'above 0',
-  flotilla_scrub_mismatches_total: 'any growth',
-  flotilla_transactions_open: '`committing` or `aborting` for long: a partition has no quorum',
-  flotilla_transaction_oldest_age_seconds:
-    'more than your producers need: [it hangs](transactions.md#a-transaction-hangs)',
-  flotilla_transactions_total: '`timed_out` grows: producers die, or their `transaction.timeout.ms` is too short',
-  flotilla_partition_last_stable_offset_lag: 'growth',
-  flotilla_log_cleaner_behind_seconds: 'hours: compacted topics grow. Raise `log.cleaner.io.max.bytes.per.second`',
-  flotilla_request_duration_seconds: 'Produce; Fetch waits for new records, so see the next one',
-  flotilla_fetch_duration_seconds: 'a 99th percentile that grows: readers of old records wait for the disk',
-  flotilla_responses_total: 'errors that are no part of normal work, such as NOT_ENOUGH_REPLICAS',
-  flotilla_commit_duration_seconds: 'growth: a slow disk or network of a majority',
-  flotilla_connections_refused_total: 'any growth',
-  flotilla_open_listeners: 'above 0, unless the network is trusted',
-  flotilla_certificate_expiry_seconds: 'below two weeks',
-  flotilla_revocation_list_expiry_seconds: 'near 0: every client certificate is refused then',
-  flotilla_certificate_refused: '1',
-  flotilla_tls_handshakes_total: 'failed ones: clients that do not trust the broker, or the reverse',
-  flotilla_connections_waiting: 'above 0 for minutes: more clients come than may (`tls.handshakes.per.second.max`)',
-  flotilla_memory_pool_used_bytes: 'near the limit of its pool',
-  flotilla_raft_elections_total: 'growth while no broker restarts',
-  flotilla_raft_links_lost_total: 'growth while no broker restarts',
-  flotilla_raft_disk_stalls_total: 'any growth: the disk stands still for seconds',
-  flotilla_raft_checksum_failures_total: 'any growth: memory, disk or network change bytes',
-  flotilla_wal_flush_duration_seconds: 'a 99th percentile above 0.1: each acknowledgement waits for it',
-  flotilla_remote_copy_lag_bytes: 'growth over hours: records come faster than they are copied',
-  flotilla_remote_copy_held_bytes: 'growth: it ends with a full disk',
-  flotilla_remote_copy_stalled_seconds: 'above 300; the log says why',
-  flotilla_remote_fetch_damaged_total: 'any increase: the log says which object to put back',
-  flotilla_remote_storage_full: '1: give the bucket more room, or keep less in it',
-  offload_enabled: 'tables without any other series: no broker exports them',
-  offload_lag_minutes: 'above 30, or what your readers can bear',
-  offload_lag_records: 'growth over hours: records come faster than they are exported',
-  offload_errors_total: 'growth that goes on; [the types](alerts/IcebergOffloadConsecutiveFailures.md)',
-  offload_cycles_total: '`status="failed"` grows and `status="success"` does not',
-  offload_duration_seconds: 'a 99th percentile near 30: the catalog or the bucket is slow',
-  offload_rejects_total: 'growth: producers changed the form of their records',
-  offload_duplicates_total: 'any growth',
-  offload_missing_total: 'any growth',
-  offload_lost_records_total: 'any growth',
-  watermark_timestamp_seconds: 'an hour ago, or in the future: a clock that jumped',
-  offload_retained_bytes: 'near `offload_retained_limit_bytes`, for all tables of a broker together',
-  flotilla_wal_used_bytes: 'near `flotilla_wal_limit_bytes`: producers are slowed down',
-};
+const MODULES = new URL('../src/modules/', import.meta.url);
+/** Stands in for the sources, whose values only a scrape reads. */
+const ANYTHING = new Proxy({}, { get: (_, __, self: unknown) => self }) as never;
 
-interface Description {
-  readonly name: string;
-  readonly type: string;
-  readonly help: string;
-}
+/** All metrics by the title of their table: the core's, then those of the modules. */
+export const METRICS: ReadonlyMap<string, readonly CollectedMetric[]> = await listMetrics();
 
-/** Sources are read by a scrape only. */
-export function metricsOf(group: string): readonly Description[] {
-  const registry = new Registry();
-  METRIC_GROUPS[group]!(registry, { records: {}, lake: {}, backup: {}, tier: {} } as MetricSources);
-  return registry.getMetricsAsArray() as unknown as Description[];
+async function listMetrics(): Promise<Map<string, readonly CollectedMetric[]>> {
+  const tables: MetricTable<never>[] = Object.entries(METRIC_GROUPS).map(([title, register]) => ({ title, register }));
+  for (const file of readdirSync(MODULES, { recursive: true, encoding: 'utf8' }).sort()) {
+    if (file.endsWith('-metrics.ts'))
+      tables.push(...Object.values<MetricTable<never>>(await import(new URL(file, MODULES).href)));
+  }
+  return new Map(
+    tables.map(({ title, register }) => {
+      const registry = new Registry();
+      register(registry, ANYTHING);
+      return [title, registry.getMetricsAsArray() as unknown as CollectedMetric[]];
+    }),
+  );
 }
 
 export function metricsPage(): string {
   const alarms = ALARMS.map(({ expression, lasting, meaning }) => row([`\`${expression}\``, lasting, meaning]));
-  const groups = Object.keys(METRIC_GROUPS).map((group) => {
-    const rows = metricsOf(group).map(({ name, type, help }) => row([`\`${name}\``, type, help, WATCH[name] ?? '']));
+  const groups = Array.from(METRICS, ([group, metrics]) => {
+    const rows = metrics.map(({ name, type, help, watch = '' }) => row([`\`${name}\``, type, help, watch]));
     return `## ${group}\n\n| metric | type | meaning | what to watch |\n|---|---|---|---|\n${rows.join('\n')}\n`;
   });
   return `# Metrics

@@ -32,8 +32,6 @@ const MODULE_MAY_IMPORT: Record<string, readonly string[]> = {
   remote: ['transactions'],
   restore: ['remote', 'transactions', 'groups'],
 };
-/** Files that still import against these rules, until the modules have their seam. */
-const EXCEPTIONS = /^\S+\/(broker-metrics|metric-sources|partitions|find-problems|recovery)\.ts imports src\/modules\//;
 /** Folder of src/broker → the folders of src/broker that it may import, besides itself. `.` is the files directly in it. */
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   security: [],
@@ -49,6 +47,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   gateway: ['cluster', 'config', 'handlers', 'network', 'partition', 'security'],
   metrics: ['cluster', 'gateway', 'handlers', 'network', 'partition', 'security'],
   findings: ['cluster', 'config', 'metrics', 'partition'],
+  '.': ['cluster', 'config', 'coordinator', 'network', 'replicas', 'security'],
   http: ['cluster', 'config'],
 };
 /** Implementations of the interfaces to the machine, whatever wraps a library that touches it, and browsers. */
@@ -126,7 +125,7 @@ describe('source tree', () => {
   it('has files', () => expect(files.length).toBeGreaterThan(50));
 
   it('lets no import go back against the flow of data', () => {
-    const violations = brokenRules(files, 'src/', MAY_IMPORT).filter((violation) => !EXCEPTIONS.test(violation));
+    const violations = brokenRules(files, 'src/', MAY_IMPORT);
     const transportUsesNode = /^src\/raft\/grpc\/\S+ imports src\/node\//;
     expect(violations.filter((violation) => !transportUsesNode.test(violation))).toEqual([]);
   });
@@ -136,9 +135,7 @@ describe('source tree', () => {
   });
 
   it('keeps the modules apart', () => {
-    expect(
-      brokenRules(files, 'src/modules/', MODULE_MAY_IMPORT).filter((violation) => !EXCEPTIONS.test(violation)),
-    ).toEqual([]);
+    expect(brokenRules(files, 'src/modules/', MODULE_MAY_IMPORT)).toEqual([]);
   });
 
   it.each(['src/modules/lake/export/', 'src/modules/remote/backup/'])(

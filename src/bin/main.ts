@@ -8,9 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { BrokerConfigError } from '../broker/config/broker-property.ts';
-import { hasLake } from '../broker/config/lake-properties.ts';
 import { parseBrokerConfig } from '../broker/config/parse-broker-config.ts';
-import { remoteStoreSettings } from '../broker/config/store-settings.ts';
 import { type DescriptorShares, shareDescriptors } from '../broker/replicas/descriptor-shares.ts';
 import { DataDirectoryError, dataDirectory } from '../node/disk/data-directory.ts';
 import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock.ts';
@@ -29,8 +27,10 @@ import { TlsFilesError } from '../node/tls/tls-material.ts';
 import { GrpcPeerNetwork } from '../raft/grpc/grpc-peer-network.ts';
 import { IdentityError } from '../raft/identity/identity-error.ts';
 import { Store } from '../raft/identity/store.ts';
-import { BrokerInstance, StoreError } from '../server/broker-instance.ts';
+import { BrokerInstance } from '../server/broker-instance.ts';
+import { StoreError } from '../server/create-replicas.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
+import { openModules } from '../server/node/open-modules.ts';
 import { openPeerSecurity } from '../server/node/open-peer-security.ts';
 import { brokerId } from '../std/brands.ts';
 import { messageOf } from '../std/message-of.ts';
@@ -144,22 +144,13 @@ async function run(path: string): Promise<void> {
   if (open.length > 0) log.warn({ paths: open.slice(0, 10) }, 'Others on this machine may have access to the data');
   const peers = await openPeerSecurity(config, log, environment);
   peerFiles = peers.files;
-  const lake = hasLake(config) ? await import('../server/node/open-lake.ts') : undefined;
-  const remote =
-    config['remote.storage.url'] === undefined ? undefined : await import('../server/node/open-remote-storage.ts');
   http = new NodeHttpServer(descriptors.httpConnections, log);
   const broker = new BrokerInstance(
     config,
     {
       ...environment,
-      ...(lake === undefined ? {} : { createExports: await lake.openLake(config) }),
-      async openStore(address) {
-        // Loaded by nobody who restores nothing.
-        const { openObjectStore, THIS_MACHINE } = await import('../node/open-object-store.ts');
-        return openObjectStore(address, remoteStoreSettings(config), THIS_MACHINE);
-      },
+      createModules: await openModules(config),
       readKeySet,
-      ...(remote === undefined ? {} : { createRemoteStorage: await remote.openRemoteStorage(config) }),
       network,
       peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),
       http,

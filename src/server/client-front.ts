@@ -1,65 +1,45 @@
 /** What clients see of a broker: who gets in, which handler answers, and what is limited and counted on the way. */
 
-import type { ServedCommand } from '../admin-api/serve.ts';
+import type { Cluster } from '../broker/cluster/cluster.ts';
 import type { ClusterServices } from '../broker/cluster/cluster-services.ts';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import type { Coordinator } from '../broker/coordinator/coordinator.ts';
 import { Gateway } from '../broker/gateway/gateway.ts';
 import { GatewayMetrics } from '../broker/gateway/gateway-metrics.ts';
-import { commandHandlers } from '../broker/handlers/command-handlers.ts';
 import { findCoordinatorHandler } from '../broker/handlers/find-coordinator.ts';
 import type { HandlerServices, RecordCounters } from '../broker/handlers/handler-services.ts';
 import { createHandlers } from '../broker/handlers/handlers.ts';
 import { DenialMetrics } from '../broker/metrics/denial-metrics.ts';
 import { LoginMetrics } from '../broker/metrics/login-metrics.ts';
 import { RequestMetrics } from '../broker/metrics/request-metrics.ts';
+import type { ModuleParts } from '../broker/module.ts';
 import { arrivalLimits, clientAddress } from '../broker/network/client-address.ts';
 import { ClientListener } from '../broker/network/client-listener.ts';
+import type { HandlerTable } from '../broker/network/dispatch.ts';
 import { MemoryBudget } from '../broker/network/memory-budget.ts';
 import { RateLimitedLog } from '../broker/network/rate-limited-log.ts';
-import type { ReadKeySet } from '../broker/network/sasl-servers.ts';
 import { SaslServers } from '../broker/network/sasl-servers.ts';
-import type { DescriptorShares } from '../broker/replicas/descriptor-shares.ts';
 import { AuditLog } from '../broker/security/audit-log.ts';
 import type { Authorizer } from '../broker/security/authorizer.ts';
 import type { ClientQuotas } from '../broker/security/client-quotas.ts';
-import type { GroupCoordinator } from '../modules/groups/group-coordinator.ts';
-import { groupHandlers } from '../modules/groups/handlers/group-handlers.ts';
-import type { RemoteStorage } from '../modules/remote/remote-storage.ts';
-import { transactionHandlers } from '../modules/transactions/handlers/transaction-handlers.ts';
-import type { TransactionCoordinator } from '../modules/transactions/transaction-coordinator.ts';
-import type { ForwardChannel } from '../raft/forward-channel.ts';
-import type { RaftGroups } from '../raft/raft-group.ts';
-import type { Environment } from '../std/environment.ts';
+import type { RaftDriver } from '../raft/driver/raft-driver.ts';
 import { Histogram } from '../std/histogram.ts';
-import type { Log } from '../std/log.ts';
-import type { Network } from '../std/network.ts';
+import type { BrokerMachine } from './broker-machine.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface ClientFrontOptions {
   readonly config: BrokerConfig;
-  readonly machine: Environment & {
-    readonly network: Network;
-    readonly log: Log;
-    readonly auditLog?: Log | undefined;
-    readonly descriptors?: DescriptorShares;
-    readonly readKeySet?: ReadKeySet;
-  };
+  readonly machine: BrokerMachine;
   readonly onFailure: (error: unknown) => void;
 }
 
-/** What requests are answered with. */
-export interface ServedParts {
+interface ServedCore {
   readonly services: ClusterServices;
-  readonly raft: RaftGroups;
-  readonly forwarding: ForwardChannel;
-  readonly isDiskWorking: () => boolean;
+  readonly driver: RaftDriver;
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
-  readonly coordinator: GroupCoordinator;
-  readonly transactions: TransactionCoordinator;
-  readonly remote: RemoteStorage | undefined;
-  readonly commands: readonly ServedCommand[];
+  readonly coordinators: readonly Coordinator[];
 }
 
 export class ClientFront {
@@ -77,7 +57,7 @@ export class ClientFront {
   readonly forwardedMemory: MemoryBudget;
   readonly gatewayMetrics = new GatewayMetrics();
   readonly #options: ClientFrontOptions;
-  readonly #audit: AuditLog;
+  readonly audit: AuditLog;
   #listener: ClientListener | undefined;
   #gateway: Gateway | undefined;
   #sasl: SaslServers | undefined;
@@ -87,8 +67,8 @@ export class ClientFront {
   constructor(options: ClientFrontOptions) {
     const { config, machine } = options;
     this.#options = options;
-    this.#audit = new AuditLog(machine.auditLog ?? machine.log, machine.clock, machine.timers);
-    this.logins = new LoginMetrics(this.#audit);
+    this.audit = new AuditLog(machine.auditLog ?? machine.log, machine.clock, machine.timers);
+    this.logins = new LoginMetrics(this.audit);
     this.requestMemory = new MemoryBudget(config['queued.max.request.bytes']);
     this.responseMemory = new MemoryBudget(config['fetch.max.buffered.bytes']);
     this.forwardedMemory = new MemoryBudget(config['queued.max.request.bytes']);
@@ -104,17 +84,19 @@ export class ClientFront {
     return this.#gateway;
   }
 
-  /** The listener that {@link ClientListener.open} lets clients in by. */
-  prepare(parts: ServedParts): ClientListener {
-    const listener = this.#createListener(parts);
+  /** Clients can connect once the listener is opened. Until then, more handlers can be added. */
+  prepare(core: ServedCore, parts: readonly ModuleParts[]): { listener: ClientListener; handlers: HandlerTable } {
+    const sasl = this.#createSasl(core.services.controller);
+    const handlers = this.#createHandlers(core, parts);
+    const listener = this.#createListener(core, sasl, handlers);
     this.#listener = listener;
-    const cluster = parts.services.controller;
+    const cluster = core.services.controller;
     let { credentials } = cluster.image.security;
     cluster.onImageChanged(({ security }) => {
       if (security.credentials !== credentials) listener.closeWhoMayNotStay();
       ({ credentials } = security);
     });
-    return listener;
+    return { listener, handlers };
   }
 
   /** The configuration was read again: users in it come and go. */
@@ -127,14 +109,12 @@ export class ClientFront {
   async close(): Promise<void> {
     await this.#listener?.close(CLOSE_TIMEOUT_MS);
     this.#gateway?.stop();
-    this.#audit.flush();
+    this.audit.flush();
   }
 
-  #createListener(parts: ServedParts): ClientListener {
-    const { config, machine, onFailure } = this.#options;
-    const { clock, timers, random, log, network, disk } = machine;
-    const { services, raft, authorizer, quotas, coordinator, transactions, remote } = parts;
-    const cluster = services.controller;
+  #createSasl(cluster: Cluster): SaslServers {
+    const { config, machine } = this.#options;
+    const { clock, timers, random, log } = machine;
     const sasl = new SaslServers({
       config,
       users: () => cluster.image.security,
@@ -147,6 +127,13 @@ export class ClientFront {
     });
     if (this.#reloadedUsers !== undefined) sasl.reloadUsers(this.#reloadedUsers);
     this.#sasl = sasl;
+    return sasl;
+  }
+
+  #createHandlers({ services, driver: raft, coordinators }: ServedCore, parts: readonly ModuleParts[]): HandlerTable {
+    const { config, machine, onFailure } = this.#options;
+    const { clock, timers, random, log, disk } = machine;
+    const [refuseProduce = () => undefined, ...others] = parts.flatMap((each) => each.refuseProduce ?? []);
     const handlerServices: HandlerServices = {
       cluster: services.controller,
       raft,
@@ -155,31 +142,35 @@ export class ClientFront {
       clock,
       timers,
       records: this.records,
-      audit: this.#audit,
+      audit: this.audit,
       log,
       responseMemory: this.responseMemory,
-      recordRefusal: () => remote?.ownership.refusal,
+      recordRefusal: others.reduce((first, next) => () => first() ?? next(), refuseProduce),
       space: () => disk.space(),
     };
     this.#gateway = new Gateway(handlerServices, {
-      channel: parts.forwarding,
+      channel: raft.forwarding,
       random,
       metrics: this.gatewayMetrics,
       forwardedMemory: this.forwardedMemory,
-      isDiskWorking: parts.isDiskWorking,
+      isDiskWorking: () => !raft.diskFull && !raft.isDiskStalled,
       onFailure,
     });
     const handlers = createHandlers(handlerServices, this.#gateway.handlers);
-    handlers.add(findCoordinatorHandler([coordinator, transactions]));
-    for (const handler of groupHandlers(coordinator, this.#audit)) handlers.add(handler);
-    for (const handler of transactionHandlers({ transactions, groups: coordinator, cluster })) handlers.add(handler);
-    for (const handler of commandHandlers(parts.commands, handlerServices)) handlers.add(handler);
+    handlers.add(findCoordinatorHandler(coordinators));
+    for (const handler of parts.flatMap((each) => each.handlers ?? [])) handlers.add(handler);
+    return handlers;
+  }
+
+  #createListener({ authorizer, quotas }: ServedCore, sasl: SaslServers, handlers: HandlerTable): ClientListener {
+    const { config, machine, onFailure } = this.#options;
+    const { clock, timers, log, network } = machine;
     return new ClientListener({
       network,
       timers,
       addresses: config.listeners.map((listener) => clientAddress(config, listener, sasl.of(listener.name))),
       limits: arrivalLimits(config, machine.descriptors?.clientConnections),
-      onCertified: (client) => this.#audit.certified(client),
+      onCertified: (client) => this.audit.certified(client),
       environment: {
         handlers,
         requestMemory: this.requestMemory,
@@ -199,7 +190,7 @@ export class ClientFront {
         authorizer,
         onDenied: (denial) => {
           this.denials.denied(denial);
-          this.#audit.denied(denial);
+          this.audit.denied(denial);
         },
         onFailure,
       },

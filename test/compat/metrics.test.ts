@@ -55,6 +55,12 @@ async function produce(count: number): Promise<void> {
   await producer.disconnect();
 }
 
+test('a broker without an export has no metrics of it', async () => {
+  const { text } = await cluster.http(1, '/metrics');
+  expect(text).toContain('flotilla_transactions_open');
+  expect(text).not.toMatch(/offload|watermark_/);
+});
+
 describe('metrics', () => {
   test('are there before there is a cluster', () => {
     expect(textAlone).toMatch(/^flotilla_ready 0$/m);

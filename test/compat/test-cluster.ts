@@ -5,22 +5,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { type RequestOptions, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hasLake } from '../../src/broker/config/lake-properties.ts';
 import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
-import { remoteStoreSettings } from '../../src/broker/config/store-settings.ts';
 import { NodeHttpServer } from '../../src/node/http/node-http.ts';
 import { readKeySet } from '../../src/node/http/read-key-set.ts';
 import { NodeNetwork } from '../../src/node/net/node-network.ts';
 import { openNodeEnvironment } from '../../src/node/node-environment.ts';
 import { descriptorsMax, nodeProcessFacts } from '../../src/node/node-process.ts';
-import { openObjectStore } from '../../src/node/open-object-store.ts';
 import type { TlsFiles } from '../../src/node/tls/tls-files.ts';
 import type { RaftDriver } from '../../src/raft/driver/raft-driver.ts';
 import { GrpcPeerNetwork } from '../../src/raft/grpc/grpc-peer-network.ts';
 import { BrokerInstance } from '../../src/server/broker-instance.ts';
-import { openLake } from '../../src/server/node/open-lake.ts';
+import { openModules } from '../../src/server/node/open-modules.ts';
 import { openPeerSecurity } from '../../src/server/node/open-peer-security.ts';
-import { openRemoteStorage } from '../../src/server/node/open-remote-storage.ts';
 import type { Log } from '../../src/std/log.ts';
 import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
 
@@ -157,9 +153,7 @@ export class TestCluster {
       config,
       {
         ...environment,
-        ...(hasLake(config) ? { createExports: await openLake(config) } : {}),
-        openStore: (address) => openObjectStore(address, remoteStoreSettings(config), { environment: {} }),
-        ...(config['remote.storage.url'] === undefined ? {} : { createRemoteStorage: await openRemoteStorage(config) }),
+        createModules: await openModules(config),
         readKeySet,
         network: new NodeNetwork(log),
         peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),

@@ -1,7 +1,7 @@
 /** What people and their programs build on, as lists of names. released.json has those that must stay. */
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { metricsOf } from '../../scripts/metrics-page.ts';
+import { METRICS } from '../../scripts/metrics-page.ts';
 import { BACKUP } from '../../src/admin-api/backup.ts';
 import type { AdminCommand } from '../../src/admin-api/command.ts';
 import { DOCTOR } from '../../src/admin-api/doctor.ts';
@@ -12,7 +12,6 @@ import { RESTORE } from '../../src/admin-api/restore.ts';
 import { parseCommandLine, USAGE } from '../../src/bin/command-line.ts';
 import { BROKER_PROPERTIES } from '../../src/broker/config/broker-properties.ts';
 import { TOPIC_CONFIGS } from '../../src/broker/config/topic-config.ts';
-import { METRIC_GROUPS } from '../../src/broker/metrics/broker-metrics.ts';
 import { createProgram } from '../../src/cli/program.ts';
 import { recordToJson } from '../../src/cli/record-json.ts';
 import { clusterProgram, commandsOf, wordsOf } from './command-line.ts';
@@ -33,12 +32,7 @@ const ADMIN_APIS: Record<string, Record<string, AdminCommand>> = {
   placement: PLACEMENT,
   recovery: RECOVERY,
 };
-const FINDINGS = [
-  'src/broker/findings',
-  'src/modules/transactions/transaction-findings.ts',
-  'src/client',
-  'src/console/watch',
-];
+const FINDINGS = ['src/broker/findings', 'src/modules', 'src/client', 'src/console/watch'];
 
 export type Interfaces = Readonly<Record<string, readonly string[]>>;
 
@@ -62,9 +56,7 @@ export async function listInterfaces(): Promise<Interfaces> {
       exports: Object.keys(manifest.exports),
       'flotilla/kafkajs': matchesIn(['src/kafkajs/kafkajs.d.cts'], /^(?:export (?:declare )?\w+| +readonly) (\w+)/gm),
       'environment variables': matchesIn(['src', 'scripts/cluster', 'cluster.sh'], /\b(FLOTILLA_[A-Z_]+)/g),
-      metrics: Object.keys(METRIC_GROUPS).flatMap((group) =>
-        metricsOf(group).map(({ name, type }) => `${name} ${type}`),
-      ),
+      metrics: [...METRICS.values()].flat().map(({ name, type }) => `${name} ${type}`),
       'names of labels': matchesIn(['src/broker/metrics', 'src/modules'], /labels: \{ ([^}]+) \}/g).flatMap((fields) =>
         fields.split(', ').flatMap((field) => /^\w+/.exec(field) ?? []),
       ),

@@ -4,6 +4,8 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     include: ['test/verify/**/*.verify.ts'],
+    // No broker of a test asks the machine for its role.
+    env: { AWS_EC2_METADATA_DISABLED: 'true' },
     pool: 'forks',
     maxWorkers: 1,
     testTimeout: 400_000,

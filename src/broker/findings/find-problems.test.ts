@@ -126,20 +126,7 @@ describe('findProblems()', () => {
     ['descriptors', { process: () => ({ descriptorsMax: 100, openDescriptors: () => 90 }) as never }],
     ['compaction-lacks-space', { cleaner: () => ({ waitingForRoom: [{ name: 'a-0', missingBytes: 1 }] }) as never }],
     ['compaction-behind', { cleaner: () => ({ behindMs: 5_000_000 }) as never }],
-    ['taken-over', { backup: { isTakenOver: true, recoveryPointAgeMs: () => undefined } as never }],
-    ['backup-old', { backup: { isTakenOver: false, recoveryPointAgeMs: () => 600_000 } as never }],
-    ['bucket-full', { tier: { isBucketFull: true, copyStalledMs: 0, missingObjects: () => [] } as never }],
-    ['bucket-away', { tier: { isBucketFull: false, copyStalledMs: 90_000, missingObjects: () => [] } as never }],
-    [
-      'tiered-objects-missing',
-      { tier: { missingObjects: () => [{ topic: 'orders', partition: 0, address: 's3://b/a', next: 9 }] } as never },
-    ],
-    [
-      'export-failing',
-      { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } }] } as never },
-    ],
     ['producer-limit', { producerBudget: { count: 900, limit: 1000, crowding: { isFull: true, topic: 'orders' } } }],
-    ['tables-late', { lake: { exports: () => [{ table: 'kafka.orders', status: { lagMs: 3_600_000 } }] } as never }],
   ])('finds %s', (code, change) => {
     const problems = findProblems({ ...healthy().sources, ...change });
     expect(problems.map((problem) => problem.code)).toEqual([code]);

@@ -3,6 +3,8 @@ import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { fetchApi } from '../../kafka-protocol/messages/fetch.ts';
 import { heartbeatApi } from '../../kafka-protocol/messages/heartbeat.ts';
 import { metadataApi } from '../../kafka-protocol/messages/metadata.ts';
+import { GROUP_METRICS } from '../../modules/groups/group-metrics.ts';
+import { LAKE_METRICS } from '../../modules/lake/lake-metrics.ts';
 import { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
@@ -20,7 +22,7 @@ import { RequestMetrics } from './request-metrics.ts';
 
 const WITHOUT_PREFIX = /^(process|offload|watermark)_/;
 
-function setUp({ hasLake = true } = {}) {
+function setUp() {
   const broker = new FakeBroker();
   const requests = new RequestMetrics();
   const driver = new RaftDriverMetrics();
@@ -135,14 +137,16 @@ function setUp({ hasLake = true } = {}) {
     }),
     replacedReplicas: () => 1,
     barredReplicas: () => disk.damaged - 1,
-    groupPositions: () => [
-      { group: 'g"1', topic: 't', partition: 0, offset: 4, lag: 6 },
-      { group: 'g"1', topic: 'elsewhere', partition: 0, offset: 9, lag: undefined },
-    ],
     time,
-    lake: hasLake ? lake : undefined,
   };
   const registry = createMetricsRegistry(sources);
+  GROUP_METRICS.register(registry, {
+    *positions() {
+      yield { groupId: 'g"1', topic: 't', partition: 0, committedOffset: 4, highWatermark: 10 };
+      yield { groupId: 'g"1', topic: 'elsewhere', partition: 0, committedOffset: 9, highWatermark: undefined };
+    },
+  });
+  LAKE_METRICS.register(registry, lake as never);
   const value = async (name: string, labels = '') => {
     const line = (await registry.metrics())
       .split('\n')
@@ -373,11 +377,6 @@ describe('createMetricsRegistry()', () => {
     ]);
     expect(await value('offload_retained_bytes', `{${table}}`)).toBe(300);
     expect(await value('offload_retained_limit_bytes')).toBe(1_000);
-  });
-
-  test('says nothing of a lake where there is none', async () => {
-    const text = await setUp({ hasLake: false }).registry.metrics();
-    expect(text).not.toMatch(/offload|watermark_/);
   });
 
   test('cumulates histograms, in seconds', async () => {

@@ -1,10 +1,6 @@
 /** Every metric of a broker, in a registry of its own, by name, meaning and source. */
 import { Registry } from 'prom-client';
 import { errorName } from '../../kafka-protocol/error-codes.ts';
-import { registerLakeMetrics } from '../../modules/lake/register-lake-metrics.ts';
-import { registerBackupMetrics } from '../../modules/remote/register-backup-metrics.ts';
-import { registerTierMetrics } from '../../modules/remote/register-tier-metrics.ts';
-import { registerTransactionMetrics } from '../../modules/transactions/register-transaction-metrics.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
 import { registerCounter, registerGauge, registerHistogram, type Sample } from './collected-metric.ts';
 import type { MetricSources, ProcessSources } from './metric-sources.ts';
@@ -20,7 +16,7 @@ import { sumOf } from './sum-of.ts';
 
 const SECONDS_PER_MS = 0.001;
 
-/** By what they are about; docs/metrics.md has a table of each. */
+/** The core's metrics by subject; docs/metrics.md has a table of each. */
 export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources: MetricSources) => void>> = {
   'Broker and process': registerProcessMetrics,
   Problems: registerProblemMetrics,
@@ -32,12 +28,8 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   'Raft groups': registerRaft,
   'Write-ahead log': registerWal,
   'Search for damage': registerScrub,
-  Transactions: registerTransactionMetrics,
   'kafkajs gateway': registerGatewayMetrics,
   'Compacted topics': registerCompactionMetrics,
-  'Tiered topics': registerTierMetrics,
-  Backup: registerBackupMetrics,
-  'Export into tables': registerLakeMetrics,
 };
 
 export function createMetricsRegistry(sources: MetricSources): Registry {
@@ -60,6 +52,7 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     {
       name: 'request_duration_seconds',
       help: 'Time from the last byte of a request to its answer, by API',
+      watch: 'Produce; Fetch waits for new records, so see the next one',
       scale: SECONDS_PER_MS,
     },
     function* () {
@@ -71,6 +64,7 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     {
       name: 'fetch_duration_seconds',
       help: 'Time that Fetch requests took after their wait for new records was over',
+      watch: 'a 99th percentile that grows: readers of old records wait for the disk',
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: records.fetchDurationMs }],
@@ -80,6 +74,7 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     {
       name: 'responses_total',
       help: 'Error codes answered, by API; a response has one for each topic, partition or group',
+      watch: 'errors that are no part of normal work, such as NOT_ENOUGH_REPLICAS',
     },
     function* () {
       for (const { apiName, errorCounts } of requests.apis()) {
@@ -109,6 +104,7 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     {
       name: 'commit_duration_seconds',
       help: 'Time from the proposal of an entry to its application, flushed on a quorum',
+      watch: 'growth: a slow disk or network of a majority',
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: { bounds: commitBoundsMs, counts: driver.commitCounts, sum: driver.commitMsTotal } }],
@@ -121,7 +117,11 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
   );
   registerCounter(
     registry,
-    { name: 'connections_refused_total', help: 'Connections of clients refused, because there were as many as may be' },
+    {
+      name: 'connections_refused_total',
+      help: 'Connections of clients refused, because there were as many as may be',
+      watch: 'any growth',
+    },
     () => requests.connectionsRefused,
   );
   registerMemoryPools(registry, sources);
@@ -132,7 +132,11 @@ function registerMemoryPools(registry: Registry, { memoryPools }: MetricSources)
     Array.from(memoryPools(), (pool) => ({ labels: { pool: pool.name }, value: read(pool) }));
   registerGauge(
     registry,
-    { name: 'memory_pool_used_bytes', help: 'Memory held for clients, other brokers and disks' },
+    {
+      name: 'memory_pool_used_bytes',
+      help: 'Memory held for clients, other brokers and disks',
+      watch: 'near the limit of its pool',
+    },
     () => samples(({ usedBytes }) => usedBytes),
   );
   registerGauge(registry, { name: 'memory_pool_limit_bytes', help: 'How much may be held before it waits' }, () =>
@@ -143,7 +147,12 @@ function registerMemoryPools(registry: Registry, { memoryPools }: MetricSources)
 function registerWal(registry: Registry, { wal, walFlush, walBatch }: MetricSources): void {
   registerHistogram(
     registry,
-    { name: 'wal_flush_duration_seconds', help: 'Time of one write and fsync of the WAL', scale: SECONDS_PER_MS },
+    {
+      name: 'wal_flush_duration_seconds',
+      help: 'Time of one write and fsync of the WAL',
+      watch: 'a 99th percentile above 0.1: each acknowledgement waits for it',
+      scale: SECONDS_PER_MS,
+    },
     () => [{ histogram: walFlush }],
   );
   registerHistogram(
@@ -164,7 +173,11 @@ function registerWal(registry: Registry, { wal, walFlush, walBatch }: MetricSour
   registerGauge(registry, { name: 'wal_segments', help: 'Files of the WAL' }, () => wal.segments);
   registerGauge(
     registry,
-    { name: 'wal_used_bytes', help: 'Bytes of the WAL that are still needed' },
+    {
+      name: 'wal_used_bytes',
+      help: 'Bytes of the WAL that are still needed',
+      watch: 'near `flotilla_wal_limit_bytes`: producers are slowed down',
+    },
     () => wal.bytesInUse,
   );
   registerGauge(registry, { name: 'wal_limit_bytes', help: 'Bytes that the WAL may take' }, () => wal.bytesLimit);
@@ -200,7 +213,11 @@ function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: Metr
     () => sumOf(raft.all(), ({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
   );
   const counters = {
-    raft_elections_total: ['Elections started by replicas of this broker', 'electionsStarted'],
+    raft_elections_total: [
+      'Elections started by replicas of this broker',
+      'electionsStarted',
+      'growth while no broker restarts',
+    ],
     raft_leaderships_won_total: ['Times that a replica of this broker became leader', 'leadershipsWon'],
     raft_leaderships_lost_total: ['Times that a replica of this broker stopped being leader', 'leadershipsLost'],
     raft_proposals_total: ['Entries proposed here', 'proposals'],
@@ -214,12 +231,20 @@ function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: Metr
     raft_catch_ups_sent_total: ['Followers caught up from segment files', 'catchUpsSent'],
     raft_catch_up_bytes_sent_total: ['Bytes sent to followers in catch-ups', 'catchUpBytesSent'],
     raft_catch_ups_installed_total: ['Catch-ups received', 'catchUpsInstalled'],
-    raft_links_lost_total: ['Connections to other brokers that broke', 'linksLost'],
-    raft_disk_stalls_total: ['Times that leaderships were given up because the disk stalled', 'diskStalls'],
-    raft_checksum_failures_total: ['Entries from other brokers or disk that failed their checksum', 'checksumFailures'],
+    raft_links_lost_total: ['Connections to other brokers that broke', 'linksLost', 'growth while no broker restarts'],
+    raft_disk_stalls_total: [
+      'Times that leaderships were given up because the disk stalled',
+      'diskStalls',
+      'any growth: the disk stands still for seconds',
+    ],
+    raft_checksum_failures_total: [
+      'Entries from other brokers or disk that failed their checksum',
+      'checksumFailures',
+      'any growth: memory, disk or network change bytes',
+    ],
   } as const;
-  for (const [name, [help, field]] of Object.entries(counters)) {
-    registerCounter(registry, { name, help }, () => driver[field]);
+  for (const [name, [help, field, watch]] of Object.entries(counters)) {
+    registerCounter(registry, { name, help, watch }, () => driver[field]);
   }
 }
 
@@ -229,6 +254,7 @@ function registerScrub(registry: Registry, { scrub }: MetricSources): void {
     {
       name: 'partitions_damaged',
       help: 'Replicas of this broker with damage in their files that is not repaired yet; what is damaged is not served',
+      watch: 'above 0',
     },
     () => scrub()?.damagedReplicas ?? 0,
   );
@@ -243,12 +269,16 @@ function registerScrub(registry: Registry, { scrub }: MetricSources): void {
       'Ranges of partitions led here that all replicas that could tell hold alike',
       'rangesVerified',
     ],
-    scrub_mismatches_total: ['Ranges that replicas hold differently although the checksums of each hold', 'mismatches'],
+    scrub_mismatches_total: [
+      'Ranges that replicas hold differently although the checksums of each hold',
+      'mismatches',
+      'any growth',
+    ],
     scrub_damage_found_total: ['Damaged places found in partition files', 'damageFound'],
     scrub_bytes_repaired_total: ['Bytes of partition files replaced by those of a peer', 'bytesRepaired'],
     replicas_repaired_total: ['Times that a replica with damaged files became whole again', 'replicasRepaired'],
   } as const;
-  for (const [name, [help, field]] of Object.entries(counters)) {
-    registerCounter(registry, { name, help }, () => scrub()?.metrics[field] ?? 0);
+  for (const [name, [help, field, watch]] of Object.entries(counters)) {
+    registerCounter(registry, { name, help, watch }, () => scrub()?.metrics[field] ?? 0);
   }
 }

@@ -11,12 +11,20 @@ export interface Sample {
   readonly value: number;
 }
 
-interface Description {
+/** A module's metrics. docs/metrics.md has a table for each one that a file `src/modules/NAME/…-metrics.ts` exports. */
+export interface MetricTable<Sources> {
+  readonly title: string;
+  register(registry: Registry, sources: Sources): void;
+}
+
+export interface Description {
   /** Without prefix. */
   readonly name: string;
   /** `flotilla_` unless given. */
   readonly prefix?: string;
   readonly help: string;
+  /** Which values need attention, for the manual. */
+  readonly watch?: string | undefined;
 }
 
 const PREFIX = 'flotilla_';
@@ -69,9 +77,7 @@ export function registerHistogram(
 export type PromValue = MetricValue<string> & { metricName?: string };
 
 /** What a registry of ours holds. */
-export interface CollectedMetric {
-  readonly name: string;
-  readonly help: string;
+export interface CollectedMetric extends Omit<Description, 'prefix'> {
   readonly type: 'counter' | 'gauge' | 'histogram';
   /** Reads each value when it is asked for. */
   values(): Iterable<PromValue>;
@@ -89,12 +95,12 @@ export function addMetric(registry: Registry, metric: CollectedMetric): void {
 
 function register(
   registry: Registry,
-  { name, help, prefix = PREFIX }: Description,
+  { name, help, watch, prefix = PREFIX }: Description,
   type: CollectedMetric['type'],
   read: (fullName: string) => Iterable<PromValue>,
 ): void {
   const fullName = `${prefix}${name}`;
-  addMetric(registry, { name: fullName, help, type, values: () => read(fullName) });
+  addMetric(registry, { name: fullName, help, watch, type, values: () => read(fullName) });
 }
 
 function* toValues(read: number | Iterable<Sample>): Generator<PromValue> {

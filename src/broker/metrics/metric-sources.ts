@@ -1,8 +1,6 @@
 /** Where metrics are read from: plain counters that the parts of the broker keep anyway. */
 
 import type { Finding } from '../../admin-api/finding.ts';
-import type { MissingObject } from '../../modules/remote/tier/tier-repairs.ts';
-import type { TransactionCoordinator } from '../../modules/transactions/transaction-coordinator.ts';
 import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
@@ -15,7 +13,6 @@ import type { RecordCounters } from '../handlers/handler-services.ts';
 import type { CleanerMetrics, WaitingReplica } from '../partition/compaction/log-cleaner.ts';
 import type { ProducerBudget } from '../partition/producer-budget.ts';
 import type { ScrubMetrics } from '../partition/scrub/scrubber.ts';
-import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import type { ClientQuotas } from '../security/client-quotas.ts';
 import type { DenialMetrics } from './denial-metrics.ts';
 import type { LoginMetrics } from './login-metrics.ts';
@@ -78,89 +75,6 @@ export interface CleanerFacts {
 export interface ClusterTimeFacts {
   disagreementMs(): number;
   ownOffsetMs(): number | undefined;
-}
-
-export interface GroupPosition {
-  readonly group: string;
-  readonly topic: string;
-  readonly partition: number;
-  /** Of the next record that it wants, as committed. */
-  readonly offset: number;
-  /** Undefined: this broker has no replica of the partition. */
-  readonly lag: number | undefined;
-}
-
-/** The export of one topic, as its exporter on this broker tells it. */
-export interface TableExport {
-  /** NAMESPACE.TOPIC */
-  readonly table: string;
-  readonly status: {
-    /** Why the last attempt failed; undefined if it did not. */
-    readonly problem?: string | undefined;
-    readonly lagMs: number;
-    readonly lagRecords: number;
-    readonly completeUntilMs: number | undefined;
-  };
-  readonly counters: {
-    readonly errors: ReadonlyMap<string, number>;
-    readonly cyclesSucceeded: number;
-    readonly cyclesFailed: number;
-    readonly cycleSeconds: HistogramView;
-    readonly commitSeconds: HistogramView;
-    readonly rows: number;
-    readonly bytes: number;
-    readonly rejects: number;
-    readonly lostRecords: number;
-    readonly duplicates: number;
-    readonly missing: number;
-  };
-}
-
-export interface LakeSources {
-  /** NAMESPACE.TOPIC of all topics that some broker is to export. */
-  enabled(): Iterable<string>;
-  exports(): Iterable<TableExport>;
-  /** Bytes that wait for the lake instead of being deleted, by table. */
-  retainedBytes(): ReadonlyMap<string, number>;
-  /** How much may wait on this broker now. */
-  retainedBytesMax(): number;
-}
-
-/** The backup of the cluster, as this broker has a part in it. */
-export interface BackupSources {
-  readonly counters: {
-    readonly evenPoints: number;
-    readonly unevenPoints: number;
-    readonly failures: number;
-    readonly refusedRemovals: number;
-    readonly roundSeconds: HistogramView;
-  };
-  readonly store: {
-    /** By operation and outcome, with a space between. */
-    readonly requests: ReadonlyMap<string, number>;
-    readonly sentBytes: number;
-    readonly receivedBytes: number;
-  };
-  /** Undefined: another broker keeps the backup. */
-  recoveryPointAgeMs(): number | undefined;
-  uncoveredPartitions(): number;
-  readonly damagedObjects: number;
-  /** Another cluster has taken over, so this one takes no records. */
-  readonly isTakenOver: boolean;
-}
-
-/** Records of tiered topics in the bucket. */
-export interface TierSources {
-  readonly store: BackupSources['store'];
-  readonly cold: { readonly hits: number; readonly misses: number; readonly readMs: HistogramView };
-  /** How long nothing could be copied; 0 if it can. */
-  readonly copyStalledMs: number;
-  readonly isBucketFull: boolean;
-  /** Reads of consumers that failed because an object is missing or damaged. */
-  readonly damagedReads: number;
-  missingObjects(): readonly MissingObject[];
-  /** Led by this broker. */
-  partitions(): Iterable<TierablePartition>;
 }
 
 /** Where clients come in. */
@@ -234,14 +148,5 @@ export interface MetricSources extends ProcessSources {
   barredReplicas(): number;
   /** Replicas that may have forgotten a vote and got a successor since the start. */
   replacedReplicas(): number;
-  /** Of groups that this broker coordinates, and of those that nobody coordinates but that it knows. */
-  groupPositions(): Iterable<GroupPosition>;
-  readonly transactions?: Pick<TransactionCoordinator, 'unfinished' | 'outcomes'> | undefined;
   readonly time: ClusterTimeFacts;
-  /** Undefined: there is none. */
-  readonly backup?: BackupSources | undefined;
-  /** Undefined: topics can not be tiered. */
-  readonly tier?: TierSources | undefined;
-  /** Undefined: nothing is exported here. */
-  readonly lake?: LakeSources | undefined;
 }

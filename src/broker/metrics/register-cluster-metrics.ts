@@ -15,9 +15,17 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     { name: 'cluster_registered_brokers', help: 'Brokers that belong to the cluster, whether they run or not' },
     () => cluster.image.brokers.size,
   );
-  registerGauge(registry, { name: 'cluster_live_brokers', help: 'Brokers with a live session, as seen here' }, () => {
-    return cluster.liveBrokers().length;
-  });
+  registerGauge(
+    registry,
+    {
+      name: 'cluster_live_brokers',
+      help: 'Brokers with a live session, as seen here',
+      watch: 'below `flotilla_cluster_registered_brokers`',
+    },
+    () => {
+      return cluster.liveBrokers().length;
+    },
+  );
   registerGauge(
     registry,
     {
@@ -26,15 +34,31 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     },
     () => voters().length,
   );
-  registerGauge(registry, { name: 'cluster_live_metadata_voters', help: 'Those of them that live, as seen here' }, () =>
-    sumOf(voters(), ({ brokerId }) => Number(brokerId === cluster.brokerId || raft.isBrokerLive(brokerId))),
-  );
-  registerGauge(registry, { name: 'cluster_is_controller', help: '1 on the broker that leads cluster metadata' }, () =>
-    cluster.controllerId === cluster.brokerId ? 1 : 0,
+  registerGauge(
+    registry,
+    {
+      name: 'cluster_live_metadata_voters',
+      help: 'Those of them that live, as seen here',
+      watch: 'half of `flotilla_cluster_metadata_voters` or fewer: no quorum',
+    },
+    () => sumOf(voters(), ({ brokerId }) => Number(brokerId === cluster.brokerId || raft.isBrokerLive(brokerId))),
   );
   registerGauge(
     registry,
-    { name: 'cluster_metadata_applied_index', help: 'Index of the last metadata entry applied here' },
+    {
+      name: 'cluster_is_controller',
+      help: '1 on the broker that leads cluster metadata',
+      watch: 'a sum other than 1 over all brokers',
+    },
+    () => (cluster.controllerId === cluster.brokerId ? 1 : 0),
+  );
+  registerGauge(
+    registry,
+    {
+      name: 'cluster_metadata_applied_index',
+      help: 'Index of the last metadata entry applied here',
+      watch: 'a broker that stays behind the others',
+    },
     () => cluster.image.appliedIndex,
   );
   registerGauge(
@@ -42,6 +66,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     {
       name: 'cluster_disk_full',
       help: '1 for each registered broker whose disk is full, as seen here: it gets no records while a quorum has space, else produce is refused',
+      watch: '1',
     },
     function* () {
       for (const broker of cluster.image.brokers.keys())
@@ -57,6 +82,7 @@ function registerTime(registry: Registry, { time }: MetricSources): void {
     {
       name: 'cluster_time_disagreement_seconds',
       help: 'How long the clocks of a majority of the metadata voters have been unknown or too far apart, while nothing is deleted for its age; 0 while they agree',
+      watch: 'above 0 for minutes',
     },
     () => time.disagreementMs() * SECONDS_PER_MS,
   );
@@ -65,6 +91,7 @@ function registerTime(registry: Registry, { time }: MetricSources): void {
     {
       name: 'clock_offset_seconds',
       help: "How far this broker's clock is ahead of the time on which a majority of the metadata voters agrees; missing while none does",
+      watch: 'more than a minute: the time of the others is used',
     },
     function* () {
       const offsetMs = time.ownOffsetMs();

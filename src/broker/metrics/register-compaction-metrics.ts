@@ -11,6 +11,7 @@ export function registerCompactionMetrics(registry: Registry, { cleaner }: Metri
     {
       name: 'log_cleaner_behind_seconds',
       help: 'How long replicas of compacted topics have waited to be compacted as far as their leaders say; 0: none does',
+      watch: 'hours: compacted topics grow. Raise `log.cleaner.io.max.bytes.per.second`',
     },
     () => (cleaner()?.behindMs ?? 0) * SECONDS_PER_MS,
   );

@@ -17,22 +17,34 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
     };
   registerGauge(
     registry,
-    { name: 'open_listeners', help: 'Listeners that serve other machines without asking who they are' },
+    {
+      name: 'open_listeners',
+      help: 'Listeners that serve other machines without asking who they are',
+      watch: 'above 0, unless the network is trusted',
+    },
     () => listeners.openCount,
   );
   registerGauge(
     registry,
-    { name: 'certificate_expiry_seconds', help: 'Time until the certificate of a listener ends; negative if it has' },
+    {
+      name: 'certificate_expiry_seconds',
+      help: 'Time until the certificate of a listener ends; negative if it has',
+      watch: 'below two weeks',
+    },
     secondsLeft(({ expiresMs }) => expiresMs),
   );
   registerGauge(
     registry,
-    { name: 'revocation_list_expiry_seconds', help: 'Time until the revocation list of a listener is out of date' },
+    {
+      name: 'revocation_list_expiry_seconds',
+      help: 'Time until the revocation list of a listener is out of date',
+      watch: 'near 0: every client certificate is refused then',
+    },
     secondsLeft(({ revocationListExpiresMs }) => revocationListExpiresMs),
   );
   registerGauge(
     registry,
-    { name: 'certificate_refused', help: '1 while there is a newer certificate that can not be used' },
+    { name: 'certificate_refused', help: '1 while there is a newer certificate that can not be used', watch: '1' },
     () =>
       Array.from(listeners.certificates, ({ listener, certificate }) => ({
         labels: { listener },
@@ -41,7 +53,11 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
   );
   registerCounter(
     registry,
-    { name: 'tls_handshakes_total', help: 'TLS handshakes of clients, by how they ended' },
+    {
+      name: 'tls_handshakes_total',
+      help: 'TLS handshakes of clients, by how they ended',
+      watch: 'failed ones: clients that do not trust the broker, or the reverse',
+    },
     () => [
       { labels: { outcome: 'done' }, value: listeners.arrivals.handshakesDone },
       { labels: { outcome: 'failed' }, value: listeners.arrivals.handshakesFailed },
@@ -49,7 +65,11 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
   );
   registerGauge(
     registry,
-    { name: 'connections_waiting', help: 'Clients that wait for their turn to come in' },
+    {
+      name: 'connections_waiting',
+      help: 'Clients that wait for their turn to come in',
+      watch: 'above 0 for minutes: more clients come than may (`tls.handshakes.per.second.max`)',
+    },
     () => listeners.arrivals.waitingCount,
   );
 }

@@ -4,6 +4,7 @@
  */
 import type { Registry } from 'prom-client';
 import type { PartitionLog } from '../partition/partition-log.ts';
+import type { Description } from './collected-metric.ts';
 import { registerCounter, registerGauge, type Sample } from './collected-metric.ts';
 import type { MetricSources } from './metric-sources.ts';
 import { sumOf } from './sum-of.ts';
@@ -30,6 +31,7 @@ function registerReplicas(
     {
       name: 'replicas_behind',
       help: 'Replicas of this broker that their leaders do not count as in sync; falls to 0 while a broker is filled again',
+      watch: 'above 0 for long, without falling',
     },
     () =>
       sumOf(cluster.partitions(), ({ isLeader, groupId }) =>
@@ -41,6 +43,7 @@ function registerReplicas(
     {
       name: 'replica_size_bytes',
       help: 'Bytes of record batches in each replica of this broker, with those that arrive to fill it again',
+      watch: 'a refill, against `flotilla_partition_size_bytes`, as above',
     },
     function* () {
       for (const { topic, partition, sizeBytes, incomingBytes } of cluster.partitions())
@@ -52,6 +55,7 @@ function registerReplicas(
     {
       name: 'replicas_barred',
       help: 'Replicas of this broker that neither vote nor lead because a disk lost something of them that is not repaired yet',
+      watch: 'above 0',
     },
     () => barredReplicas(),
   );
@@ -73,11 +77,10 @@ function registerReplicas(
 function registerAvailability(registry: Registry, { cluster, raft }: MetricSources): void {
   /** `isCounted` gets how many replicas are in sync: none where nobody leads. */
   const count = (
-    name: string,
-    help: string,
+    description: Description,
     isCounted: (inSync: number, log: PartitionLog) => boolean | undefined,
   ): void =>
-    registerGauge(registry, { name, help }, () =>
+    registerGauge(registry, description, () =>
       sumOf(cluster.partitions(), (log) => {
         if (log.isLeader) return Number(isCounted(log.group.inSyncBrokers.length, log));
         return Number(raft.leaderOf(log.groupId) === undefined && isCounted(0, log));
@@ -88,6 +91,7 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
     {
       name: 'partitions_leaderless',
       help: 'Partitions without a known leader, which take and give no records: of the whole cluster on the controller, else those with a replica here',
+      watch: 'above 0 for longer than an election takes',
     },
     () => {
       const isLeaderless = ({ groupId }: Pick<PartitionLog, 'groupId'>): number =>
@@ -97,23 +101,32 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
     },
   );
   count(
-    'partitions_under_replicated',
-    'Partitions with a replica that is not in sync, of those led here or without a leader',
+    {
+      name: 'partitions_under_replicated',
+      help: 'Partitions with a replica that is not in sync, of those led here or without a leader',
+      watch: 'above 0 while no broker restarts',
+    },
     (inSync, { group }) => inSync < group.membership.voters.length,
   );
   count(
-    'partitions_at_min_isr',
-    'Partitions led here that take records, but will not when one more replica falls behind: as many are in sync as min.insync.replicas and a majority ask for',
+    {
+      name: 'partitions_at_min_isr',
+      help: 'Partitions led here that take records, but will not when one more replica falls behind: as many are in sync as min.insync.replicas and a majority ask for',
+      watch: 'above 0: stop no broker now. Topics with one replica always count',
+    },
     (inSync, { inSyncMin }) => inSync === inSyncMin,
   );
   count(
-    'partitions_under_min_isr',
-    'Partitions that take no records because fewer replicas are in sync than min.insync.replicas or a majority ask for, of those led here or without a leader',
+    {
+      name: 'partitions_under_min_isr',
+      help: 'Partitions that take no records because fewer replicas are in sync than min.insync.replicas or a majority ask for, of those led here or without a leader',
+      watch: 'above 0',
+    },
     (inSync, { inSyncMin }) => inSync < inSyncMin,
   );
 }
 
-function registerLogs(registry: Registry, { cluster, raft, groupPositions }: MetricSources): void {
+function registerLogs(registry: Registry, { cluster, raft }: MetricSources): void {
   const ofPartition = (name: string, help: string, read: (log: PartitionLog) => number): void =>
     registerGauge(registry, { name, help: `${help}, of partitions led here or without a leader` }, function* () {
       for (const log of cluster.partitions()) {
@@ -125,23 +138,4 @@ function registerLogs(registry: Registry, { cluster, raft, groupPositions }: Met
   ofPartition('partition_log_start_offset', 'Offset of the first record', (log) => log.logStartOffset);
   ofPartition('partition_size_bytes', 'Bytes of record batches', (log) => log.sizeBytes);
   ofPartition('partition_leader_epoch', 'Raft term', (log) => log.leaderEpoch);
-  registerGauge(
-    registry,
-    {
-      name: 'consumer_group_lag',
-      help: 'Records behind the committed offset, of groups coordinated here or without a coordinator, in partitions with a replica here',
-    },
-    function* () {
-      for (const { group, topic, partition, lag } of groupPositions())
-        if (lag !== undefined) yield { labels: { group, topic, partition }, value: lag };
-    },
-  );
-  registerGauge(
-    registry,
-    { name: 'consumer_group_offset', help: 'Committed offset, of groups coordinated here or without a coordinator' },
-    function* () {
-      for (const { group, topic, partition, offset } of groupPositions())
-        yield { labels: { group, topic, partition }, value: offset };
-    },
-  );
 }

@@ -10,6 +10,7 @@ export function registerProblemMetrics(registry: Registry, sources: MetricSource
     {
       name: 'problems',
       help: 'What is wrong as this broker sees it, by code and severity; `flotilla doctor` has the words',
+      watch: 'any with severity critical or warning: `flotilla doctor` says what to do',
     },
     function* () {
       const counts = new Map<string, { labels: Pick<Finding, 'code' | 'severity'>; value: number }>();

@@ -10,15 +10,30 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
   const { process, disk, isReady } = sources;
   registerGauge(
     registry,
-    { name: 'ready', help: '1 while the broker serves everything that it should, as /readyz says with the reason' },
+    {
+      name: 'ready',
+      help: '1 while the broker serves everything that it should, as /readyz says with the reason',
+      watch: '0 for long after a start, or without one',
+    },
     () => Number(isReady()),
   );
-  registerGauge(registry, { name: 'build_info', help: 'Always 1; the version of the broker is a label' }, () => [
-    { labels: { version: VERSION }, value: 1 },
-  ]);
+  registerGauge(
+    registry,
+    {
+      name: 'build_info',
+      help: 'Always 1; the version of the broker is a label',
+      watch: 'two versions, when no upgrade is under way',
+    },
+    () => [{ labels: { version: VERSION }, value: 1 }],
+  );
   registerHistogram(
     registry,
-    { name: 'event_loop_delay_seconds', help: 'How late timers of the event loop were', scale: SECONDS_PER_MS },
+    {
+      name: 'event_loop_delay_seconds',
+      help: 'How late timers of the event loop were',
+      watch: 'a 99th percentile above 0.1: the broker has more to do than its core can',
+      scale: SECONDS_PER_MS,
+    },
     () => [{ histogram: process().eventLoopDelayMs }],
   );
   registerGauge(
@@ -41,6 +56,7 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     {
       name: 'process_unaccounted_memory_bytes',
       help: 'Memory of the process that is neither heap nor buffers: the program, and what the C library keeps of what was freed',
+      watch: 'growth over days',
     },
     () => process().unaccountedBytes,
   );
@@ -51,12 +67,20 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
   );
   registerCounter(
     registry,
-    { name: 'log_lines_dropped_total', help: 'Lines of the log that found no reader or no space' },
+    {
+      name: 'log_lines_dropped_total',
+      help: 'Lines of the log that found no reader or no space',
+      watch: 'growth: the disk or the reader of the log does not keep up',
+    },
     () => process().logLinesDropped ?? 0,
   );
   registerGauge(
     registry,
-    { name: 'disk_free_bytes', help: 'Free space where the data directory is' },
+    {
+      name: 'disk_free_bytes',
+      help: 'Free space where the data directory is',
+      watch: 'below `disk.free.min.bytes` the broker counts as full',
+    },
     () => disk().freeBytes,
   );
   registerGauge(
@@ -69,6 +93,7 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     {
       name: 'disk_refuses_produce',
       help: '1 while this broker leads nothing that another one can lead, and takes no records, because space is short',
+      watch: '1',
     },
     () => Number(disk().refusesProduce),
   );
@@ -80,11 +105,18 @@ function registerStandard(registry: Registry, { process }: ProcessSources): void
   const prefix = '';
   registerGauge(
     registry,
-    { prefix, name: 'process_start_time_seconds', help: 'When the process started, in seconds since 1970' },
+    {
+      prefix,
+      name: 'process_start_time_seconds',
+      help: 'When the process started, in seconds since 1970',
+      watch: 'changes: the broker started again',
+    },
     () => ifKnown(process().startTimeSeconds),
   );
-  registerGauge(registry, { prefix, name: 'process_open_fds', help: 'Open files and connections' }, () =>
-    ifKnown(process().openDescriptors?.()),
+  registerGauge(
+    registry,
+    { prefix, name: 'process_open_fds', help: 'Open files and connections', watch: 'near `process_max_fds`' },
+    () => ifKnown(process().openDescriptors?.()),
   );
   registerGauge(registry, { prefix, name: 'process_max_fds', help: 'Files and connections that may be open' }, () =>
     ifKnown(process().descriptorsMax),

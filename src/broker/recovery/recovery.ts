@@ -10,9 +10,8 @@
 import { CommandRefusal } from '../../admin-api/command-refusal.ts';
 import type { GroupRecovery, Loss, PartitionRecovery, RecoveryPlan } from '../../admin-api/recovery.ts';
 import { RECOVERY } from '../../admin-api/recovery.ts';
-import type { ServedCommand } from '../../admin-api/serve.ts';
+import type { ServedCommand, ServeRules } from '../../admin-api/serve.ts';
 import { serve } from '../../admin-api/serve.ts';
-import type { OrphanedTransactions } from '../../modules/transactions/orphaned-transactions.ts';
 import { directoryId } from '../../raft/identity/store-claim.ts';
 import type { RaftGroups, RecoverableGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -40,7 +39,6 @@ export interface RecoveryOptions {
   readonly raft: RaftGroups & RecoverableGroups;
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
-  readonly transactions: OrphanedTransactions;
   /** recovery.lost.directory.ids, in hex. */
   readonly lostStoreIds: readonly string[];
   readonly timers: Timers;
@@ -60,6 +58,13 @@ interface LostBroker {
 }
 
 type PlannedPartition = Leaderless & { readonly plan: GroupPlan };
+
+/** The controller serves the commands of a recovery, or any broker while there is none. */
+export function recoveryRules(raft: RaftGroups): ServeRules {
+  return {
+    isHere: () => raft.leaderOf(METADATA_GROUP_ID) === undefined || raft.get(METADATA_GROUP_ID)?.isReady === true,
+  };
+}
 
 export class Recovery {
   readonly task: BackgroundTask;
@@ -83,7 +88,7 @@ export class Recovery {
   }
 
   commands(): ServedCommand[] {
-    const rules = { isHere: () => !this.#hasController || this.#isController };
+    const rules = recoveryRules(this.#options.raft);
     const recover = (loss: Loss, isExecuting: boolean): Promise<RecoveryPlan> => {
       const lost = this.#lostStores(loss);
       return this.#inTurn(() => this.#recover(lost, isExecuting, loss.holdsLossy));
@@ -91,7 +96,6 @@ export class Recovery {
     return [
       serve(RECOVERY.plan, (loss) => recover(loss, false), rules),
       serve(RECOVERY.step, (loss) => recover(loss, true), rules),
-      serve(RECOVERY.endTransactions, async () => ({ ended: (await this.#options.transactions.end()) ?? null }), rules),
     ];
   }
 

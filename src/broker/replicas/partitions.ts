@@ -3,8 +3,6 @@
  * their housekeeping.
  */
 
-import type { RestoredReplica } from '../../modules/restore/record-copies.ts';
-import type { RestoredPartition } from '../../modules/restore/restore-source.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
@@ -26,31 +24,20 @@ import type { TopicSettings } from '../config/topic-settings.ts';
 import type { CoordinatedPartition, Coordinator } from '../coordinator/coordinator.ts';
 import { LogCleaner } from '../partition/compaction/log-cleaner.ts';
 import { PARTITIONS_DIRECTORY } from '../partition/log/log-files.ts';
-import type { PartitionDamageError } from '../partition/log/partition-damage-error.ts';
 import { createPartitionResources, type PartitionResources } from '../partition/log/partition-resources.ts';
 import { Partition } from '../partition/partition.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
 import { PartitionStateMachine } from '../partition/partition-state-machine.ts';
 import { ProducerBudget } from '../partition/producer-budget.ts';
-import type { RetentionHold } from '../partition/retention-hold.ts';
 import type { ScrubTarget } from '../partition/scrub/partition-repair.ts';
 import { Scrubber } from '../partition/scrub/scrubber.ts';
-import type { BackupRecords } from '../partition/tier/backup-records.ts';
-import type { ColdReader } from '../partition/tier/cold-reader.ts';
-import type { ConfirmExtents, TierablePartition } from '../partition/tier/tierable-partition.ts';
+import type { TierablePartition } from '../partition/tier/tierable-partition.ts';
 import { TieredLog } from '../partition/tier/tiered-log.ts';
-import type { AskTransaction } from '../partition/transaction.ts';
+import type { PartitionHooks, RestoredReplica } from './partition-hooks.ts';
 
 export interface PartitionsOptions {
   readonly machine: Environment & { readonly log: Log };
   readonly config: BrokerConfig;
-  /** Undefined: there is no lake. */
-  readonly hold: RetentionHold | undefined;
-  /** Undefined: topics can not be tiered. */
-  readonly cold: ColdReader | undefined;
-  readonly confirmTiered: ConfirmExtents | undefined;
-  /** Undefined: this broker reads no backups. */
-  readonly backups: BackupRecords | undefined;
   /** The disk is full. */
   readonly isSpaceShort: () => boolean;
   /** Open files at a time. */
@@ -60,8 +47,6 @@ export interface PartitionsOptions {
   refresh(): Promise<boolean>;
   coordinatorOf(topic: string): Coordinator | undefined;
   onFailure(error: unknown): void;
-  /** Records of a partition, by its name, that are not on this broker are damaged or gone where they should be. */
-  onRemoteDamage(partition: string, damage: PartitionDamageError): void;
 }
 
 interface LocalPartition {
@@ -86,11 +71,11 @@ export class Partitions {
   readonly #byStateMachine = new Map<StateMachine, LocalPartition>();
   readonly #open = new Set<Partition>();
   readonly #targets = new Map<GroupId, ScrubTarget>();
+  readonly #hooks: PartitionHooks = {};
   #time: ClusterTime | undefined;
   #scrubber: Scrubber | undefined;
   #cleaner: LogCleaner | undefined;
   #producerBudget: ProducerBudget | undefined;
-  #askTransaction: AskTransaction | undefined;
   #timer: TimerHandle | undefined;
   #tidyTimer: TimerHandle | undefined;
   /** Shared by the partitions that ask in one turn. */
@@ -116,7 +101,7 @@ export class Partitions {
         const target = [...this.#targets.values()].find(({ log }) => log.directory === directory);
         if (target === undefined) return;
         if (error.path.startsWith(`${directory}/`)) this.#scrubber?.damageMet(target, error);
-        else options.onRemoteDamage(target.name, error);
+        else this.#hooks.onRemoteDamage?.(target.name, error);
       },
     });
   }
@@ -195,9 +180,10 @@ export class Partitions {
     });
   }
 
-  /** Set once, before the driver starts. */
-  useTransactions(ask: AskTransaction): void {
-    this.#askTransaction = ask;
+  /** Before the driver starts. */
+  addHooks(hooks: PartitionHooks): void {
+    for (const name of Object.keys(hooks)) assert(!(name in this.#hooks), `Two modules provide the hook ${name}`);
+    Object.assign(this.#hooks, hooks);
   }
 
   /** The driver's factory. */
@@ -216,7 +202,7 @@ export class Partitions {
       ...(coordinated === undefined ? {} : { extension: coordinated.extension }),
     });
     const { log } = stateMachine;
-    const { cold, backups } = this.#options;
+    const { cold, backups } = this.#hooks;
     const records = new TieredLog(stateMachine, { topicId, partition, cold, backups });
     const target: ScrubTarget = {
       group,
@@ -251,14 +237,15 @@ export class Partitions {
 
   /** The restored records of such a topic are not copied to the disks. */
   staysInBucket({ configs }: TopicImage): boolean {
-    return this.#options.cold !== undefined && leavesDisks(this.#resolve(configs));
+    return this.#hooks.cold !== undefined && leavesDisks(this.#resolve(configs));
   }
 
-  /** What a group's replica here is, for whoever gives it its first state. */
-  find(group: RaftGroup): RestoredPartition {
+  readSeed(group: RaftGroup): AsyncIterable<Uint8Array> {
+    assert(this.#hooks.readSeed !== undefined, 'A module reads the first state of restored replicas');
     const local = this.#byStateMachine.get(group.stateMachine);
     assert(local !== undefined, `Group ${group.groupId} is a partition made here`);
-    return { topicId: local.topicId, partition: local.partition, extension: local.coordinated?.extension };
+    const { topicId, partition, coordinated } = local;
+    return this.#hooks.readSeed({ topicId, partition, extension: coordinated?.extension });
   }
 
   open(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog {
@@ -276,12 +263,12 @@ export class Partitions {
       confirmSettings: (done) => void this.#confirmSettings(group, local).then(done).catch(this.#options.onFailure),
       producerIdExpirationMs: this.#options.config['producer.id.expiration.ms'],
       featureLevel: () => this.#options.image().featureLevel,
-      ...(this.#options.hold === undefined ? {} : { hold: this.#options.hold }),
+      ...(this.#hooks.hold === undefined ? {} : { hold: this.#hooks.hold }),
       records: local.records,
-      confirmTiered: this.#options.confirmTiered,
+      confirmTiered: this.#hooks.confirmTiered,
       isSpaceShort: this.#options.isSpaceShort,
       restored: origin && { ...origin.seed, pauseMs: origin.pauseMs },
-      askTransaction: this.#askTransaction,
+      askTransaction: this.#hooks.askTransaction,
       onLeadershipChanged: local.coordinated?.leadershipChanged,
     });
     this.#open.add(log);

@@ -2,16 +2,12 @@
  * Puts the export of topics into a broker. The broker that leads partition 0 of a topic exports it, so that exports are spread
  * like leaderships; that two of them may think so for a while does no harm to the table.
  */
-import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
-import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
+import type { BrokerCore } from '../../broker/module.ts';
 import type { Catalog } from '../../iceberg/catalog.ts';
 import { FolderCatalog } from '../../iceberg/folder-catalog.ts';
-import type { RaftGroups } from '../../raft/raft-group.ts';
-import type { Environment } from '../../std/environment.ts';
 import { toHex } from '../../std/hex.ts';
-import type { Log } from '../../std/log.ts';
 import type { ObjectStore } from '../../std/object-store.ts';
 import { probeObjectStore } from '../../std/probe-object-store.ts';
 import type { Encoder } from './export/encoder.ts';
@@ -31,13 +27,7 @@ export type TablePlace = { readonly catalog: Catalog } | { readonly warehouse: W
 /** Where tables go, and who makes their files. */
 export type LakeMachine = TablePlace & { readonly encoder: Encoder };
 
-/** What the broker has to do with it. */
-export interface TopicExportsOptions {
-  readonly cluster: Cluster;
-  readonly raft: RaftGroups;
-  readonly config: BrokerConfig;
-  readonly environment: Environment;
-  readonly log: Log;
+export interface TopicExportsOptions extends BrokerCore {
   /** Why this cluster takes no records any more; undefined: it does. */
   recordRefusal(): string | undefined;
 }

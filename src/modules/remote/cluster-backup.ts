@@ -1,19 +1,15 @@
 /** Puts the backup of the cluster into a broker: what its keeper has to know of the cluster, and the questions between brokers. */
 
-import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
 import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
-import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { isInBackup } from '../../broker/config/topic-config.ts';
+import type { BrokerCore } from '../../broker/module.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
-import type { Environment } from '../../std/environment.ts';
-import type { Log } from '../../std/log.ts';
 import type { ObjectStore, OpenStore } from '../../std/object-store.ts';
 import type { Pace } from '../../std/pace.ts';
 import { withoutCommits } from '../transactions/without-commits.ts';
@@ -26,20 +22,12 @@ import type { QuestionKind, Questions } from './backup/questions.ts';
 import { POINTS_KEPT, type RetentionRules } from './backup/retained-points.ts';
 import { BackupReplica } from './backup-replica.ts';
 
-/** What the broker has to do with it. */
-export interface ClusterBackupOptions {
-  readonly cluster: ClusterController;
-  /** Of other clusters. */
-  readonly openStore: OpenStore | undefined;
-  readonly raft: RaftGroups;
-  readonly time: ClusterTime;
-  readonly config: BrokerConfig;
-  readonly environment: Environment;
-  readonly log: Log;
+interface ClusterBackupOptions extends BrokerCore {
+  /** Opens the backups of other clusters. */
+  readonly openStore: OpenStore;
   readonly ownership: OwnerWatch;
-  /** Of all that this broker uploads. */
+  /** Limits all uploads of this broker. */
   readonly pace: Pace;
-  metadata(): MetadataState;
 }
 
 export interface BackupPlace {
@@ -90,7 +78,7 @@ export function isMetadataLeader(raft: RaftGroups): boolean {
 }
 
 function clusterSource(options: ClusterBackupOptions): ClusterSource {
-  const { cluster, raft, time, metadata } = options;
+  const { cluster, raft, time } = options;
   const isKeeper = (): boolean => isMetadataLeader(raft);
   return {
     clusterId: cluster.image.clusterId,
@@ -98,7 +86,7 @@ function clusterSource(options: ClusterBackupOptions): ClusterSource {
     isKeeper,
     async metadata() {
       const isCurrent = isKeeper() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isKeeper();
-      return isCurrent ? capture(metadata()) : undefined;
+      return isCurrent ? capture(cluster.image) : undefined;
     },
     keeper: () => (isKeeper() ? cluster.brokerId : raft.leaderOf(METADATA_GROUP_ID)?.leader),
     leaderOf({ topicId, partition }) {
@@ -149,7 +137,6 @@ function takenOverFolders({ cluster, openStore }: ClusterBackupOptions): TakenOv
         owner: backup.owner,
         isNeeded: isRestoring,
         async open() {
-          if (openStore === undefined) throw new Error('This broker reads no backups');
           const { store, prefix } = await openStore(backup.address);
           return new BackupFolder(store, prefix, backup.clusterId);
         },

@@ -6,11 +6,8 @@
  */
 
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
-import type { BackupOwner } from '../../broker/cluster/ownership-state.ts';
-import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import type { TierablePartition } from '../../broker/partition/tier/tierable-partition.ts';
-import type { Environment } from '../../std/environment.ts';
-import type { Log } from '../../std/log.ts';
+import type { BrokerCore } from '../../broker/module.ts';
+import type { OpenStore } from '../../std/object-store.ts';
 import { Pace } from '../../std/pace.ts';
 import type { Backup } from './backup/backup.ts';
 import { BackupFolder } from './backup/backup-folder.ts';
@@ -18,12 +15,7 @@ import { OwnedStore } from './backup/owned-store.ts';
 import { OwnerWatch } from './backup/owner-watch.ts';
 import { readOwner } from './backup/ownership.ts';
 import { TierNeeds } from './backup/tier-needs.ts';
-import {
-  type BackupPlace,
-  type ClusterBackupOptions,
-  createClusterBackup,
-  isMetadataLeader,
-} from './cluster-backup.ts';
+import { type BackupPlace, createClusterBackup, isMetadataLeader } from './cluster-backup.ts';
 import { Tier, type TieredCluster } from './tier/tier.ts';
 import { TIER_RULES, type TierRules } from './tier/tier-rules.ts';
 
@@ -32,33 +24,21 @@ export interface RemotePlace extends BackupPlace {
   readonly tierRules?: TierRules;
 }
 
-export interface RemoteStorageOptions {
-  readonly clusterId: string;
-  readonly config: BrokerConfig;
-  readonly environment: Environment;
-  readonly log: Log;
-}
-
-export interface RemoteStorageCluster
-  extends Pick<ClusterBackupOptions, 'cluster' | 'openStore' | 'raft' | 'time' | 'metadata'> {
-  /** Replicas on this broker. */
-  partitions(): Iterable<TierablePartition>;
-}
-
 const REFRESH_TIMEOUT_MS = 5_000;
 const FINDS_SERVICE = 'tier.finds';
 
 export class RemoteStorage {
   readonly tier: Tier;
   readonly ownership: OwnerWatch;
-  readonly #options: RemoteStorageOptions;
+  readonly #core: BrokerCore;
   readonly #place: RemotePlace;
   readonly #copyPace: Pace;
   #backup: Backup | undefined;
 
-  constructor(options: RemoteStorageOptions, place: RemotePlace) {
-    const { clusterId, config, environment, log } = options;
-    this.#options = options;
+  constructor(core: BrokerCore, place: RemotePlace) {
+    const { config, environment, log } = core;
+    const { clusterId } = core.cluster.image;
+    this.#core = core;
     this.#place = place;
     this.#copyPace = new Pace(environment, config['remote.log.manager.copy.max.bytes.per.second']);
     const folder = new BackupFolder(place.store, place.prefix, clusterId);
@@ -88,18 +68,17 @@ export class RemoteStorage {
     return this.#backup;
   }
 
-  start({ partitions, ...parts }: RemoteStorageCluster): void {
-    const { cluster, raft, metadata } = parts;
+  start(openStore: OpenStore): Backup {
+    const { cluster, raft, partitions } = this.#core;
     const { ownership } = this;
-    const all = { ...this.#options, ...parts, ownership, pace: this.#copyPace };
-    this.#backup = createClusterBackup(all, this.#place);
+    this.#backup = createClusterBackup({ ...this.#core, openStore, ownership, pace: this.#copyPace }, this.#place);
     this.#backup.start();
     raft.serve(FINDS_SERVICE, async (_, payload) => {
       const { key } = decodeMessage<{ key: string }>(payload);
       return encodeMessage({ isFound: (await this.#place.store.sizeOf(key)) !== undefined });
     });
     const tiered: TieredCluster = {
-      partitions,
+      partitions: () => partitions.tierable(),
       async othersFind(key) {
         const others = cluster.liveBrokers().filter((broker) => broker !== cluster.brokerId);
         if (others.length === 0) return undefined;
@@ -112,7 +91,7 @@ export class RemoteStorage {
       async topicIds() {
         const isLeader = (): boolean => isMetadataLeader(raft);
         const isCurrent = isLeader() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isLeader();
-        return isCurrent ? new Set([...metadata().topics.values()].map(({ topicId }) => topicId)) : undefined;
+        return isCurrent ? new Set([...cluster.image.topics.values()].map(({ topicId }) => topicId)) : undefined;
       },
     };
     const follow = (): void => {
@@ -122,16 +101,6 @@ export class RemoteStorage {
     ownership.onChanged(follow);
     cluster.onImageChanged((image) => ownership.know(image.ownership.owner));
     follow();
-  }
-
-  /** Before clients are served: a cluster that another one took over from must not take their records. */
-  async beforeServing(known: BackupOwner | undefined): Promise<void> {
-    this.ownership.know(known);
-    await this.ownership.lookFirst();
-  }
-
-  stop(): void {
-    this.tier.stop();
-    this.#backup?.stop();
+    return this.#backup;
   }
 }

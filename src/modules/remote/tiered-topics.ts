@@ -1,10 +1,11 @@
 import type { TieredTopic } from '../../admin-api/doctor.ts';
-import type { MetricSources } from '../../broker/metrics/metric-sources.ts';
+import type { Cluster } from '../../broker/cluster/cluster.ts';
 import { sumOf } from '../../broker/metrics/sum-of.ts';
+import type { Tier } from './tier/tier.ts';
 
-export function tieredTopics({ tier, cluster }: Pick<MetricSources, 'tier' | 'cluster'>): TieredTopic[] {
+export function tieredTopics(tier: Tier, cluster: Cluster): TieredTopic[] {
   const topics = new Map<string, TieredTopic>();
-  for (const led of tier?.partitions() ?? []) {
+  for (const led of tier.partitions()) {
     if (!led.isTiered) continue;
     const { topic, partition, extents } = led;
     const { localBytes = 0, storedBytes = 0, waitingBytes = 0 } = topics.get(topic) ?? {};

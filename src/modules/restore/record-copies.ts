@@ -4,23 +4,16 @@
  */
 
 import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
+import type { RestoredReplica } from '../../broker/replicas/partition-hooks.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import type { GroupId } from '../../std/brands.ts';
 import type { Environment } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { Pace } from '../../std/pace.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
-import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { type Extent, restoredExtents } from '../remote/backup/point.ts';
 import { readInPieces } from '../remote/backup/read-in-pieces.ts';
 import type { RestoreSource } from './restore-source.ts';
-
-export interface RestoredReplica extends PartitionId {
-  readonly groupId: GroupId;
-  readonly machine: PartitionStateMachine;
-  /** The records that it lacks go into the bucket of this cluster instead. */
-  readonly isLeftInBucket: boolean;
-}
 
 export interface RecordCopiesOptions {
   readonly source: RestoreSource;

@@ -6,9 +6,10 @@
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
 import type { BackupOrigin } from '../../broker/cluster/restored-from.ts';
-import type { PartitionExtension, RestoredLogs } from '../../broker/partition/partition-extension.ts';
+import type { RestoredLogs } from '../../broker/partition/partition-extension.ts';
 import { type CapturedPartition, NO_PARTITION, restoredPieces } from '../../broker/partition/restored-partition.ts';
 import type { BackedUpLog, BackupRecords } from '../../broker/partition/tier/backup-records.ts';
+import type { RestoredPartition } from '../../broker/replicas/partition-hooks.ts';
 import type { OpenStore } from '../../std/object-store.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
@@ -18,10 +19,6 @@ import { readCommittedTransactions } from './committed-transactions.ts';
 import { clusterHold, topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import type { UncopiedRecords } from './uncopied-records.ts';
-
-export interface RestoredPartition extends PartitionId {
-  readonly extension: PartitionExtension | undefined;
-}
 
 /** Of one partition. */
 export interface FoundRecords {

@@ -3,42 +3,20 @@
 import { RESTORE } from '../../admin-api/restore.ts';
 import type { ServedCommand } from '../../admin-api/serve.ts';
 import { serve } from '../../admin-api/serve.ts';
-import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
-import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
-import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
+import type { BrokerCore } from '../../broker/module.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
-import type { Environment } from '../../std/environment.ts';
-import type { Log } from '../../std/log.ts';
-import type { OpenStore } from '../../std/object-store.ts';
-import type { PartitionId } from '../remote/backup/backup-keys.ts';
 import { BackupAccess } from './backup-access.ts';
 import { ClusterRestore } from './cluster-restore.ts';
-import { RecordCopies, type RecordCopiesOptions } from './record-copies.ts';
+import { RecordCopies } from './record-copies.ts';
 import type { RestoreParts } from './restore-parts.ts';
 import { RestoreProgress } from './restore-progress.ts';
 import type { RestoreSource } from './restore-source.ts';
 import { TakeOver } from './take-over.ts';
 import { TopicRestore, type TopicRestoreOptions } from './topic-restore.ts';
 
-export interface RestoresOptions {
-  readonly openStore: OpenStore;
-  readonly controller: ClusterController;
-  readonly driver: RaftDriver;
+interface RestoresOptions extends BrokerCore, Pick<TopicRestoreOptions, 'openStore' | 'isBackedUp'> {
   readonly source: RestoreSource;
-  readonly replicas: RecordCopiesOptions['replicas'];
-  readonly staysInBucket: RestoreParts['staysInBucket'];
-  readonly time: ClusterTime;
-  readonly environment: Environment;
-  readonly log: Log;
-  readonly config: TopicRestoreOptions['config'];
-  /** disk.free.min.bytes */
-  readonly freeBytesMin: number;
-  /** remote.storage.url */
-  readonly ownBackup: string | undefined;
-  /** See TopicRestoreOptions. */
-  isBackedUp(partitions: readonly PartitionId[]): boolean;
-  fail(error: unknown): void;
 }
 
 const FINISH_MS = 1_000;
@@ -53,20 +31,21 @@ export class Restores {
 
   constructor(options: RestoresOptions) {
     this.#options = options;
-    const { openStore, controller, driver, time, environment, log, ownBackup, freeBytesMin, fail } = options;
+    const { openStore, cluster: controller, raft, partitions, config, time, environment, log, fail } = options;
+    const freeBytesMin = config['disk.free.min.bytes'];
     const { random, timers } = environment;
-    const access = new BackupAccess({ openStore, controller, raft: driver, environment, log, freeBytesMin });
+    const access = new BackupAccess({ openStore, controller, raft, environment, log, freeBytesMin });
     this.#copies = new RecordCopies({
       source: options.source,
       environment,
       log,
       freeBytesMin,
-      replicas: options.replicas,
-      checkpointAgain: (group) => driver.checkpointAgain(group),
+      replicas: () => partitions.replicas(),
+      checkpointAgain: (group) => raft.checkpointAgain(group),
       fail,
     });
-    const progress = new RestoreProgress(controller, driver, this.#copies);
-    const parts = {
+    const progress = new RestoreProgress(controller, raft, this.#copies);
+    const parts: RestoreParts = {
       openStore,
       controller,
       time,
@@ -74,16 +53,16 @@ export class Restores {
       progress,
       environment,
       log,
-      staysInBucket: options.staysInBucket,
+      staysInBucket: (topic) => partitions.staysInBucket(topic),
     };
     const takeOver = new TakeOver(parts);
     this.#cluster = new ClusterRestore(parts, takeOver);
     this.#topics = new TopicRestore({
       ...parts,
       random,
-      config: options.config,
-      ownBackup,
-      isBackedUp: (partitions) => options.isBackedUp(partitions),
+      config,
+      ownBackup: config['remote.storage.url'],
+      isBackedUp: options.isBackedUp,
     });
     const rules = { isHere: () => this.#isLeader, reportsAllErrors: true };
     this.commands = [
@@ -106,7 +85,7 @@ export class Restores {
 
   /** To be called after each change of metadata, too. */
   start(): void {
-    const { restored, restoredTopics } = this.#options.controller.image;
+    const { restored, restoredTopics } = this.#options.cluster.image;
     const isUnderWay =
       restored?.isComplete === false || [...restoredTopics.values()].some(({ isComplete }) => !isComplete);
     for (const task of [this.#finishing, this.#copies]) {
@@ -121,7 +100,7 @@ export class Restores {
   }
 
   get #isLeader(): boolean {
-    return this.#options.driver.get(METADATA_GROUP_ID)?.isReady === true;
+    return this.#options.raft.get(METADATA_GROUP_ID)?.isReady === true;
   }
 
   async #finish(): Promise<void> {

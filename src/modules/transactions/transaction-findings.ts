@@ -2,19 +2,16 @@
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { named } from '../../broker/findings/named.ts';
-import type { MetricSources } from '../../broker/metrics/metric-sources.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import type { UnfinishedTransaction } from './transaction-coordinator.ts';
+import type { TransactionSources } from './transaction-metrics.ts';
 
 /** Twice the time-out that clients ask for unless told otherwise. */
 const OPEN_MAX_MS = 120_000;
 const ENDING_MAX_MS = 30_000;
 
-export function* transactionFindings({
-  transactions,
-  cluster,
-}: Pick<MetricSources, 'transactions' | 'cluster'>): Generator<Finding> {
-  const all = (transactions?.unfinished() ?? []).sort((a, b) => b.ageMs - a.ageMs);
+export function* transactionFindings({ transactions, cluster }: TransactionSources): Generator<Finding> {
+  const all = transactions.unfinished().sort((a, b) => b.ageMs - a.ageMs);
   const topicsOf = (some: readonly UnfinishedTransaction[]): string => {
     const topicIds = new Set(some.flatMap(({ partitions }) => partitions.map(({ topicId }) => topicId)));
     return named([...topicIds].map((topicId) => cluster.image.topicById(topicId)?.name ?? 'a deleted topic'));

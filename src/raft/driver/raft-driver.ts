@@ -740,6 +740,10 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#liveness.onStalled(listener);
   }
 
+  isDiskFullOn(broker: BrokerId): boolean {
+    return broker === this.brokerId ? this.diskFull : this.peers.get(broker)?.diskFull === true;
+  }
+
   isBrokerLive(broker: BrokerId): boolean {
     return broker === this.brokerId || this.peers.get(broker)?.live === true;
   }

@@ -1,13 +1,13 @@
 /** The export of topics on a real machine: loaded only by brokers whose properties say where tables belong. */
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { storeSettings } from '../../broker/config/store-settings.ts';
+import type { CreateExports } from '../../modules/lake/module.ts';
 import { createTopicExports, type TablePlace } from '../../modules/lake/topic-exports.ts';
 import { openObjectStore, THIS_MACHINE } from '../../node/open-object-store.ts';
-import type { BrokerMachine } from '../broker-instance.ts';
 import { openCatalog } from './open-catalog.ts';
 import { createTableEncoder } from './table-encoder.ts';
 
-export async function openLake(config: BrokerConfig): Promise<NonNullable<BrokerMachine['createExports']>> {
+export async function openLake(config: BrokerConfig): Promise<CreateExports> {
   const place = await openPlace(config);
   const lake = { encoder: createTableEncoder(), ...place };
   return (options) => createTopicExports(options, lake);

@@ -3,7 +3,7 @@
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import { CHANNEL } from '../../../src/raft/transport.ts';
-import { StoreError } from '../../../src/server/broker-instance.ts';
+import { StoreError } from '../../../src/server/create-replicas.ts';
 import { type BrokerId, type GroupId, METADATA_GROUP_ID, brokerId as toBrokerId } from '../../../src/std/brands.ts';
 import { DiskError } from '../../../src/std/disk.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';

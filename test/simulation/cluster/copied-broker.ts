@@ -7,6 +7,7 @@
 import { StoreRefusedError } from '../../../src/raft/identity/store-claim.ts';
 import type { PeerNetwork } from '../../../src/raft/peer-network.ts';
 import { BrokerInstance } from '../../../src/server/broker-instance.ts';
+import { createModules } from '../../../src/server/modules.ts';
 import type { Log } from '../../../src/std/log.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -70,6 +71,7 @@ export class CopiedBroker {
         },
         peers: this.#peers(machine),
         http: NO_HTTP,
+        createModules: (core) => createModules(core, { openStore: () => Promise.reject(new Error('No bucket')) }),
         log: { debug: say, info: say, warn: say, error: say },
         processFacts: () => ({
           residentBytes: 0,

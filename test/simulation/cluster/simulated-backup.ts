@@ -1,5 +1,7 @@
 /** The backup of a simulated cluster: a bucket that outlives the brokers, and to which things happen. Hours are seconds and megabytes are bytes, so that a short run has all that a long one has. */
-import { RemoteStorage, type RemoteStorageOptions } from '../../../src/modules/remote/remote-storage.ts';
+
+import type { BrokerCore } from '../../../src/broker/module.ts';
+import { RemoteStorage } from '../../../src/modules/remote/remote-storage.ts';
 import type { OpenStore } from '../../../src/std/object-store.ts';
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
@@ -61,8 +63,8 @@ export class SimulatedBackup {
   }
 
   /** The part of a process. */
-  connect(options: RemoteStorageOptions, machine: SimulatedMachineTime): RemoteStorage {
-    return new RemoteStorage(options, {
+  connect(core: BrokerCore, machine: SimulatedMachineTime): RemoteStorage {
+    return new RemoteStorage(core, {
       store: this.bucket.connect(machine),
       prefix: 'prod/',
       rules: RULES,

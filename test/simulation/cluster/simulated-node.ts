@@ -6,6 +6,7 @@ import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import type { StateMachine } from '../../../src/raft/state-machine.ts';
 import { BrokerInstance } from '../../../src/server/broker-instance.ts';
+import { createModules } from '../../../src/server/modules.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../../src/std/feature-level.ts';
 import type { HttpServer } from '../../../src/std/http.ts';
 import type { Log } from '../../../src/std/log.ts';
@@ -140,16 +141,16 @@ export class SimulatedNode {
         http: NO_HTTP,
         log: { debug: say('debug'), info: say('info'), warn: say('warn'), error: say('error') },
         highestFeatureLevel: this.highestFeatureLevel,
-        ...(lake === undefined ? {} : { createExports: (options) => lake.connect(options, machine) }),
-        ...(backups === undefined
-          ? {}
-          : { openStore: () => Promise.resolve({ store: backups.connect(machine), prefix: '' }) }),
-        ...(backup === undefined
-          ? {}
-          : {
-              createRemoteStorage: (options) => backup.connect(options, machine),
-              openStore: () => backup.open(machine),
-            }),
+        createModules: (core) =>
+          createModules(core, {
+            createExports: lake && ((options) => lake.connect(options, machine)),
+            createRemoteStorage: backup && (() => backup.connect(core, machine)),
+            openStore: () => {
+              if (backup !== undefined) return backup.open(machine);
+              if (backups === undefined) return Promise.reject(new Error('This broker reads no backups'));
+              return Promise.resolve({ store: backups.connect(machine), prefix: '' });
+            },
+          }),
         watchStateMachine: (group, stateMachine) => watch(this, group, stateMachine),
         processFacts: () => ({
           residentBytes: 0,

@@ -4,7 +4,7 @@
  */
 
 import { IdentityError } from '../../../src/raft/identity/identity-error.ts';
-import { StoreError } from '../../../src/server/broker-instance.ts';
+import { StoreError } from '../../../src/server/create-replicas.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';

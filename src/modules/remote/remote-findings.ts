@@ -1,19 +1,16 @@
-/** What is wrong with everything that leaves the brokers: backup, tiered topics, tables. */
+/** What is wrong with the backup and with tiered topics. */
 
 import type { Finding } from '../../admin-api/finding.ts';
-import { counted } from '../../std/counted.ts';
-import type { MetricSources } from '../metrics/metric-sources.ts';
-import { named } from './named.ts';
-
-type Sources = Pick<MetricSources, 'cluster' | 'backup' | 'tier' | 'lake'>;
+import { named } from '../../broker/findings/named.ts';
+import type { BrokerId } from '../../std/brands.ts';
+import type { Backup } from './backup/backup.ts';
+import type { Tier } from './tier/tier.ts';
 
 const RECOVERY_POINT_MS_MAX = 300_000;
 const COPY_STALLED_MS_MAX = 60_000;
-const LAKE_LAG_MS_MAX = 1_800_000;
 
-export function* storageFindings({ cluster, backup, tier, lake }: Sources): Generator<Finding> {
-  const broker = `Broker ${cluster.brokerId}`;
-  if (backup?.isTakenOver === true) {
+export function* backupFindings(backup: Backup): Generator<Finding> {
+  if (backup.isTakenOver) {
     yield {
       code: 'taken-over',
       severity: 'critical',
@@ -23,7 +20,7 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
       remedy: 'Send clients to the other cluster. To go on with this one all the same: flotilla backup reopen',
     };
   }
-  const ageMs = backup?.recoveryPointAgeMs();
+  const ageMs = backup.recoveryPointAgeMs();
   if (ageMs !== undefined && ageMs > RECOVERY_POINT_MS_MAX) {
     yield {
       code: 'backup-old',
@@ -34,7 +31,11 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
       remedy: 'flotilla backup status, and what it says',
     };
   }
-  if (tier !== undefined && (tier.isBucketFull || tier.copyStalledMs > COPY_STALLED_MS_MAX)) {
+}
+
+export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
+  const broker = `Broker ${id}`;
+  if (tier.isBucketFull || tier.copyStalledMs > COPY_STALLED_MS_MAX) {
     yield {
       code: tier.isBucketFull ? 'bucket-full' : 'bucket-away',
       severity: 'warning',
@@ -46,7 +47,7 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
         : 'Look at remote.storage.url, the credentials (s3.*) and the store itself',
     };
   }
-  const missing = tier?.missingObjects() ?? [];
+  const missing = tier.missingObjects();
   if (missing.length > 0) {
     const { topic, partition, address, next } = missing[0]!;
     yield {
@@ -56,30 +57,6 @@ export function* storageFindings({ cluster, backup, tier, lake }: Sources): Gene
       cause: `${address} was deleted, or this broker has another remote.storage.url than the one that uploaded it`,
       consequence: 'Consumers and restores fail at their records, unless brokers still have them. Disks may fill up',
       remedy: `Correct the property, or put the objects back from a copy of the bucket. As a last resort, copy what can still be read of ${topic}-${partition} below offset ${next}, and delete all of that with DeleteRecords`,
-    };
-  }
-  const exports = [...(lake?.exports() ?? [])];
-  const failing = exports.filter(({ status }) => status.problem !== undefined);
-  if (failing.length > 0) {
-    const { table, status } = failing[0]!;
-    yield {
-      code: 'export-failing',
-      severity: 'warning',
-      problem: `The export to ${counted(failing.length, 'table')} fails: ${named(failing.map((each) => each.table))}`,
-      cause: `${table}: ${status.problem}`,
-      consequence: 'The tables get no new rows. Retention and compaction wait for the export, so disks fill up',
-      remedy: 'flotilla lake status gives the reason for each table. The export resumes by itself once that is fixed',
-    };
-  }
-  const late = exports.filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);
-  if (late.length > 0) {
-    yield {
-      code: 'tables-late',
-      severity: 'warning',
-      problem: `${counted(late.length, 'table')} miss records of more than half an hour: ${late.map(({ table }) => table).join(', ')}`,
-      cause: 'The export is paused, or can not write',
-      consequence: 'Records are held back from retention, and disks fill up',
-      remedy: 'flotilla lake status, and what it says',
     };
   }
 }

@@ -1,29 +1,35 @@
 /** Tiered topics: what this broker copies to the bucket, reads and removes there. Named after Kafka's metrics of the same meaning. */
 import type { Registry } from 'prom-client';
+import type { MetricTable } from '../../broker/metrics/collected-metric.ts';
 import {
   registerCounter,
   registerGauge,
   registerHistogram,
   type Sample,
 } from '../../broker/metrics/collected-metric.ts';
-import type { MetricSources, TierSources } from '../../broker/metrics/metric-sources.ts';
 import type { TierablePartition } from '../../broker/partition/tier/tierable-partition.ts';
+import type { Tier } from './tier/tier.ts';
 
 const SECONDS_PER_MS = 0.001;
 
-export function registerTierMetrics(registry: Registry, { tier }: MetricSources): void {
-  if (tier === undefined) return;
+export const TIER_METRICS: MetricTable<Tier> = { title: 'Tiered topics', register };
+
+function register(registry: Registry, tier: Tier): void {
   registerRequests(registry, tier);
   registerReads(registry, tier);
-  const gauges: Readonly<Record<string, [help: string, read: (partition: TierablePartition) => number]>> = {
+  const gauges: Readonly<
+    Record<string, [help: string, read: (partition: TierablePartition) => number, watch?: string]>
+  > = {
     remote_copy_lag_bytes: [
       'Bytes in closed segments that are not in the bucket yet, of partitions led here',
       (partition) => partition.untiered()?.sizeBytes ?? 0,
+      'growth over hours: records come faster than they are copied',
     ],
     remote_copy_lag_segments: ['Closed segments with such bytes', (partition) => partition.untiered()?.segments ?? 0],
     remote_copy_held_bytes: [
       'Bytes that stay on this broker beyond local retention, because they are not in the bucket yet',
       ({ heldBytes }) => heldBytes,
+      'growth: it ends with a full disk',
     ],
     remote_delete_lag_segments: [
       'Objects in the bucket that are not needed any more, of partitions led here',
@@ -34,17 +40,25 @@ export function registerTierMetrics(registry: Registry, { tier }: MetricSources)
       ({ extents }) => extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     ],
   };
-  for (const [name, [help, read]] of Object.entries(gauges)) {
-    registerGauge(registry, { name, help }, () => byTopic(tier, read));
+  for (const [name, [help, read, watch]] of Object.entries(gauges)) {
+    registerGauge(registry, { name, help, watch }, () => byTopic(tier, read));
   }
   registerGauge(
     registry,
-    { name: 'remote_copy_stalled_seconds', help: 'How long the bucket has taken nothing; 0 while it does' },
+    {
+      name: 'remote_copy_stalled_seconds',
+      help: 'How long the bucket has taken nothing; 0 while it does',
+      watch: 'above 300; the log says why',
+    },
     () => tier.copyStalledMs * SECONDS_PER_MS,
   );
   registerGauge(
     registry,
-    { name: 'remote_storage_full', help: '1 while the bucket takes nothing because it has no room left' },
+    {
+      name: 'remote_storage_full',
+      help: '1 while the bucket takes nothing because it has no room left',
+      watch: '1: give the bucket more room, or keep less in it',
+    },
     () => Number(tier.isBucketFull),
   );
   registerCounter(
@@ -52,12 +66,13 @@ export function registerTierMetrics(registry: Registry, { tier }: MetricSources)
     {
       name: 'remote_fetch_damaged_total',
       help: 'Reads of consumers that failed because an object in the bucket is missing or damaged',
+      watch: 'any increase: the log says which object to put back',
     },
     () => tier.damagedReads,
   );
 }
 
-function registerRequests(registry: Registry, { store }: TierSources): void {
+function registerRequests(registry: Registry, { store }: Tier): void {
   const tasks = {
     copy: ['create', 'upload records'],
     fetch: ['read', 'read records or an index'],
@@ -93,7 +108,7 @@ function registerRequests(registry: Registry, { store }: TierSources): void {
   );
 }
 
-function registerReads(registry: Registry, { cold }: TierSources): void {
+function registerReads(registry: Registry, { cold }: Tier): void {
   registerHistogram(
     registry,
     {
@@ -116,7 +131,7 @@ function registerReads(registry: Registry, { cold }: TierSources): void {
   );
 }
 
-function byTopic(tier: TierSources, read: (partition: TierablePartition) => number): Sample[] {
+function byTopic(tier: Tier, read: (partition: TierablePartition) => number): Sample[] {
   const sums = new Map<string, number>();
   for (const partition of tier.partitions()) {
     const { topic, extents } = partition;

@@ -1,19 +1,26 @@
-/** What the metrics of a broker tell of its exports. */
-import type { Cluster } from '../../broker/cluster/cluster.ts';
-import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+/** A broker's exports by the names of their tables, for metrics and findings. */
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
-import type { LakeSources } from '../../broker/metrics/metric-sources.ts';
+import type { BrokerCore } from '../../broker/module.ts';
 import type { RetentionHold } from '../../broker/partition/retention-hold.ts';
 import type { Lake } from './export/lake.ts';
+import type { TableExporter } from './export/table-exporter.ts';
 
-interface LakeParts {
-  readonly lake: Lake;
-  readonly hold: RetentionHold;
-  readonly cluster: Cluster;
-  readonly config: BrokerConfig;
+export interface TableExport extends Pick<TableExporter, 'status' | 'counters'> {
+  /** NAMESPACE.TOPIC */
+  readonly table: string;
 }
 
-export function lakeSources({ lake, hold, cluster, config }: LakeParts): LakeSources {
+export interface ExportedTables {
+  /** NAMESPACE.TOPIC of all topics that some broker is to export. */
+  enabled(): Iterable<string>;
+  exports(): Iterable<TableExport>;
+  /** Bytes that wait for the lake instead of being deleted, by table. */
+  retainedBytes(): ReadonlyMap<string, number>;
+  /** How much may wait on this broker now. */
+  retainedBytesMax(): number;
+}
+
+export function exportedTables({ cluster, config }: BrokerCore, lake: Lake, hold: RetentionHold): ExportedTables {
   const tableOf = ({ topic }: { readonly topic: string }): string => `${config['iceberg.namespace']}.${topic}`;
   return {
     *enabled() {

@@ -1,17 +1,19 @@
 /** The backup of the cluster. The broker that leads the metadata keeps it, and is the only one that knows how far it is. */
 import type { Registry } from 'prom-client';
+import type { MetricTable } from '../../broker/metrics/collected-metric.ts';
 import {
   registerCounter,
   registerGauge,
   registerHistogram,
   type Sample,
 } from '../../broker/metrics/collected-metric.ts';
-import type { BackupSources, MetricSources } from '../../broker/metrics/metric-sources.ts';
+import type { Backup } from './backup/backup.ts';
 
 const SECONDS_PER_MS = 0.001;
 
-export function registerBackupMetrics(registry: Registry, { backup }: MetricSources): void {
-  if (backup === undefined) return;
+export const BACKUP_METRICS: MetricTable<Backup> = { title: 'Backup', register };
+
+function register(registry: Registry, backup: Backup): void {
   registerGauge(
     registry,
     {
@@ -79,7 +81,7 @@ export function registerBackupMetrics(registry: Registry, { backup }: MetricSour
   registerStore(registry, backup);
 }
 
-function registerStore(registry: Registry, { store }: BackupSources): void {
+function registerStore(registry: Registry, { store }: Backup): void {
   registerCounter(
     registry,
     { name: 'backup_store_requests_total', help: 'What this broker asked of the store of the backup, by outcome' },

@@ -1,20 +1,30 @@
 /** Transactions that this broker coordinates, and what they hold back in the partitions that it leads. */
 import type { Registry } from 'prom-client';
+import type { Cluster } from '../../broker/cluster/cluster.ts';
+import type { MetricTable } from '../../broker/metrics/collected-metric.ts';
 import { registerCounter, registerGauge } from '../../broker/metrics/collected-metric.ts';
-import type { MetricSources } from '../../broker/metrics/metric-sources.ts';
 import { sumOf } from '../../broker/metrics/sum-of.ts';
+import type { TransactionCoordinator } from './transaction-coordinator.ts';
 
 const SECONDS_PER_MS = 0.001;
 
-export function registerTransactionMetrics(registry: Registry, { transactions, cluster }: MetricSources): void {
+export interface TransactionSources {
+  readonly transactions: TransactionCoordinator;
+  readonly cluster: Cluster;
+}
+
+export const TRANSACTION_METRICS: MetricTable<TransactionSources> = { title: 'Transactions', register };
+
+function register(registry: Registry, { transactions, cluster }: TransactionSources): void {
   registerGauge(
     registry,
     {
       name: 'transactions_open',
       help: 'Transactions coordinated here, by state: ongoing, or decided and not yet in all of their partitions',
+      watch: '`committing` or `aborting` for long: a partition has no quorum',
     },
     () => {
-      const all = transactions?.unfinished() ?? [];
+      const all = transactions.unfinished();
       return ['ongoing', 'committing', 'aborting'].map((state) => ({
         labels: { state },
         value: sumOf(all, ({ status }) => Number(status === state)),
@@ -23,22 +33,28 @@ export function registerTransactionMetrics(registry: Registry, { transactions, c
   );
   registerGauge(
     registry,
-    { name: 'transaction_oldest_age_seconds', help: 'Time since the oldest of them began; 0: there is none' },
-    () => (transactions?.unfinished() ?? []).reduce((most, { ageMs }) => Math.max(most, ageMs), 0) * SECONDS_PER_MS,
+    {
+      name: 'transaction_oldest_age_seconds',
+      help: 'Time since the oldest of them began; 0: there is none',
+      watch: 'more than your producers need: [it hangs](transactions.md#a-transaction-hangs)',
+    },
+    () => transactions.unfinished().reduce((most, { ageMs }) => Math.max(most, ageMs), 0) * SECONDS_PER_MS,
   );
   registerCounter(
     registry,
     {
       name: 'transactions_total',
       help: 'Transactions that were decided here, by outcome: committed, aborted or timed_out',
+      watch: '`timed_out` grows: producers die, or their `transaction.timeout.ms` is too short',
     },
-    () => Object.entries(transactions?.outcomes ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
+    () => Object.entries(transactions.outcomes).map(([outcome, value]) => ({ labels: { outcome }, value })),
   );
   registerGauge(
     registry,
     {
       name: 'partition_last_stable_offset_lag',
       help: 'Offsets from the first open transaction to the end, which readers of committed records wait for; of partitions led here that have one',
+      watch: 'growth',
     },
     function* () {
       for (const { isLeader, topic, partition, highWatermark, lastStableOffset } of cluster.partitions()) {

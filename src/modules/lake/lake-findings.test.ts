@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest';
+import { lakeFindings } from './lake-findings.ts';
+
+test.each([
+  ['export-failing', lakeFindings([{ table: 'kafka.orders', status: { lagMs: 0, problem: 'No' } } as never])],
+  ['tables-late', lakeFindings([{ table: 'kafka.orders', status: { lagMs: 3_600_000 } } as never])],
+])('finds %s', (code, [...findings]) => {
+  expect(findings.map((finding) => finding.code)).toEqual([code]);
+  for (const text of Object.values(findings[0]!)) expect(text).not.toMatch(/undefined|NaN|^$/);
+});

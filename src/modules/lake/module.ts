@@ -1,0 +1,45 @@
+/** The export of topics into Iceberg tables. */
+
+import { LAKE } from '../../admin-api/lake.ts';
+import { refuseAll } from '../../admin-api/serve.ts';
+import { hasLake } from '../../broker/config/lake-properties.ts';
+import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
+import { RetentionHold } from '../../broker/partition/retention-hold.ts';
+import type { Lake } from './export/lake.ts';
+import { exportedTables } from './exported-tables.ts';
+import { lakeCommands } from './lake-commands.ts';
+import { lakeFindings } from './lake-findings.ts';
+import { LAKE_METRICS } from './lake-metrics.ts';
+import type { TopicExportsOptions } from './topic-exports.ts';
+import { serveTopicSources } from './topic-source.ts';
+
+const OFF = 'Neither iceberg.warehouse nor iceberg.catalog.uri is set, so no topic is exported';
+
+export type CreateExports = (options: TopicExportsOptions) => Lake;
+
+export function lakeModule(
+  core: BrokerCore,
+  createExports: CreateExports | undefined,
+  recordRefusal: TopicExportsOptions['recordRefusal'],
+): BrokerModule {
+  const { config, environment, log, cluster, raft, isSpaceShort } = core;
+  const bytesMax = config['iceberg.retention.hold.bytes'];
+  const hold = new RetentionHold({ clock: environment.clock, log, bytesMax, isSpaceShort });
+  return {
+    partitionHooks: hasLake(config) ? { hold } : {},
+    start() {
+      // Another broker may export already, while a rolling restart turns the export on.
+      serveTopicSources(raft, cluster);
+      if (createExports === undefined) return { commands: refuseAll(LAKE, OFF) };
+      const lake = createExports({ ...core, recordRefusal });
+      lake.start();
+      const tables = exportedTables(core, lake, hold);
+      return {
+        commands: lakeCommands(lake),
+        metrics: (registry) => LAKE_METRICS.register(registry, tables),
+        findings: () => lakeFindings([...tables.exports()]),
+        stop: () => lake.stop(),
+      };
+    },
+  };
+}

@@ -1,0 +1,53 @@
+/** Tiered topics and the backup. */
+import { BACKUP } from '../../admin-api/backup.ts';
+import { DOCTOR } from '../../admin-api/doctor.ts';
+import { refuseAll, serve } from '../../admin-api/serve.ts';
+import type { BrokerCore, BrokerModule } from '../../broker/module.ts';
+import type { OpenStore } from '../../std/object-store.ts';
+import { BACKUP_METRICS } from './backup-metrics.ts';
+import { backupFindings, tierFindings } from './remote-findings.ts';
+import type { RemoteStorage } from './remote-storage.ts';
+import { TIER_METRICS } from './tier-metrics.ts';
+import { tieredTopics } from './tiered-topics.ts';
+
+const OFF = 'This cluster has no backup: set remote.storage.url in the properties of all brokers';
+
+export function remoteModule(
+  { cluster }: BrokerCore,
+  openStore: OpenStore,
+  remote: RemoteStorage | undefined,
+): BrokerModule {
+  if (remote === undefined)
+    return { start: () => ({ commands: [...refuseAll(BACKUP, OFF), serve(DOCTOR.tiers, () => [])] }) };
+  const { tier, ownership } = remote;
+  return {
+    partitionHooks: {
+      cold: tier.cold,
+      confirmTiered: tier.confirm,
+      onRemoteDamage: (partition, damage) => tier.foundDamage(partition, damage),
+    },
+    memoryPools: () => tier.memoryPools(),
+    beforeTopicDeletion: async (topicIds, timeoutMs) => await remote.backup?.beforeDeletion(topicIds, timeoutMs),
+    start() {
+      const backup = remote.start(openStore);
+      return {
+        commands: [...backup.commands(), serve(DOCTOR.tiers, () => tieredTopics(tier, cluster))],
+        metrics(registry) {
+          TIER_METRICS.register(registry, tier);
+          BACKUP_METRICS.register(registry, backup);
+        },
+        findings: () => [...backupFindings(backup), ...tierFindings(tier, cluster.brokerId)],
+        refuseProduce: () => ownership.refusal,
+        // A cluster that was taken over must learn of it before it accepts a record.
+        async beforeServing() {
+          ownership.know(cluster.image.ownership.owner);
+          await ownership.lookFirst();
+        },
+        stop() {
+          tier.stop();
+          backup.stop();
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,32 @@
+import type { ProcessFacts } from '../broker/metrics/metric-sources.ts';
+import type { BrokerCore, BrokerModule } from '../broker/module.ts';
+import type { ReadKeySet } from '../broker/network/sasl-servers.ts';
+import type { DescriptorShares } from '../broker/replicas/descriptor-shares.ts';
+import type { PeerNetwork } from '../raft/peer-network.ts';
+import type { RaftGroup } from '../raft/raft-group.ts';
+import type { StateMachine } from '../raft/state-machine.ts';
+import type { Environment } from '../std/environment.ts';
+import type { HttpServer } from '../std/http.ts';
+import type { Log } from '../std/log.ts';
+import type { Network } from '../std/network.ts';
+
+/** Everything that a broker gets from outside: from Node in server/node, or from the simulation. */
+export interface BrokerMachine extends Environment {
+  readonly network: Network;
+  /** For this broker alone, and not listening yet. */
+  readonly peers: PeerNetwork;
+  readonly http: HttpServer;
+  readonly log: Log;
+  /** Without it, audit lines go to `log`. */
+  readonly auditLog?: Log | undefined;
+  /** Fetches the public keys of an identity provider. */
+  readonly readKeySet?: ReadKeySet;
+  /** Without it, only the configuration limits files and connections. */
+  readonly descriptors?: DescriptorShares | undefined;
+  /** For tests of rolling upgrades: the broker knows no higher feature level. */
+  readonly highestFeatureLevel?: number;
+  createModules(core: BrokerCore): readonly BrokerModule[];
+  /** Lets the simulation see each replica's state machine before it is used. */
+  watchStateMachine?(group: RaftGroup, stateMachine: StateMachine): void;
+  processFacts(): Omit<ProcessFacts, 'eventLoopDelayMs'>;
+}

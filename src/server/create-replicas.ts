@@ -1,0 +1,116 @@
+/** The replicas of a broker and its links. They do nothing until the driver starts. */
+
+import { ClusterTime } from '../broker/cluster/cluster-time.ts';
+import { MetadataStateMachine } from '../broker/cluster/metadata-state-machine.ts';
+import { refuseStore } from '../broker/cluster/store-policy.ts';
+import { ClusterObserver } from '../broker/events/cluster-observer.ts';
+import { EventLog } from '../broker/events/event-log.ts';
+import type { PartitionsOptions } from '../broker/replicas/partitions.ts';
+import { Partitions } from '../broker/replicas/partitions.ts';
+import { RaftDriver } from '../raft/driver/raft-driver.ts';
+import { refusedStoreMessage } from '../raft/identity/store.ts';
+import { HIGHEST_FEATURE_LEVEL } from '../std/feature-level.ts';
+import { releasedEntryBytesMax } from '../std/size-limits.ts';
+import type { Member } from './membership.ts';
+import type { StartContext } from './start-context.ts';
+
+/** The data directory must not be used as it is. The message is the line to print. */
+export class StoreError extends Error {
+  override name = 'StoreError';
+}
+
+export interface Replicas {
+  readonly driver: RaftDriver;
+  readonly partitions: Partitions;
+  readonly stateMachine: MetadataStateMachine;
+  readonly time: ClusterTime;
+  readonly events: EventLog;
+}
+
+export function createReplicas(
+  { config, machine, space, fail }: StartContext,
+  { id, membership, formed, wal }: Member,
+  { refresh, coordinatorOf }: Pick<PartitionsOptions, 'refresh' | 'coordinatorOf'>,
+): Replicas {
+  const { disk, random, clock, timers, log, highestFeatureLevel = HIGHEST_FEATURE_LEVEL } = machine;
+  const { store, sessions, witness } = membership;
+  const stateMachine = new MetadataStateMachine({ clusterId: formed.clusterId, disk, timers, highestFeatureLevel });
+  const transport = machine.peers.createTransport({
+    local: {
+      brokerId: id,
+      storeId: store.storeId,
+      session: store.session,
+      incarnation: store.incarnation,
+      openedLsn: witness.openedLsn,
+      clusterId: formed.clusterId,
+      featureLevel: highestFeatureLevel,
+      clientAddresses: config.advertised,
+    },
+    sessions,
+    timers,
+    random,
+    log,
+    acceptPeer: (peer) => refuseStore(stateMachine.image, peer, (broker) => driver.liveStoreOf(broker)),
+    refuseRollback: (peer) => witness.refuseRollback(peer),
+    ownStoreIsStale: (reason) => {
+      membership.condemn(reason).then(() => fail(new StoreError(refusedStoreMessage(reason))), fail);
+    },
+    fatal: fail,
+  });
+  const partitions = new Partitions({
+    machine,
+    config,
+    isSpaceShort: () => space.refusesProduce,
+    filesMax: machine.descriptors?.partitionFiles,
+    image: () => stateMachine.image,
+    refresh,
+    coordinatorOf,
+    onFailure: fail,
+  });
+  const driver: RaftDriver = new RaftDriver({
+    brokerId: id,
+    storeId: store.storeId,
+    featureLevel: highestFeatureLevel,
+    clientAddresses: config.advertised,
+    clusterLevel: () => stateMachine.image.featureLevel,
+    refreshClusterLevel: refresh,
+    clock,
+    timers,
+    random,
+    log,
+    storage: wal,
+    transport,
+    createStateMachine: (group, descriptor) => {
+      const created = partitions.createStateMachine(group, descriptor, stateMachine);
+      machine.watchStateMachine?.(group, created);
+      return created;
+    },
+    onPeerFlushed: (peer, flushedLsn) => witness.heard(peer, flushedLsn),
+    destroyRemains: (_, removed) => partitions.destroyRemains(removed),
+    readSeed: (group) => partitions.readSeed(group),
+    fatal: fail,
+    config: {
+      electionTimeoutMs: config['raft.election.timeout.ms'],
+      heartbeatIntervalMs: config['raft.heartbeat.interval.ms'],
+      livenessTimeoutMs: config['raft.liveness.timeout.ms'],
+      flushWaitMaxMs: config['raft.disk.stall.limit.ms'],
+      replicaLagTimeMaxMs: config['replica.lag.time.max.ms'],
+      releasedEntryBytesMax: releasedEntryBytesMax(config['wal.segment.bytes']),
+      groupProposedBytesMax: config['raft.group.max.uncommitted.bytes'],
+      brokerProposedBytesMax: config['raft.max.uncommitted.bytes'],
+    },
+  });
+  const events = new EventLog(store.session, clock);
+  const tell = events.add.bind(events);
+  new ClusterObserver({ raft: driver, image: () => stateMachine.image, clock, tell }).start();
+  const time = new ClusterTime({
+    brokerId: id,
+    raft: driver,
+    clock,
+    committedMs: () => stateMachine.image.clusterTimeMs,
+    registeredBrokers: () => stateMachine.image.brokers.values(),
+  });
+  partitions.useDriver(driver, time);
+  driver.diskFull = space.refusesProduce;
+  return { driver, partitions, stateMachine, time, events };
+}

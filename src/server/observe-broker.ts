@@ -1,0 +1,151 @@
+/** What a running broker reports about itself: metrics, findings, HTTP routes and the responses to doctor. */
+
+import { DOCTOR } from '../admin-api/doctor.ts';
+import type { ServedCommand } from '../admin-api/serve.ts';
+import { serve } from '../admin-api/serve.ts';
+import { registeredBrokers } from '../broker/cluster/registered-brokers.ts';
+import { HTTP_LISTENER } from '../broker/config/listener.ts';
+import { openListeners } from '../broker/config/open-listeners.ts';
+import { eventStream } from '../broker/events/event-stream.ts';
+import { raftReport } from '../broker/events/raft-report.ts';
+import { findProblems, findProblemsInSteps } from '../broker/findings/find-problems.ts';
+import { activityOf, RecentActivity } from '../broker/findings/recent-activity.ts';
+import { AdminHttp } from '../broker/http/admin-http.ts';
+import { brokerLoad } from '../broker/metrics/broker-load.ts';
+import { createMetricsRegistry } from '../broker/metrics/broker-metrics.ts';
+import type { ListenerSources, MetricSources } from '../broker/metrics/metric-sources.ts';
+import { scrape } from '../broker/metrics/scrape.ts';
+import { sumOf } from '../broker/metrics/sum-of.ts';
+import type { ModuleParts } from '../broker/module.ts';
+import type { ClientListener } from '../broker/network/client-listener.ts';
+import type { MemoryBudget } from '../broker/network/memory-budget.ts';
+import { COMMIT_BUCKETS_MS } from '../raft/driver/raft-driver-metrics.ts';
+import type { Clock } from '../std/environment.ts';
+import type { MemoryPool } from '../std/memory-pool.ts';
+import type { Listener } from '../std/network.ts';
+import type { Assembly } from './assemble.ts';
+import type { ClientFront } from './client-front.ts';
+import type { StartContext } from './start-context.ts';
+
+interface Observed extends Assembly {
+  readonly parts: readonly ModuleParts[];
+  readonly listener: ClientListener;
+  readonly http: Listener;
+  isServing(): boolean;
+}
+
+export interface Observer {
+  readonly admin: AdminHttp;
+  readonly commands: readonly ServedCommand[];
+  stop(): void;
+}
+
+export function observeBroker(context: StartContext, observed: Observed): Observer {
+  const { config, machine } = context;
+  const { driver, partitions, events, membership, services, parts, isServing } = observed;
+  const cluster = services.controller;
+  const anonymous = openListeners(config).flatMap(({ name, isAnonymous }) => (isAnonymous ? [name] : []));
+  const finders = parts.flatMap(({ findings }) => findings ?? []);
+  const activity = new RecentActivity(() => activityOf(sources), machine.timers);
+  const sources: MetricSources = {
+    ...countersOf(context, observed),
+    listeners: listenerSources(observed, anonymous.length, machine.clock),
+    findProblemsInSteps: () => findProblemsInSteps(sources, finders),
+    lastMinute: () => activity.lastMinute(),
+  };
+  activity.start();
+  const registry = createMetricsRegistry(sources);
+  for (const each of parts) each.metrics?.(registry);
+  const admin = new AdminHttp({
+    cluster,
+    raft: driver,
+    session: membership.store.session,
+    // A rolling restart must not continue before this broker can lead.
+    isServing: () => isServing() && !driver.isReplaying,
+    scrub: () => partitions.scrubber,
+    events: (lastEventId, closed) => eventStream(events, { timers: machine.timers, lastEventId, closed }),
+    metrics: () => scrape(registry, machine),
+    metricsContentType: registry.contentType,
+    openListeners: anonymous,
+  });
+  const commands = [
+    serve(DOCTOR.events, ({ after = 0 }) => events.page(after)),
+    serve(DOCTOR.raft, () => raftReport(driver, cluster.image, events.state)),
+    serve(DOCTOR.problems, () => ({ problems: findProblems(sources, finders) })),
+    serve(DOCTOR.status, () => ({
+      ...admin.status(),
+      brokers: registeredBrokers(cluster, driver),
+      load: brokerLoad(sources.process(), sources.walFlush, config['disk.free.min.bytes']),
+    })),
+  ];
+  return { admin, commands, stop: () => activity.stop() };
+}
+
+export function memoryPools(
+  front: ClientFront,
+  { driver, partitions: { tail }, wal: { entryCache }, modules }: Assembly,
+): MemoryPool[] {
+  const { proposedBytes, receivedBytes, config } = driver;
+  return [
+    { name: 'requests', ...usageOf(front.requestMemory) },
+    { name: 'responses', ...usageOf(front.responseMemory) },
+    { name: 'forwarded', ...usageOf(front.forwardedMemory) },
+    { name: 'proposed', usedBytes: proposedBytes, limitBytes: config.brokerProposedBytesMax },
+    { name: 'received', usedBytes: receivedBytes, limitBytes: config.brokerReceivedBytesMax },
+    { name: 'tail', usedBytes: tail.usedBytes, limitBytes: tail.budgetBytes },
+    { name: 'entries', usedBytes: entryCache.bytes, limitBytes: entryCache.budgetBytes },
+    ...modules.flatMap((module) => module.memoryPools?.() ?? []),
+  ];
+}
+
+function countersOf(
+  { front, processSources }: StartContext,
+  assembly: Assembly,
+): Omit<MetricSources, 'listeners' | 'findProblemsInSteps' | 'lastMinute'> {
+  const { driver, partitions, services, quotas, time } = assembly;
+  const wal = assembly.wal.stats;
+  return {
+    ...processSources,
+    requests: front.requests,
+    logins: front.logins,
+    denials: front.denials,
+    quotas,
+    records: front.records,
+    gateway: front.gatewayMetrics,
+    cluster: services.controller,
+    raft: driver,
+    driver: driver.metrics,
+    plaintextLinks: () =>
+      sumOf(driver.peers.values(), ({ link }) => (link === undefined || link.isEncrypted === true ? 0 : 1)),
+    commitBoundsMs: COMMIT_BUCKETS_MS,
+    wal,
+    walFlush: wal.flushDurationMs,
+    walBatch: wal.flushSizeBytes,
+    memoryPools: () => memoryPools(front, assembly),
+    isDiskFull: (broker) => driver.isDiskFullOn(broker),
+    scrub: () => partitions.scrubber,
+    isDiskStalled: () => driver.isDiskStalled,
+    cleaner: () => partitions.cleaner,
+    producerBudget: partitions.producerBudget,
+    replacedReplicas: () => services.replacement.replaced,
+    barredReplicas: () => driver.damagedReplicas().length,
+    time,
+  };
+}
+
+function listenerSources({ listener, http }: Observed, openCount: number, clock: Clock): ListenerSources {
+  return {
+    get certificates() {
+      const ofClients = [...listener.certificates()];
+      const { certificate } = http;
+      return certificate === undefined ? ofClients : [...ofClients, { listener: HTTP_LISTENER, certificate }];
+    },
+    arrivals: listener.arrivals,
+    openCount,
+    wallMs: () => clock.wallMs(),
+  };
+}
+
+function usageOf({ usedBytes, limitBytes }: MemoryBudget): { usedBytes: number; limitBytes: number } {
+  return { usedBytes, limitBytes };
+}

@@ -1,0 +1,22 @@
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import type { ProcessSources } from '../broker/metrics/metric-sources.ts';
+import type { PatientDisk } from '../broker/replicas/patient-disk.ts';
+import type { SpaceWatcher } from '../broker/replicas/space-watcher.ts';
+import type { Disk } from '../std/disk.ts';
+import type { BrokerMachine } from './broker-machine.ts';
+import type { ClientFront } from './client-front.ts';
+import type { Shutdown } from './shutdown.ts';
+
+/** What all phases of a broker's start share. */
+export interface StartContext {
+  readonly config: BrokerConfig;
+  /** Writes to its disk wait for free space. Those to `impatientDisk` fail instead. */
+  readonly machine: BrokerMachine & { readonly disk: PatientDisk };
+  readonly impatientDisk: Disk;
+  readonly space: SpaceWatcher;
+  readonly front: ClientFront;
+  readonly processSources: ProcessSources;
+  readonly shutdown: Shutdown;
+  /** The broker cannot continue, and its process has to end without a graceful stop. */
+  fail(error: unknown): void;
+}

@@ -1,0 +1,97 @@
+/** The third phase of the start: recovers the replicas, connects to the other brokers and starts the background work. */
+
+import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/peer-directory.ts';
+import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';
+import type { ModuleParts } from '../broker/module.ts';
+import { Recovery } from '../broker/recovery/recovery.ts';
+import type { RaftDriver } from '../raft/driver/raft-driver.ts';
+import type { Formation } from '../raft/identity/formation.ts';
+import { METADATA_GROUP_ID, replicaId } from '../std/brands.ts';
+import type { Assembly } from './assemble.ts';
+import type { StartContext } from './start-context.ts';
+
+/** For this long after the start, a missing link means nothing. */
+const LINKS_EXPECTED_MS = 2_000;
+
+/** Returns the parts of the running modules, after those of the core. */
+export async function takePart(context: StartContext, assembly: Assembly): Promise<ModuleParts[]> {
+  const { config, machine, shutdown, fail } = context;
+  const { id, membership, formed, driver, partitions, stateMachine, services, modules, coordinatorOf } = assembly;
+  const { voters, introduce } = membership;
+  const { clock, timers, log } = machine;
+  const peers = new PeerDirectory({
+    brokerId: id,
+    initialVoters: formed.initialVoters,
+    configuredVoters: voters,
+    image: () => stateMachine.image,
+    setPeers: (addresses) => driver.setPeers(addresses),
+  });
+  membership.peers = peers;
+  stateMachine.onImageChanged(() => peers.update());
+  peers.update();
+  await driver.start();
+  if (formed.kind === 'formed') createMetadataGroup(driver, formed);
+  peers.update();
+  // The voters were asked before the start. In a larger cluster the survivors of a recovery may be others.
+  const asked = new Set([...voters, ...formed.initialVoters].map((voter) => voter.brokerId));
+  await introduceToAll(
+    [...peers.places()].filter((place) => !asked.has(place.brokerId)),
+    introduce,
+  );
+  services.start();
+  const startedMs = clock.monotonicMs();
+  const introduction = introductionTask({
+    places: () => {
+      const unlinked = [...peers.places()].filter((place) => driver.peers.get(place.brokerId)?.link === undefined);
+      // An initial voter is expected without being registered; it introduces itself only if it moved.
+      const isKnown =
+        services.registrar.isRegistered || (formed.kind === 'formed' && !stateMachine.image.brokers.has(id));
+      if (!isKnown) return unlinked;
+      // A broker that lost its disk may know no peer, and would form a cluster of its own. And a broker that rejects
+      // the link may know that this data directory was declared lost.
+      return clock.monotonicMs() - startedMs < LINKS_EXPECTED_MS ? [] : unlinked;
+    },
+    timers,
+    introduce,
+    fail,
+  });
+  introduction.start();
+  shutdown.first(() => introduction.stop());
+  partitions.start();
+  const recovery = new Recovery({
+    raft: driver,
+    stateMachine,
+    changes: services.controller.changes,
+    coordinatorOf,
+    lostStoreIds: config['recovery.lost.directory.ids'] ?? [],
+    timers,
+    log,
+    fail,
+  });
+  recovery.task.start();
+  const parts = [
+    { commands: [...services.mover.commands(), ...recovery.commands()], stop: () => recovery.task.stop() },
+    ...modules.map((module) => module.start()),
+  ];
+  for (const each of parts) shutdown.first(() => each.stop?.());
+  return parts;
+}
+
+/** For the first start of an initial voter. Later starts find the replica in the WAL. */
+function createMetadataGroup(driver: RaftDriver, formed: Formation): void {
+  const voters = formed.initialVoters.map((voter, position) => ({
+    replicaId: replicaId(position + 1),
+    brokerId: voter.brokerId,
+    storeId: voter.storeId,
+  }));
+  const own = voters.find((voter) => voter.brokerId === driver.brokerId);
+  if (own === undefined || driver.get(METADATA_GROUP_ID) !== undefined) return;
+  const group = driver.create({
+    groupId: METADATA_GROUP_ID,
+    replicaId: own.replicaId,
+    membership: { voters, votersOutgoing: [], learners: [] },
+    descriptor: encodeReplicaDescriptor({ kind: 'metadata' }),
+  });
+  // Nobody has voted yet, so one of them need not wait for an election timeout.
+  if (own === voters[0]) group.campaign();
+}
