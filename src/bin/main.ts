@@ -15,23 +15,16 @@ import { DirectoryLock, DirectoryLockedError } from '../node/disk/directory-lock
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import { makePrivate } from '../node/disk/private-files.ts';
 import { THREAD_POOL_SIZE, threadPoolSize } from '../node/disk/thread-pool-gate.ts';
-import { NodeHttpServer } from '../node/http/node-http.ts';
-import { readKeySet } from '../node/http/read-key-set.ts';
 import { LogFile } from '../node/log-file.ts';
 import { LogOutput } from '../node/log-output.ts';
-import { NodeNetwork } from '../node/net/node-network.ts';
-import { openNodeEnvironment } from '../node/node-environment.ts';
 import { descriptorsMax, nodeProcessFacts } from '../node/node-process.ts';
-import type { TlsFiles } from '../node/tls/tls-files.ts';
 import { TlsFilesError } from '../node/tls/tls-material.ts';
-import { GrpcPeerNetwork } from '../raft/grpc/grpc-peer-network.ts';
 import { IdentityError } from '../raft/identity/identity-error.ts';
 import { Store } from '../raft/identity/store.ts';
 import { BrokerInstance } from '../server/broker-instance.ts';
 import { StoreError } from '../server/create-replicas.ts';
 import { checkKeys } from '../server/node/check-keys.ts';
-import { openModules } from '../server/node/open-modules.ts';
-import { openPeerSecurity } from '../server/node/open-peer-security.ts';
+import { openNodeMachine } from '../server/node/node-machine.ts';
 import { brokerId } from '../std/brands.ts';
 import { messageOf } from '../std/message-of.ts';
 import { VERSION } from '../std/version.ts';
@@ -90,14 +83,12 @@ async function run(path: string): Promise<void> {
   const lines = { base: { node: config['node.id'] }, timestamp: pino.stdTimeFunctions.isoTime };
   const log = pino({ ...lines, level: config['log.level'] }, output);
   for (const warning of warnings) log.warn(warning);
-  const network = new NodeNetwork(log);
-  let peerFiles: TlsFiles | undefined;
-  let http: NodeHttpServer | undefined;
+  let checkCertificates: (() => Promise<void>) | undefined;
   const auditFile = openAuditFile(config);
   const auditLog = auditFile && pino({ ...lines, level: auditLevelOf(config) }, auditFile);
   let reloadUsers: ((config: BrokerConfig) => void) | undefined;
   heedSignals(log, path, (changed) => {
-    void Promise.all([network.checkCertificates(), http?.checkCertificate(), peerFiles?.check()]);
+    void checkCertificates?.();
     if (changed !== undefined) reloadUsers?.(changed);
     if (changed !== undefined && auditLog !== undefined) auditLog.level = auditLevelOf(changed);
     try {
@@ -139,33 +130,21 @@ async function run(path: string): Promise<void> {
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', fail);
 
-  const environment = await openNodeEnvironment(directory);
   const open = await makePrivate(directory);
   if (open.length > 0) log.warn({ paths: open.slice(0, 10) }, 'Others on this machine may have access to the data');
-  const peers = await openPeerSecurity(config, log, environment);
-  peerFiles = peers.files;
-  http = new NodeHttpServer(descriptors.httpConnections, log);
-  const broker = new BrokerInstance(
-    config,
-    {
-      ...environment,
-      createModules: await openModules(config),
-      readKeySet,
-      network,
-      peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),
-      http,
-      descriptors,
-      log,
-      auditLog,
-      processFacts: () => ({
-        ...nodeProcessFacts(),
-        descriptorsMax: descriptorLimit,
-        isLogBlocked: output.isBlocked,
-        logLinesDropped: output.dropped + (auditFile?.dropped ?? 0),
-      }),
-    },
-    fail,
-  );
+  const machine = await openNodeMachine(config, {
+    descriptors,
+    log,
+    auditLog,
+    processFacts: () => ({
+      ...nodeProcessFacts(),
+      descriptorsMax: descriptorLimit,
+      isLogBlocked: output.isBlocked,
+      logLinesDropped: output.dropped + (auditFile?.dropped ?? 0),
+    }),
+  });
+  const broker = new BrokerInstance(config, machine, fail);
+  ({ checkCertificates } = machine);
   reloadUsers = (changed) => broker.reloadUsers(changed);
   let isStopping = false;
   const stop = (signal: string): void => {

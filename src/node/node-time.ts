@@ -19,3 +19,24 @@ export const nodeTimers: Timers = {
     setImmediate(callback);
   },
 };
+
+/** Timers that never fire after `close()`. They are not tracked, which is cheaper, and so keep no process alive. */
+export class ClosableTimers implements Timers {
+  #isClosed = false;
+  readonly #fire = (callback: () => void): void => {
+    if (!this.#isClosed) callback();
+  };
+
+  after(delayMs: number, callback: () => void): TimerHandle {
+    const timer = setTimeout(this.#fire, Math.min(delayMs, DELAY_MS_MAX), callback).unref();
+    return { cancel: () => clearTimeout(timer) };
+  }
+
+  soon(callback: () => void): void {
+    setImmediate(this.#fire, callback);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+}

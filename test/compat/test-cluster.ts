@@ -6,17 +6,10 @@ import { type RequestOptions, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseBrokerConfig } from '../../src/broker/config/parse-broker-config.ts';
-import { NodeHttpServer } from '../../src/node/http/node-http.ts';
-import { readKeySet } from '../../src/node/http/read-key-set.ts';
-import { NodeNetwork } from '../../src/node/net/node-network.ts';
-import { openNodeEnvironment } from '../../src/node/node-environment.ts';
-import { descriptorsMax, nodeProcessFacts } from '../../src/node/node-process.ts';
-import type { TlsFiles } from '../../src/node/tls/tls-files.ts';
 import type { RaftDriver } from '../../src/raft/driver/raft-driver.ts';
-import { GrpcPeerNetwork } from '../../src/raft/grpc/grpc-peer-network.ts';
 import { BrokerInstance } from '../../src/server/broker-instance.ts';
-import { openModules } from '../../src/server/node/open-modules.ts';
-import { openPeerSecurity } from '../../src/server/node/open-peer-security.ts';
+import type { NodeMachine } from '../../src/server/node/node-machine.ts';
+import { openNodeMachine } from '../../src/server/node/node-machine.ts';
 import type { Log } from '../../src/std/log.ts';
 import { type ClaimedPorts, claimPorts } from './claim-ports.ts';
 
@@ -55,7 +48,7 @@ export class TestCluster {
   readonly #ports: readonly Ports[];
   readonly #properties: Record<string, string | number | boolean>;
   readonly #instances = new Map<number, BrokerInstance>();
-  readonly #peerFiles = new Map<number, TlsFiles | undefined>();
+  readonly #machines = new Map<number, NodeMachine>();
 
   private constructor(claimed: ClaimedPorts, properties: Record<string, string | number | boolean>) {
     this.#directory = mkdtempSync(join(tmpdir(), 'flotilla-cluster-'));
@@ -146,23 +139,9 @@ export class TestCluster {
       void this.lines.push(`${message} ${JSON.stringify(fields)}`);
     const info = (fields: object): void => void ('audit' in fields && this.audited.push(fields));
     const log: Log = { debug: () => {}, info, warn: note, error: note };
-    const environment = await openNodeEnvironment(directory);
-    const peers = await openPeerSecurity(config, log, environment);
-    this.#peerFiles.set(id, peers.files);
-    const instance = new BrokerInstance(
-      config,
-      {
-        ...environment,
-        createModules: await openModules(config),
-        readKeySet,
-        network: new NodeNetwork(log),
-        peers: new GrpcPeerNetwork(peers.security, environment.timers, log, peers.files),
-        http: new NodeHttpServer(undefined, log),
-        log,
-        processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
-      },
-      (error) => this.failures.push(error),
-    );
+    const machine = await openNodeMachine(config, { log });
+    this.#machines.set(id, machine);
+    const instance = new BrokerInstance(config, machine, (error) => this.failures.push(error));
     this.#instances.set(id, instance);
     await instance.start();
   }
@@ -174,7 +153,7 @@ export class TestCluster {
 
   /** The brokers look for new certificates of their Raft ports now. */
   async checkPeerCertificates(): Promise<void> {
-    for (const files of this.#peerFiles.values()) await files?.check();
+    for (const machine of this.#machines.values()) await machine.checkCertificates();
   }
 
   /** Graceful stop. */
@@ -182,6 +161,15 @@ export class TestCluster {
     const instance = this.#instances.get(id);
     this.#instances.delete(id);
     await instance?.stop();
+    await this.killBroker(id);
+  }
+
+  /** Like kill -9. */
+  async killBroker(id: number): Promise<void> {
+    const machine = this.#machines.get(id);
+    this.#instances.delete(id);
+    this.#machines.delete(id);
+    await machine?.close();
   }
 
   async http(id: number, path: string): Promise<{ status: number; text: string }> {

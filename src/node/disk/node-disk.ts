@@ -9,12 +9,12 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { assert } from '../../std/assert.ts';
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
-import { OpenDescriptors } from '../open-descriptors.ts';
 import { AlignedMemory } from './aligned-memory.ts';
 import { blockBytesOf } from './block-size.ts';
 import { GradualRelease } from './gradual-release.ts';
 import type { Operation } from './node-file.ts';
 import { NodeFile } from './node-file.ts';
+import { OpenDescriptors } from './open-descriptors.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
@@ -38,6 +38,9 @@ export class NodeDisk implements Disk {
   });
   /** So many more are done on the thread pool. */
   #slowLookups = 0;
+  #running = 0;
+  /** Set by {@link close}. */
+  #onIdle: (() => void) | undefined;
 
   private constructor(root: string) {
     this.#root = root;
@@ -130,13 +133,13 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    const fd = await this.run<number>('bulk', 'syncDirectory', path, (callback) =>
-      fs.open(this.#absolute(path), O_RDONLY, callback),
+    const fd = await this.#descriptors.add(
+      this.run<number>('bulk', 'syncDirectory', path, (callback) => fs.open(this.#absolute(path), O_RDONLY, callback)),
     );
     try {
       await this.run('bulk', 'syncDirectory', path, (callback) => fs.fsync(fd, callback));
     } finally {
-      await this.run('bulk', 'close', path, (callback) => fs.close(fd, (error) => callback(error ?? null)));
+      await this.closeFile(fd, 'bulk', path);
     }
   }
 
@@ -178,9 +181,19 @@ export class NodeDisk implements Disk {
     return this.#memory.allocate(length);
   }
 
+  /** Lets the operations under way end, and closes all files. Later operations never start, as in a killed process. */
+  async close(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      // A turn later, a file that was just opened is among the descriptors.
+      this.#onIdle = () => setImmediate(resolve);
+      if (this.#running === 0) this.#onIdle();
+    });
+    await Promise.all(this.#descriptors.all().map((fd) => this.closeFile(fd, 'bulk', '.')));
+  }
+
   /** For {@link NodeFile}. */
   closeFile(fd: number, priority: 'wal' | 'bulk', path: string): Promise<void> {
-    this.#descriptors.delete(fd);
+    if (!this.#descriptors.delete(fd)) return Promise.resolve();
     return this.run(priority, 'close', path, (callback) => fs.close(fd, (error) => callback(error ?? null)));
   }
 
@@ -192,9 +205,12 @@ export class NodeDisk implements Disk {
     start: Operation<Result>,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
+      if (this.#onIdle !== undefined && operation !== 'close') return;
+      this.#running++;
       this.#gate.enter(priority, (ended) => {
         start((error, result) => {
           ended();
+          if (--this.#running === 0) this.#onIdle?.();
           if (error) reject(new DiskError(operation, path, error.code ?? 'UNKNOWN', { cause: error }));
           else resolve(result as Result);
         });

@@ -21,6 +21,7 @@ export class NodeHttpServer implements HttpServer {
   readonly #connectionsMax: number;
   readonly #log: Log;
   #files: TlsFiles | undefined;
+  #listener: Listener | undefined;
 
   constructor(connectionsMax = CONNECTIONS_MAX, log: Log = SILENT_LOG) {
     this.#connectionsMax = connectionsMax;
@@ -43,7 +44,7 @@ export class NodeHttpServer implements HttpServer {
       });
     });
     const bound = server.address();
-    return {
+    this.#listener = {
       port: typeof bound === 'object' && bound !== null ? bound.port : 0,
       certificate: files,
       close: () =>
@@ -53,6 +54,11 @@ export class NodeHttpServer implements HttpServer {
           server.closeAllConnections();
         }),
     };
+    return this.#listener;
+  }
+
+  async close(): Promise<void> {
+    await this.#listener?.close();
   }
 
   /** Looks for a new certificate now. */

@@ -1,8 +1,10 @@
 /** {@link Network} on Node's TCP sockets, with TLS where a listener wants it. */
-import { connect, createServer, isIP, type Server } from 'node:net';
+
+import type { AddressInfo } from 'node:net';
+import { connect, createServer, isIP } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import { type Log, SILENT_LOG } from '../../std/log.ts';
-import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } from '../../std/network.ts';
+import type { Listener, ListenerAddress, Network, Socket } from '../../std/network.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { NodeSocket } from './node-socket.ts';
 
@@ -10,7 +12,8 @@ const BACKLOG = 1024;
 
 export class NodeNetwork implements Network {
   readonly #log: Log;
-  readonly #acceptors = new Set<TlsAcceptor>();
+  readonly #listeners = new Map<Listener, TlsAcceptor | undefined>();
+  readonly #sockets = new Set<NodeSocket>();
 
   constructor(log: Log = SILENT_LOG) {
     this.#log = log;
@@ -19,7 +22,11 @@ export class NodeNetwork implements Network {
   async listen({ host, port, tls }: ListenerAddress, accept: (socket: Socket) => void): Promise<Listener> {
     const acceptor = tls === undefined ? undefined : await TlsAcceptor.open(tls, this.#log);
     const options = { noDelay: true, keepAlive: true, pauseOnConnect: true };
-    const server = createServer(options, (socket) => accept(NodeSocket.accepted(socket, acceptor)));
+    const server = createServer(options, (plain) => {
+      const socket: NodeSocket = NodeSocket.accepted(plain, acceptor, () => this.#sockets.delete(socket));
+      this.#sockets.add(socket);
+      accept(socket);
+    });
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen({ port, backlog: BACKLOG, ...(host === '' ? {} : { host }) }, () => {
@@ -30,17 +37,29 @@ export class NodeNetwork implements Network {
       acceptor?.close();
       throw error;
     });
-    if (acceptor !== undefined) this.#acceptors.add(acceptor);
-    return new NodeListener(server, acceptor, () => {
-      if (acceptor === undefined) return;
-      acceptor.close();
-      this.#acceptors.delete(acceptor);
-    });
+    const listener: Listener = {
+      port: (server.address() as AddressInfo).port,
+      certificate: acceptor?.files,
+      // It does not wait for the open connections, which their owner closes later.
+      close: async () => {
+        server.close();
+        acceptor?.close();
+        this.#listeners.delete(listener);
+      },
+    };
+    this.#listeners.set(listener, acceptor);
+    return listener;
   }
 
   /** Looks for new certificates now. */
   async checkCertificates(): Promise<void> {
-    await Promise.all(Array.from(this.#acceptors, ({ files }) => files.check()));
+    await Promise.all(Array.from(this.#listeners.values(), (acceptor) => acceptor?.files.check()));
+  }
+
+  /** Closes all listeners and drops their connections. */
+  close(): void {
+    for (const listener of this.#listeners.keys()) void listener.close();
+    for (const socket of this.#sockets) socket.destroy();
   }
 }
 
@@ -78,26 +97,4 @@ export function connectSocket(
       resolve(NodeSocket.connected(socket));
     });
   });
-}
-
-class NodeListener implements Listener {
-  readonly port: number;
-  readonly certificate: ListenerCertificate | undefined;
-  readonly #server: Server;
-  readonly #onClose: () => void;
-
-  constructor(server: Server, acceptor: TlsAcceptor | undefined, onClose: () => void) {
-    const address = server.address();
-    this.port = typeof address === 'object' && address !== null ? address.port : 0;
-    this.certificate = acceptor?.files;
-    this.#server = server;
-    this.#onClose = onClose;
-  }
-
-  close(): Promise<void> {
-    // Its callback waits for the open connections, which their owner closes when it wants to.
-    this.#server.close();
-    this.#onClose();
-    return Promise.resolve();
-  }
 }

@@ -35,7 +35,7 @@ export class NodeSocket implements Socket {
   }
 
   /** `socket` comes from a server with `pauseOnConnect`. With `acceptor` nothing is read before {@link secure}. */
-  static accepted(socket: TcpSocket, acceptor: TlsAcceptor | undefined): NodeSocket {
+  static accepted(socket: TcpSocket, acceptor: TlsAcceptor | undefined, onClose: () => void): NodeSocket {
     const accepted = new NodeSocket(socket);
     if (acceptor !== undefined) accepted.secure = accepted.#secureWith(acceptor);
     else {
@@ -43,6 +43,7 @@ export class NodeSocket implements Socket {
       accepted.#readsInPlace = accepted.#socket !== socket;
       accepted.#listenTo(accepted.#socket);
     }
+    accepted.#socket.once('close', onClose);
     return accepted;
   }
 

@@ -16,6 +16,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly formation: FormationNetwork;
   readonly certificate: ListenerCertificate | undefined;
   readonly #endpoint: PeerEndpoint;
+  #transport: Transport | undefined;
 
   constructor(security: PeerSecurity, timers: Timers, log: Log, certificate?: ListenerCertificate) {
     this.certificate = certificate;
@@ -36,10 +37,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
   }
 
   createTransport(options: PeerTransportOptions): Transport {
-    return new GrpcTransport({ ...options, endpoint: this.#endpoint });
+    this.#transport = new GrpcTransport({ ...options, endpoint: this.#endpoint });
+    return this.#transport;
   }
 
   close(): void {
+    void this.#transport?.close();
     this.#endpoint.close();
   }
 }

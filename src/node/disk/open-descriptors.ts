@@ -29,10 +29,14 @@ export class OpenDescriptors {
     }
   }
 
-  /** Before the system hears of it: its number may be another file's from then on. */
-  delete(fd: number): void {
+  all(): number[] {
+    return [...this.#open.keys()];
+  }
+
+  /** Call it before closing, after which the number may be another file's. False if it is closed already. */
+  delete(fd: number): boolean {
     this.#open.get(fd)?.didClose();
-    this.#open.delete(fd);
+    return this.#open.delete(fd);
   }
 
   /** For a file without a name, which nobody can open any more. */

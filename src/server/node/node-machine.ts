@@ -1,0 +1,56 @@
+/** A broker's machine on Node, for the broker's own process and for tests that run brokers in theirs. */
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { dataDirectory } from '../../node/disk/data-directory.ts';
+import { NodeDisk } from '../../node/disk/node-disk.ts';
+import { NodeHttpServer } from '../../node/http/node-http.ts';
+import { readKeySet } from '../../node/http/read-key-set.ts';
+import { NodeNetwork } from '../../node/net/node-network.ts';
+import { descriptorsMax, nodeProcessFacts } from '../../node/node-process.ts';
+import { nodeRandom } from '../../node/node-random.ts';
+import { ClosableTimers, nodeClock } from '../../node/node-time.ts';
+import { GrpcPeerNetwork } from '../../raft/grpc/grpc-peer-network.ts';
+import type { BrokerMachine } from '../broker-machine.ts';
+import { openModules } from './open-modules.ts';
+import { openPeerSecurity } from './open-peer-security.ts';
+
+export interface NodeMachine extends BrokerMachine {
+  /** Reads the certificates of all listeners again, if their files changed. */
+  checkCertificates(): Promise<void>;
+  /**
+   * Drops timers, sockets and files at once, as kill -9 would. When it resolves, another broker can take the ports and
+   * the data directory. Requests to buckets and catalogs that are under way may still arrive.
+   */
+  close(): Promise<void>;
+}
+
+export type MachineOverrides = Pick<BrokerMachine, 'log'> &
+  Partial<Pick<BrokerMachine, 'auditLog' | 'descriptors' | 'processFacts'>>;
+
+export async function openNodeMachine(config: BrokerConfig, overrides: MachineOverrides): Promise<NodeMachine> {
+  const { log, descriptors } = overrides;
+  const timers = new ClosableTimers();
+  const disk = await NodeDisk.open(dataDirectory(config['log.dirs']));
+  const { security, files } = await openPeerSecurity(config, log, { clock: nodeClock, timers });
+  const peers = new GrpcPeerNetwork(security, timers, log, files);
+  const network = new NodeNetwork(log);
+  const http = new NodeHttpServer(descriptors?.httpConnections, log);
+  return {
+    clock: nodeClock,
+    random: nodeRandom,
+    timers,
+    disk,
+    peers,
+    network,
+    http,
+    readKeySet,
+    createModules: await openModules(config),
+    processFacts: () => ({ ...nodeProcessFacts(), descriptorsMax: descriptorsMax() }),
+    ...overrides,
+    async checkCertificates() {
+      await Promise.all([network.checkCertificates(), http.checkCertificate(), files?.check()]);
+    },
+    async close() {
+      await Promise.all([timers, disk, peers, files, network, http].map((part) => part?.close()));
+    },
+  };
+}
