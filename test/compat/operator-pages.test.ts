@@ -11,7 +11,7 @@ import { TestCluster, until } from './test-cluster.ts';
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
 const ALERTS = readdirSync(join(DOCS, 'alerts')).filter((name) => name.startsWith('Flotilla'));
-const PAGES = ['brokers.md', 'deployment.md', 'doctor.md', ...ALERTS.map((name) => `alerts/${name}`)];
+const PAGES = ['brokers.md', 'deployment.md', 'doctor.md', 'upgrades.md', ...ALERTS.map((name) => `alerts/${name}`)];
 const VALUES: Readonly<Record<string, string>> = {
   TOPIC: 'orders',
   PARTITION: '0',

@@ -1,6 +1,6 @@
 /** A cluster that a test runs through cluster.sh, as a user does. The script builds what is out of date. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,7 +46,7 @@ export class ScriptCluster {
     return [0, 1, 2].map((index) => `127.0.0.1:${this.port + index}`);
   }
 
-  get #environment(): NodeJS.ProcessEnv {
+  get environment(): NodeJS.ProcessEnv {
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'));
     return {
       ...Object.fromEntries(inherited),
@@ -57,14 +57,14 @@ export class ScriptCluster {
   }
 
   async command(...args: readonly string[]): Promise<void> {
-    await promisify(execFile)(join(ROOT, 'cluster.sh'), args, { env: this.#environment });
+    await promisify(execFile)(join(ROOT, 'cluster.sh'), args, { env: this.environment });
   }
 
   /** Runs the built `flotilla` without `--bootstrap-server`. */
   flotilla(args: readonly string[], input = ''): Promise<Output> {
     return new Promise((resolve) => {
       const program = join(ROOT, 'dist/src/flotilla.cjs');
-      const child = execFile(process.execPath, [program, ...args], { env: this.#environment }, (_, stdout, stderr) =>
+      const child = execFile(process.execPath, [program, ...args], { env: this.environment }, (_, stdout, stderr) =>
         resolve({ stdout, stderr, code: child.exitCode }),
       );
       child.stdin!.end(input);
@@ -72,7 +72,7 @@ export class ScriptCluster {
   }
 
   async close(): Promise<void> {
-    await this.command('wipe');
+    if (existsSync(join(this.directory, 'cluster.json'))) await this.command('wipe');
     this.#claim.close();
     rmSync(this.directory, { recursive: true, force: true });
   }
