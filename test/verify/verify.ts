@@ -88,6 +88,16 @@ const CHECKS: Readonly<Record<string, Check>> = {
       pg_ctlcluster: 'apt-get install -y --no-install-recommends postgresql',
     },
   },
+  /** Half a minute. Needs Python 3. */
+  tutorial: { tests: ['tutorial.verify.ts'], programs: { duckdb: 'test/verify/install-duckdb.sh' } },
+  /** Three minutes. Needs Java 17, Maven and Python 3. */
+  migration: {
+    tests: ['migration.verify.ts'],
+    programs: {
+      'kafka-class': 'test/verify/security/install.sh',
+      'connect-mirror-maker.sh': `${JAVA_PROGRAM} connect-mirror-maker.sh programs mirror org.apache.kafka.connect.mirror.MirrorMaker`,
+    },
+  },
   /** A minute. */
   nestjs: {
     tests: ['nestjs.verify.ts'],
