@@ -1,6 +1,6 @@
 /**
- * What a state machine rejects a catch-up with whose content does not hold: a piece that fails its checksum, a gap, an early end. Nothing of it was believed and the state from before goes on; the
- * leader tries again after a pause.
+ * A catch-up has invalid content: a bad checksum, a gap or an early end. The state machine keeps its previous state,
+ * and the leader retries after a pause.
  */
 export class CatchUpDataError extends Error {
   override name = 'CatchUpDataError';

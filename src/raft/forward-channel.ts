@@ -1,15 +1,15 @@
 import type { BrokerId } from '../std/brands.ts';
 
 export interface ForwardListener {
-  /** The bytes are the listener's to keep. */
+  /** The listener owns the bytes. */
   message(from: BrokerId, bytes: Uint8Array): void;
   /** The link went down or came up. Whatever was sent before and has not arrived is lost. */
   linkChanged(peer: BrokerId): void;
 }
 
 /**
- * Carries a gateway's messages to other brokers, in order and on connections of its own, so that neither votes nor log
- * entries wait behind them. It queues whatever it is given: the sender has to bound that.
+ * Carries a gateway's messages to other brokers, in order. It has its own connections, so that it delays neither votes
+ * nor log entries. Its queue is unbounded: the sender must limit it.
  */
 export interface ForwardChannel {
   /** Messages that arrive before this call are dropped. */

@@ -1,10 +1,8 @@
 /**
- * What a broker remembers durably of the starts of its peers' stores. A store that comes back with a lower
- * start counter, or with the same one for another start, was restored from an old image: it may have forgotten a vote or
- * entries it acknowledged, so nobody may hear it.
+ * The durable record of the starts of peers' stores. A store that returns with a lower or reused start counter was
+ * restored from an old image. It may have lost a vote or acknowledged entries, so its peers must reject it.
  */
 
-/** One start of a store. */
 export interface StoreStart {
   /** Grows with each start. */
   readonly session: number;
@@ -13,9 +11,9 @@ export interface StoreStart {
 }
 
 export interface PeerSessions {
-  /** The latest start ever accepted of a store (hex). */
+  /** The store's latest accepted start. `storeId` is hex. */
   highest(storeId: string): StoreStart | undefined;
-  /** Resolves once `start`, or a later one, is remembered durably; at once if it is already. Rejects when the disk fails: then the broker must stop. */
+  /** Resolves once `start` or a later one is durable. Rejects if the disk fails, and the broker must then stop. */
   record(storeId: string, start: StoreStart): Promise<void>;
 }
 

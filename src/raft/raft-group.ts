@@ -1,28 +1,25 @@
-/**
- * What the broker sees of one replica of one group, and of all of them. Implemented by the driver (raft-driver.ts), which runs the pure cores of all groups of
- * this broker on the WAL and the transport.
- */
+/** The broker's interface to its Raft groups, implemented in driver/raft-driver.ts and driver/group-replica.ts. */
 import type { BrokerId, GroupId, LogIndex, ReplicaId, Term } from '../std/brands.ts';
 import type { Survivor } from './core/choose-survivor.ts';
 import type { Appointment, Member, Membership, Role } from './core/types.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { NamedAddress } from './transport.ts';
 
-/** How a proposal ends; exactly once. */
+/** Each proposal has exactly one outcome. */
 export type ProposalOutcome =
   /** Applied at its (index, term); `result` is what {@link StateMachine.apply} returned. */
   | { kind: 'applied'; index: LogIndex; term: Term; result: unknown }
-  /** Never entered the log: not leader, not ready, over the limit of uncommitted bytes, or larger than an entry can ever be. Nothing was written. */
+  /** Nothing was written. `overloaded`: too many uncommitted bytes. `tooLarge`: no entry can be this large. */
   | { kind: 'refused'; reason: 'notLeader' | 'notReady' | 'overloaded' | 'tooLarge' | 'diskFull' }
   /** Overwritten or stepped down: may or may not be in the log of the next leader. */
   | { kind: 'unknown' };
 
 export interface ProposalOptions {
-  /** Above a majority, it delays `applied` until so many voters flushed the command (min.insync.replicas). */
+  /** If above a majority, delays `applied` until this many voters have flushed the command (min.insync.replicas). */
   readonly requiredFlushes?: number;
-  /** For what clients write. Everything else goes on below the first mark, as only that makes room again. */
+  /** Set for client writes. Other commands are accepted on a nearly full disk, because only they can free space. */
   readonly isRefusedOnFullDisk?: boolean;
-  /** CRC-32C of the payload, of whoever knows it without reading the payload again. */
+  /** CRC-32C of the payload, if the proposer already has it. */
   readonly payloadChecksum?: number;
 }
 
@@ -32,46 +29,49 @@ export interface RaftGroup {
   readonly role: Role;
   readonly currentTerm: Term;
   readonly leader: BrokerId | undefined;
-  /** Leader whose own-term entry is committed and applied: only then may it decide anything. */
+  /** A leader may make decisions only after an entry of its own term is committed and applied. */
   readonly isReady: boolean;
   readonly membership: Membership;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** What this store knew committed when it started, 0 for a replica made since. More than {@link appliedIndex} where damage took some of it: this store may have acted on what it does not know now. */
+  /**
+   * The commit index known at startup; 0 for a newer replica. If corruption lost committed entries, it stays above
+   * {@link appliedIndex} until the repair: this store may have acted on entries that it no longer has.
+   */
   readonly commitIndexAtStart: LogIndex;
-  /** Leader only: brokers of voters with a live session that are no more than replica.lag.time.max.ms behind, itself included. */
+  /** Leader only: the ISR. Live voters that lag by at most replica.lag.time.max.ms, the leader included. */
   readonly inSyncBrokers: readonly BrokerId[];
   readonly uncommittedBytes: number;
-  /** Payload of the largest entry that is taken, as far as this broker knows the level of the cluster. */
+  /** The largest entry payload at the cluster's feature level, as far as this broker knows it. */
   readonly entryBytesMax: number;
   readonly stateMachine: StateMachine;
 
-  /**
-   * Proposes one command, given in pieces that must never change again. Synchronous up to the WAL's buffer: commands are logged in call order. `done` is called exactly once, never before
-   * propose returns.
-   */
+  /** Commands are logged in call order. The pieces must never change. Calls `done` once, never synchronously. */
   propose(payload: readonly Uint8Array[], done: (outcome: ProposalOutcome) => void, options?: ProposalOptions): void;
-  /** Whether a proposal of so many bytes would be taken now and not be refused as `overloaded`. */
+  /** False if a proposal of this size would now be rejected as `overloaded`. */
   hasRoomFor(bytes: number): boolean;
-  /** Calls back once, when there may be room again after {@link hasRoomFor} said no; who waits longer is called earlier. */
+  /** Calls back once when {@link hasRoomFor} may be true again, in the order of the calls. */
   whenRoom(callback: () => void): void;
-  /** Linearizable read: calls back with true once everything committed before the call is applied here and leadership was confirmed by a quorum afterwards (ReadIndex). */
+  /** ReadIndex: true once all earlier commits are applied and a quorum has confirmed the leader after this call. */
   readBarrier(done: (confirmed: boolean) => void): void;
-  /** Resolves when the transfer took effect or failed. Without target: the most caught-up live voter, preferred brokers first. */
+  /** Resolves with whether the leadership ended. The default target is the most caught-up live voter. */
   transferLeadership(target?: BrokerId): Promise<boolean>;
-  /** Starts an election now; used by the preferred replica of a new group. Called again before it has a majority of pre-votes, it asks again; a candidate or leader is left alone. */
+  /** Starts or repeats a pre-vote, for the preferred replica of a new group. A candidate or leader ignores it. */
   campaign(): void;
   /**
-   * Leader only: moves the group to `target` voters: learners, catch-up, joint configuration, final. `learners` are who stays a learner in the final configuration (brokers that only
-   * follow the metadata group); default none. With `target` equal to the voters in force only the learners change, in one simple step that does not wait for their catch-up. Resolves true once the
-   * final configuration is committed, false when leadership was lost, a later call took its place or it made no progress: the caller tries again.
-   * A configuration that is in force is written again, for a first replica that was created late and had to guess it.
+   * Leader only: changes the voters to `target`, by way of learners, catch-up and a joint configuration. `learners`
+   * (default none) remain in the final configuration, such as brokers that only follow the metadata. If the voters are
+   * unchanged, the learners change in one step, without waiting for them. An unchanged configuration is written again,
+   * for an initial replica that was created late and had to guess it.
+   *
+   * Resolves true once the final configuration is committed. Resolves false, and the caller retries, if leadership is
+   * lost, a later call replaces this one, or progress stops.
    */
   changeVoters(target: Membership['voters'], learners?: Membership['learners']): Promise<boolean>;
 }
 
-/** Who leads a group, as its leader announced it to this broker; the highest term wins. */
+/** A group's leader, as announced to this broker. The highest term wins. */
 export interface LeaderAnnouncement {
   readonly groupId: GroupId;
   readonly leader: BrokerId;
@@ -81,7 +81,8 @@ export interface LeaderAnnouncement {
 }
 
 /**
- * A new group that goes on from a state which was captured elsewhere. Its first entry follows `index`, in a term above `term`: both above all that the captured group ever had, and the same for all replicas.
+ * The starting point of a restored group. Its first entry follows `index`, in a term above `term`. Both exceed any
+ * value that the original group had, and are the same for all replicas.
  */
 export interface GroupSeed {
   readonly index: LogIndex;
@@ -92,23 +93,23 @@ export interface CreateGroup {
   readonly groupId: GroupId;
   readonly replicaId: ReplicaId;
   readonly membership: Membership;
-  /** Given back to the state-machine factory on restart: what the state machine is (topic id, partition …), opaque to the driver. */
+  /** Identifies the state machine (topic id, partition …) for its factory after a restart. Opaque to the driver. */
   readonly descriptor: Uint8Array;
-  /** The replica neither votes nor leads before it has the state, from where the driver's `readSeed` finds it or from a leader. */
+  /** The replica neither votes nor leads until it has the state, from the driver's `readSeed` or from a leader. */
   readonly seed?: GroupSeed | undefined;
 }
 
-/** What a replica can give to a group that has no leader. */
+/** The condition of a replica whose group has no leader. */
 export type ReplicaReport =
   | { readonly kind: 'survivor'; readonly survivor: Survivor }
   | { readonly kind: 'stateLost'; readonly member: Member; readonly term: Term }
   | { readonly kind: 'voteForgotten'; readonly member: Member }
-  /** It has a leader after all, or is starting or being filled. */
+  /** It has a leader after all, is starting, or is installing a state. */
   | { readonly kind: 'busy' };
 
 export type SeenSurvivor = Pick<Survivor, 'replicaId' | 'term' | 'lastIndex'>;
 
-/** What recovering from the loss of a majority needs of one broker's groups. */
+/** The operations for recovering from the loss of a majority. */
 export interface RecoverableGroups {
   readonly storeId: string;
   linkedBrokers(): readonly BrokerId[];
@@ -121,33 +122,32 @@ export interface RecoverableGroups {
   appointLeader(groupId: GroupId, seen: SeenSurvivor, appointment: Appointment): Promise<boolean>;
 }
 
-/** All groups of one broker. */
 export interface RaftGroups {
   get(groupId: GroupId): RaftGroup | undefined;
   all(): Iterable<RaftGroup>;
   /** Creates a replica (durable before it takes part). A replica id that exists already is returned as it is. */
   create(group: CreateGroup): RaftGroup;
-  /** Deletes a replica and its data; only on a committed tombstone. Resolves when frames and files are gone durably. */
+  /** Deletes a replica and its data, only on a committed deletion marker. Resolves when that is durable. */
   remove(groupId: GroupId, replicaId: ReplicaId): Promise<void>;
-  /** Latest announcement; undefined if none was heard, or if the leader's broker died, or its link is down, since. */
+  /** Undefined if no leader was announced, or if its broker has since died or lost its link. */
   leaderOf(groupId: GroupId): LeaderAnnouncement | undefined;
   /** Called after announcements changed (batched per loop turn). */
   onLeadersChanged(listener: (groups: readonly GroupId[]) => void): void;
   isBrokerLive(broker: BrokerId): boolean;
-  /** Another broker's heartbeats say that its flushes stand still, because its disk hangs or has no byte left. */
+  /** True if a peer's heartbeats report stalled flushes, because its disk hangs or is completely full. */
   isBrokerStalled(broker: BrokerId): boolean;
   onBrokerStalled(listener: () => void): void;
-  /** The highest feature level that a broker knows, as it said on its link; undefined without one. */
+  /** The highest feature level that a broker supports, from its handshake; undefined without a link. */
   featureLevelOf(broker: BrokerId): number | undefined;
-  /** How often another broker started within so long, as far as it was seen since the start of this one. */
+  /** How many starts of a peer this process has observed in the last `withinMs`. */
   startsOf(broker: BrokerId, withinMs: number): number;
-  /** Where clients reach a broker, as it said on its link; undefined if it did not. */
+  /** A broker's client addresses, if its handshake had any. */
   clientAddressesOf(broker: BrokerId): readonly NamedAddress[] | undefined;
   onBrokerLivenessChanged(listener: (broker: BrokerId, live: boolean) => void): void;
-  /** What the wall clock of another broker shows now, going by its last heartbeat: a clock goes on while its broker is away. Undefined if none was heard since the start. */
+  /** A peer's wall clock, extrapolated from its last heartbeat even while it is offline. Undefined before the first. */
   wallClockOf(broker: BrokerId): number | undefined;
 
-  /** Request to another broker over the control channel; rejects on time-out or when the link goes down. Handlers answer; errors travel as error text. */
+  /** Rejects on a timeout, when the link goes down, or with the message of the handler's error. */
   request(to: BrokerId, service: string, payload: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
   serve(service: string, handler: (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>): void;
 

@@ -1,8 +1,9 @@
 /**
- * What a replicated state machine (metadata, partition, group coordinator) promises the Raft driver.
+ * The contract between a replicated state machine (metadata, partition, group coordinator) and the Raft driver.
  *
- * `apply` is a pure function of (state, entry): no clock, configuration, file size or current term. It is called in log order with entries that are
- * committed and flushed on this broker. It must not fail for any payload that a leader of a supported version can have proposed; if it throws, the broker stops.
+ * `apply` is a pure function of (state, entry): it uses no clock, configuration, file size or current term. It gets
+ * entries in log order, once they are committed and flushed locally. It must accept any payload that a leader of a
+ * supported version can propose. If it throws, the broker stops.
  */
 import type { LogIndex, Term } from '../std/brands.ts';
 
@@ -10,7 +11,7 @@ export interface AppliedEntry {
   readonly index: LogIndex;
   readonly term: Term;
   readonly payload: Uint8Array;
-  /** The same bytes as they were proposed here, which saves joining them; undefined if they came as one. */
+  /** The payload in the pieces that were proposed here, which saves joining them. Undefined for a single piece. */
   readonly pieces?: readonly Uint8Array[] | undefined;
 }
 
@@ -22,38 +23,41 @@ export interface StateCheckpoint {
 }
 
 export interface StateMachine {
-  /** Clients are answered from the state of followers, too, so these are told at once what is committed. Others learn it with the next entries, or a moment later. */
+  /** Followers serve clients too, so they get each commit immediately instead of with the next entries. */
   readonly isReadOnFollowers?: boolean;
-  /** Commands only (no-ops and configurations stay in the driver, which reports their index through {@link advance}). The result goes to the proposer if it is on this broker. */
+  /** Gets only commands; see {@link advance} for other entries. A local proposer receives the result. */
   apply(entry: AppliedEntry): unknown;
-  /** The applied index moved over entries that are no commands. */
+  /** The applied index moved past a no-op or a configuration. */
   advance(index: LogIndex, term: Term): void;
   /**
-   * Loads the state that a checkpoint describes; undefined: empty state at index 0. Anything on disk beyond the checkpoint is cut, not believed. Called once, before any apply; but if it
-   * rejects with a {@link StateDamageError}, again with undefined: then what is left is removed, and the state comes from a leader.
+   * Loads a checkpoint, or the empty state if undefined, and discards any later data on disk. Called once, before any
+   * apply. After a {@link StateDamageError} it is called again with undefined, and a leader then sends the state.
    */
   restore(checkpoint: StateCheckpoint | undefined): Promise<void>;
-  /** Makes the current state durable. Apply goes on meanwhile; the result describes some index ≥ the applied index at the call. At most one runs at a time. */
+  /** Makes the state durable at an index ≥ the current applied one. Apply continues meanwhile. Calls never overlap. */
   checkpoint(): Promise<StateCheckpoint>;
-  /** The checkpoint of `index` (also an installed catch-up's) is flushed in the WAL: no crash falls back behind it any more, and what it does not name can be removed. Called for each of several checkpoints of one index, in order. */
+  /**
+   * The checkpoint or installed catch-up at `index` is flushed in the WAL. No crash can undo it, so files that it does
+   * not name may be deleted. Called in order for every checkpoint, even for several at one index.
+   */
   checkpointDurable?(index: LogIndex): void;
-  /** Bytes applied since the last checkpoint; the driver checkpoints when the WAL needs room, at shutdown and above a limit. */
+  /** The driver checkpoints when this exceeds a limit, when the WAL needs room, and at shutdown. */
   bytesSinceCheckpoint(): number;
-  /** Bytes that the state takes on the disk, if they grow with what clients write. */
+  /** The state's size on disk, if it grows with client writes. */
   storedBytes?(): number;
   /** True once an empty follower must get a catch-up, although the log still begins with its first entry. */
   readonly forbidsReplay?: boolean;
   /** Called on every change of role, leader, term or readiness, after the change is visible in {@link RaftGroup}. */
   leadershipChanged?(): void;
 
-  /** Follower side of a catch-up: says what this replica already has, e.g. its own log end; opaque to the driver. */
+  /** Describes the state that a follower already has, such as its log end, for a catch-up. Opaque to the driver. */
   catchUpPosition(): Uint8Array;
-  /** Leader side: pins the current state and streams what `position` lacks. Undefined if the follower applied more than this replica yet, so that there is nothing to give. */
+  /** Leader side: pins the state and streams the part that `position` lacks. Undefined if the follower is ahead. */
   openCatchUp(position: Uint8Array): Promise<CatchUpSource | undefined>;
   /**
-   * Follower side: takes the stream and makes it durable. No apply and no checkpoint runs between {@link catchUpPosition} and its settling. What it makes becomes current by a WAL frame after it
-   * resolved; a restart before that restores the checkpoint from before. If it rejects (the stream failed, or with a {@link CatchUpDataError} its content does not hold), the state
-   * from before goes on.
+   * Follower side: makes the stream durable. No apply or checkpoint runs from {@link catchUpPosition} until this
+   * settles. A later WAL frame activates the result, and until then a restart restores the previous checkpoint. If it
+   * rejects (a failed stream or a {@link CatchUpDataError}), the previous state stays in use.
    */
   installCatchUp(source: CatchUpStream): Promise<StateCheckpoint>;
 
@@ -63,16 +67,16 @@ export interface StateMachine {
   destroy(): Promise<void>;
 }
 
-/** The leader's end of a catch-up: the state at `index`. */
+/** The leader's side of a catch-up (snapshot transfer): the state at `index`. */
 export interface CatchUpSource {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Next piece (≤ 1 MiB), undefined at the end. `canWait`: every voter of the group is in sync, so nothing is at risk while it takes long. */
+  /** The next piece (≤ 1 MiB); undefined at the end. `canWait`: all voters are in sync, so throttling is safe. */
   next(canWait?: boolean): Promise<Uint8Array | undefined>;
   close(): Promise<void>;
 }
 
-/** The follower's end: the pieces in order. Rejects if the link or the leader fails: then nothing of the catch-up may be believed. */
+/** The follower's side: the pieces in order. If the link or the leader fails, it rejects and none may be used. */
 export interface CatchUpStream {
   readonly index: LogIndex;
   readonly term: Term;

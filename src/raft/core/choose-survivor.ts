@@ -1,4 +1,4 @@
-/** Which of the replicas that are left of a group should lead it when no election can succeed, and with whom. Pure. */
+/** Chooses a leader and voters from a group's surviving replicas when no election can succeed. Pure. */
 import type { LogIndex, ReplicaId, Term } from '../../std/brands.ts';
 import type { TermRun } from '../../wal/replica-storage.ts';
 import { isVoter, leaveJoint } from './membership.ts';
@@ -6,7 +6,7 @@ import { isQuorum } from './quorum.ts';
 import type { Member, Membership } from './types.ts';
 
 export interface Survivor extends Member {
-  /** False if it lost entries to damage: it may have acknowledged more than it has. */
+  /** False if it lost entries to corruption: it may have acknowledged more than it has. */
   readonly isIntact: boolean;
   readonly term: Term;
   readonly commitIndex: LogIndex;
@@ -19,7 +19,7 @@ export interface Survivor extends Member {
 
 export interface ChosenSurvivor {
   readonly survivor: Survivor;
-  /** The survivor and the intact voters beside it. */
+  /** The survivor and the other intact voters. */
   readonly voters: readonly Member[];
   /** No quorum was possible without an intact survivor, so the chosen one has every committed entry. */
   readonly isComplete: boolean;
@@ -50,7 +50,7 @@ export function chooseSurvivor(survivors: readonly Survivor[]): ChosenSurvivor {
     replicaId === survivor.replicaId || (intact.has(replicaId) && isVoter(survivor.memberships.at(-1)!, replicaId));
   // A leader leaves a joint configuration by itself, so the survivors may never have heard of the final one.
   const possible = survivor.memberships.flatMap((membership) => [membership, leaveJoint(membership)]);
-  // A replica that joins guesses the voters until its log tells them, and may take another joining one for a voter.
+  // A joining replica guesses the voters until its log names them, and may mistake another joiner for a voter.
   const isIntactVoter = (id: ReplicaId): boolean =>
     survivors.some(
       (each) => each.replicaId === id && each.isIntact && each.memberships.some((one) => isVoter(one, id)),

@@ -1,8 +1,9 @@
 /**
- * What of this replica's log, term and vote is flushed, while several writes are under way.
+ * Tracks how much of a replica's log, term and vote is flushed while several writes are in flight.
  *
- * Promise: persistedIndex never covers an entry whose bytes could be lost in a crash. Each step that writes gets a number; a flush completes numbers. An entry that is
- * truncated lowers what the writes before it can complete, so a late completion never speaks for the entry that came in its place.
+ * Invariant: persistedIndex never covers an entry that a crash could lose. Each step that writes gets a number, and
+ * flushes are reported by number. A truncation lowers the index that earlier writes can complete, so a late completion
+ * never counts for a replacement entry.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -13,7 +14,7 @@ export class Durability {
   #lastWrite = 0;
   #flushedWrite = 0;
   #hardStateWrite = 0;
-  /** Writes under way, oldest first: number, and the last index that is durable once it is flushed. */
+  /** Writes in flight, oldest first: their numbers, and the last index that each makes durable. */
   readonly #writes: number[] = [];
   readonly #indexes: LogIndex[] = [];
 
@@ -21,12 +22,10 @@ export class Durability {
     this.#persistedIndex = persistedIndex;
   }
 
-  /** Entries up to here are flushed. */
   get persistedIndex(): LogIndex {
     return this.#persistedIndex;
   }
 
-  /** Number that the next step with something to write gets. */
   get nextWrite(): number {
     return this.#lastWrite + 1;
   }
@@ -40,7 +39,7 @@ export class Durability {
     return write <= this.#flushedWrite;
   }
 
-  /** A step wrote; its log ends at `lastIndex` then. Returns its number. */
+  /** Records a write after which the log ends at `lastIndex`. Returns the write's number. */
   record(lastIndex: LogIndex, hardState: boolean): number {
     const write = ++this.#lastWrite;
     if (hardState) this.#hardStateWrite = write;
@@ -49,7 +48,7 @@ export class Durability {
     return write;
   }
 
-  /** Entries ≥ index are gone: neither what is flushed nor what is under way covers them. */
+  /** Entries ≥ index are gone: neither completed nor pending writes cover them. */
   truncateFrom(index: LogIndex): void {
     const end = logIndex(index - 1);
     if (this.#persistedIndex > end) this.#persistedIndex = end;
@@ -57,7 +56,7 @@ export class Durability {
     for (let i = 0; i < indexes.length; i++) if (indexes[i]! > end) indexes[i] = end;
   }
 
-  /** A checkpoint at `index` was installed and flushed, the log before it is void. */
+  /** A checkpoint at `index` was installed and flushed. It replaces the log. */
   reset(index: LogIndex): void {
     this.#persistedIndex = index;
     this.#indexes.fill(index);

@@ -1,12 +1,14 @@
 /**
- * Elections: pre-vote (Raft thesis, section 9.6), vote, leader stickiness (4.2.3, 6.2) and the take-over of a transfer (3.10).
+ * Elections: pre-vote (Raft thesis, section 9.6), vote, leader stickiness (4.2.3, 6.2) and leadership transfer (3.10).
  *
- * A pre-candidate asks whether it would win, without touching a term; only then it raises the term, votes for itself and, once both are flushed, asks for votes. A replica that
- * has a leader grants nobody anything, unless that leader itself handed over.
+ * A pre-candidate asks whether it would win, without changing any term. Only then does it raise its term, vote for
+ * itself and, once both are flushed, request votes. A replica that has a leader grants neither, except in a transfer.
  *
- * Of a thousand groups that elect at once each shall need one attempt. So who granted a pre-vote or a vote is pledged to that candidate for a while: it neither helps another one nor campaigns itself,
- * unless the other one's log is newer than its own. Without that, the moment between a vote and the winner's first message, which grows with the number of groups, lets the next candidate depose the
- * winner. Refusing a pre-vote is always safe; votes are given by Raft's rules alone.
+ * When a thousand groups elect at once, each should need one attempt. A replica that grants a pre-vote or a vote is
+ * therefore pledged to that candidate for a while: it does not campaign, and it supports another candidate only if that
+ * one's log is newer than its own. Otherwise the next candidate could depose the winner before the winner's first
+ * message arrives, which takes longer with more groups. Rejecting a pre-vote is always safe, and real votes follow
+ * Raft's rules alone.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -18,7 +20,6 @@ import type { Replica } from './replica.ts';
 import type { CandidateState } from './roles.ts';
 import type { Appointment, VoteRequest, VoteResponse } from './types.ts';
 
-/** Starts an election if this replica may lead at all. */
 export function campaign(replica: Replica): void {
   if (replica.role.kind === 'leader' || !replica.isPromotable) return;
   const role = becomeCandidate(replica, 'preCandidate', false);
@@ -28,13 +29,13 @@ export function campaign(replica: Replica): void {
   askForVotes(replica, role);
 }
 
-/** The leader asks this replica to take over: no pre-vote, and nobody shall stick to the leader. */
+/** The leader asked this replica to take over: skips the pre-vote and overrides leader stickiness. */
 export function campaignByTransfer(replica: Replica): void {
   if (replica.role.kind === 'leader' || !replica.isPromotable) return;
   startVote(replica, true);
 }
 
-/** The term rises and the own vote is given; asking waits for the flush of both, and so of every entry that the request will boast of. */
+/** Vote requests wait until the new term and vote are flushed, and with them every entry that they will claim. */
 function startVote(replica: Replica, transfer: boolean): void {
   replica.enterTerm(toTerm(replica.currentTerm + 1));
   replica.vote(replica.id);
@@ -42,7 +43,7 @@ function startVote(replica: Replica, transfer: boolean): void {
   role.voteWrite = replica.hardStateWrite;
 }
 
-/** Enters the appointed term and votes for itself. A barred replica leads with what it has. */
+/** Enters the appointed term. A barred (quarantined) replica is released, and leads with the entries it has. */
 export function acceptAppointment(replica: Replica, appointment: Appointment): void {
   assert(replica.role.kind !== 'leader', 'A leader is not appointed');
   assert(isVoter(appointment.membership, replica.id), 'An appointed leader is a voter');
@@ -53,7 +54,7 @@ export function acceptAppointment(replica: Replica, appointment: Appointment): v
   replica.role = { ...role, appointment, deadlineMs: Number.POSITIVE_INFINITY, voteWrite: replica.hardStateWrite };
 }
 
-/** After a flush: the own vote counts from now on, and others are asked. */
+/** Once the candidate's own vote is flushed, counts it and requests the others. */
 export function candidatePersisted(replica: Replica): void {
   const role = replica.role;
   if (role.kind !== 'candidate' || role.voteWrite === 0 || !replica.durability.isFlushed(role.voteWrite)) return;
@@ -112,8 +113,8 @@ function tally(replica: Replica, role: CandidateState): boolean {
 }
 
 /**
- * Refused by a quorum, or in a term that is over. The next attempt comes soon, then later and later: a pre-vote that came before the others missed their leader costs little time then,
- * and one that will never be granted little traffic.
+ * The campaign was rejected by a quorum, or its term is stale. Retries back off exponentially: a pre-vote sent before
+ * the others noticed the leader's failure costs little time, and a hopeless one costs little traffic.
  */
 export function loseCampaign(replica: Replica, term: Term): void {
   replica.campaignsFailed++;
@@ -124,21 +125,21 @@ export function loseCampaign(replica: Replica, term: Term): void {
     role.deadlineMs = replica.nowMs + role.timeoutMs * Math.min(1, 2 ** replica.campaignsFailed / 16);
 }
 
-/** Candidates: nobody won in time. The next attempt begins with a pre-vote again. */
+/** The next attempt starts with a pre-vote again. */
 export function campaignTimedOut(replica: Replica): void {
   replica.campaignsFailed++;
   if (replica.isPromotable) campaign(replica);
   else replica.becomeFollower(replica.currentTerm, 0);
 }
 
-/** True if this replica has a leader that it must not help to depose. A leader sticks to itself; who is no candidate ever is bound no longer than others would be. */
+/** A leader sticks to itself. The deadline also ends the stickiness of a follower that never campaigns. */
 export function sticksToLeader(replica: Replica): boolean {
   const role = replica.role;
   if (role.kind === 'leader') return true;
   return role.kind === 'follower' && role.leaderId !== 0 && (role.held || replica.nowMs < role.deadlineMs);
 }
 
-/** A request whose term is current (or, pre-vote: any). */
+/** The term of a vote request is at most the current one. A pre-vote may have any term. */
 export function handleVoteRequest(replica: Replica, request: VoteRequest): void {
   const { from, lastIndex, lastTerm } = request;
   const upToDate = replica.log.isUpToDate(lastTerm, lastIndex);
@@ -165,7 +166,7 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
     else if (replica.votedFor === 0 && replica.leaderId === 0) {
       granted = true;
       replica.vote(from);
-      // Gives up an own pre-vote, and a fresh deadline gives the candidate time to win.
+      // Abandons this replica's own pre-vote. The new deadline gives the candidate time to win.
       replica.becomeFollower(replica.currentTerm, 0);
       makePledge(replica, from);
     }
@@ -174,29 +175,29 @@ export function handleVoteRequest(replica: Replica, request: VoteRequest): void 
 }
 
 /**
- * Whoever asks with an older log cannot win, but has no leader any more: if it refused this pre-candidate because it still had one, it grants now. Of three voters of which one is gone such a refusal
- * decides nothing, and both would wait for a timeout.
+ * A requester with an older log cannot win, but has evidently lost its leader. If it rejected our pre-vote because of
+ * that leader, it will grant it now. With one of three voters down, both would otherwise wait for a timeout.
  */
 function askAgain(replica: Replica, from: ReplicaId): void {
   const { role } = replica;
   if (role.kind === 'preCandidate' && role.votes.get(from) === false) campaign(replica);
 }
 
-/** Share of the election timeout that a pledge lasts. Driver time never outruns the messages that are there, so this is many round trips. */
+/** As a share of the election timeout. Driver time never outruns pending messages, so this is many round trips. */
 const PLEDGE_SHARE = 0.5;
 
-/** Until when this replica helps another candidate and does not campaign itself; in the past if it is free. */
+/** When the pledge to another candidate ends; in the past if there is none. */
 export function pledgedUntilMs({ id, pledge }: Replica): number {
   return pledge === undefined || pledge.to === id ? Number.NEGATIVE_INFINITY : pledge.untilMs;
 }
 
-/** Pre-vote only: another candidate is about to win, perhaps this replica. Of two that ask each other the one with the lower id goes on. */
+/** Pre-vote only: another candidate, perhaps this replica, is about to win. Between rivals, the lower id wins. */
 function prefersOther(replica: Replica, { from, lastIndex, lastTerm }: VoteRequest): boolean {
   const { log, pledge, role } = replica;
   if (lastTerm > log.lastTerm || lastIndex > log.lastIndex) return false;
   if (pledge === undefined || pledge.to === from || replica.nowMs >= pledge.untilMs) return false;
   if (pledge.to !== replica.id) return true;
-  // Whoever refused cannot make this replica win, which can make it win.
+  // Yield to a rival that rejected us: it will not elect us, but we can elect it.
   return role.kind === 'preCandidate' && from > replica.id && role.votes.get(from) !== false;
 }
 
@@ -204,7 +205,7 @@ function pledge(replica: Replica, to: ReplicaId): void {
   replica.pledge = { to, untilMs: replica.nowMs + replica.options.electionTimeoutMs * PLEDGE_SHARE };
 }
 
-/** It does not campaign itself meanwhile; if nothing comes of it, the others that are pledged to the same candidate do not all campaign at once. */
+/** The randomized deadline keeps the pledged replicas from all campaigning at once if their candidate fails. */
 function makePledge(replica: Replica, to: ReplicaId): void {
   const { nowMs } = replica;
   pledge(replica, to);
@@ -213,14 +214,14 @@ function makePledge(replica: Replica, to: ReplicaId): void {
   if (role.kind === 'follower') role.deadlineMs = Math.max(role.deadlineMs, nowMs + role.timeoutMs * PLEDGE_SHARE);
 }
 
-/** An answer in the current term; of a granted pre-vote: in the term that this replica would campaign in. */
+/** A response has the current term, except for a granted pre-vote, which has the next one. */
 export function handleVoteResponse(replica: Replica, response: VoteResponse): void {
   const role = replica.role;
   if (response.kind === 'preVoteResponse') {
     if (role.kind !== 'preCandidate') return;
     if (response.granted && response.term !== replica.currentTerm + 1) return;
   } else if (role.kind !== 'candidate' || role.voteWrite !== 0 || response.term !== replica.currentTerm) return;
-  // The first answer counts: a replica that granted cannot refuse later in the same election, a duplicate says nothing new.
+  // The first response counts: a grant cannot be withdrawn within an election.
   if (role.votes.has(response.from)) return;
   role.votes.set(response.from, response.granted);
   tally(replica, role);

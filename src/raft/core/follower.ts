@@ -1,8 +1,9 @@
 /**
  * The receiving end of AppendEntries (Raft paper, section 5.3).
  *
- * Only a real contradiction, same index and another term, truncates; a message that is short, late or repeated changes nothing. The commit index follows the leader's
- * only as far as the log was compared with this leader's. One acknowledgement covers everything that is verified and flushed.
+ * Only a conflict (same index, different term) truncates the log. A short, late or duplicated message changes nothing.
+ * The commit index follows the leader's only as far as the log was verified against this leader's. One acknowledgement
+ * covers everything that is verified and flushed.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -11,12 +12,11 @@ import type { Replica } from './replica.ts';
 import type { FollowerState } from './roles.ts';
 import type { AppendEntries } from './types.ts';
 
-/** `leader` leads the current term: follows it and takes this as a sign of its life. */
 export function followLeader(replica: Replica, leader: ReplicaId): FollowerState {
   assert(leader !== replica.id && replica.role.kind !== 'leader', 'There is one leader in a term');
   if (replica.role.kind !== 'follower') replica.becomeFollower(replica.currentTerm, leader);
   const role = replica.role as FollowerState;
-  // Found again after it was lost: a term has one leader, so what was verified against it and what is owed to it still holds.
+  // The leader is back. A term has one leader, so `verifiedIndex` and `ackOwed` are still valid.
   if (role.leaderId === 0) role.leaderId = leader;
   replica.campaignsFailed = 0;
   replica.pledge = undefined;
@@ -31,7 +31,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
   const { prevIndex, entries } = message;
   assertWellFormed(message);
 
-  // At or below the commit index this leader has what we have (leader completeness); above, terms decide.
+  // Up to the commit index, the logs match by leader completeness. After it, compare terms.
   if (prevIndex > replica.commitIndex && replica.log.termAt(prevIndex) !== message.prevTerm) {
     rejectAppend(replica, message);
     return;
@@ -61,7 +61,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
   if (entries.length > 0 || message.probe) role.ackOwed = true;
 }
 
-/** A hole, a falling term or one from the future would come from a broken leader: stopping beats storing it. */
+/** A gap, a decreasing term or a future term means a broken leader. Stopping is safer than storing it. */
 function assertWellFormed(message: AppendEntries): void {
   let index: number = message.prevIndex;
   let term = message.prevTerm;
@@ -89,7 +89,7 @@ function rejectAppend(replica: Replica, message: AppendEntries): void {
   });
 }
 
-/** Answers a leader of an older term, so that it learns that it is over, or one whose message the driver had to throw away. */
+/** Tells a leader that its term is stale, or that the driver had to drop its message. */
 export function refuseAppend(replica: Replica, to: ReplicaId, overloaded: boolean): void {
   replica.respond({
     kind: 'appendEntriesResponse',
@@ -105,7 +105,7 @@ export function refuseAppend(replica: Replica, to: ReplicaId, overloaded: boolea
   });
 }
 
-/** At the end of each step: acknowledges what is verified and flushed, in one message, if the leader waits for it. */
+/** Runs at the end of each step. Acknowledges all verified and flushed entries if the leader is waiting. */
 export function acknowledge(replica: Replica): void {
   const role = replica.role;
   if (role.kind !== 'follower' || !role.ackOwed || role.leaderId === 0 || !replica.hardStateFlushed) return;

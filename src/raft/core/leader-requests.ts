@@ -1,6 +1,4 @@
-/**
- * What the driver asks of a leader: proposals, membership changes, transfer of leadership, and news about its peers. What must not be now is refused with a reason, never done halfway.
- */
+/** The driver's requests to a leader. Each is carried out completely or rejected with a reason. */
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type ReplicaId } from '../../std/brands.ts';
 import { ENTRY_KIND } from '../../wal/replica-storage.ts';
@@ -10,7 +8,7 @@ import type { Replica } from './replica.ts';
 import type { LeaderState } from './roles.ts';
 import type { Membership, ProposedEntry } from './types.ts';
 
-/** The role, if this replica may append now; otherwise says why not. */
+/** Returns the role if this replica may append now. Otherwise it sets the refusal. */
 function appendingLeader(replica: Replica): LeaderState | undefined {
   const { role, outbox } = replica;
   if (role.kind !== 'leader') outbox.refusal = 'Not the leader';
@@ -40,13 +38,13 @@ export function changeMembership(replica: Replica, membership: Membership): void
 }
 
 function refusalOfChange(replica: Replica, membership: Membership): string | undefined {
-  // Before an entry of its own term is committed, a change of an earlier leader may still be alive elsewhere: two majorities that do not meet.
+  // Until then, an earlier leader's change may survive elsewhere, which could produce two disjoint majorities.
   if (!replica.ownTermCommitted) return 'No entry of this term is committed yet';
   if (!replica.membershipCommitted) return 'Another membership change is pending';
   return changeProblem(replica.membership, membership);
 }
 
-/** Thesis, section 3.10: no proposals from now on, and once the target has everything it is asked to campaign. Given up after one election timeout. */
+/** Thesis, section 3.10. Blocks proposals until the target takes over, for at most one election timeout. */
 export function transferLeadership(replica: Replica, target: ReplicaId): void {
   const { role, outbox } = replica;
   if (role.kind !== 'leader') outbox.refusal = 'Not the leader';
@@ -61,16 +59,16 @@ export function transferLeadership(replica: Replica, target: ReplicaId): void {
   }
 }
 
-/** What was under way to this peer is lost: one probe finds out what it has. */
+/** Messages in flight to this peer are lost. A probe finds out which entries it has. */
 export function peerReset(replica: Replica, peer: ReplicaId): void {
   const progress = replica.role.kind === 'leader' ? replica.role.progress.get(peer) : undefined;
   if (progress === undefined) return;
   progress.resetRetries();
-  // A catch-up ends by its own event, whatever happens to the link.
+  // Only `snapshotSent` ends a catch-up, whatever happens to the link.
   if (progress.state !== 'snapshot') progress.probeAgain();
 }
 
-/** A catch-up ended at checkpoint `index`, or failed: then it is asked for again after a pause. */
+/** A catch-up ended at checkpoint `index`. Undefined means that it failed, and it is retried after a pause. */
 export function snapshotSent(replica: Replica, peer: ReplicaId, index: LogIndex | undefined): void {
   const progress = replica.role.kind === 'leader' ? replica.role.progress.get(peer) : undefined;
   if (progress === undefined || progress.state !== 'snapshot') return;

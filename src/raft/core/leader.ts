@@ -1,8 +1,9 @@
 /**
- * The leading end of replication (Raft paper, section 5.3; thesis, 10.2.1: the leader writes its own disk in parallel with its followers).
+ * The leader's side of replication (Raft paper, section 5.3). It writes in parallel with followers (thesis, 10.2.1).
  *
- * Commit is counted from flushed indexes only, the leader's own included, and only for entries of its own term: older ones are committed along with them.
- * Messages leave at the end of a step, so whatever a step changes costs each peer one message: entries if there are any, else news of the commit index.
+ * Only flushed indexes count towards a commit, the leader's included, and only for entries of the current term. Older
+ * entries commit along with those. Messages are sent at the end of a step, so all its changes share one message per
+ * peer: entries if there are any, otherwise the new commit index.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -16,7 +17,7 @@ import type { Replica } from './replica.ts';
 import type { LeaderState } from './roles.ts';
 import type { AppendEntriesResponse, Appointment, Membership } from './types.ts';
 
-/** A candidate won: appends the no-op of its term. What an appointment brings comes first, so a ready leader has applied it. */
+/** Appends the term's no-op. An appointment's entries come before it, so a ready leader has applied them. */
 export function becomeLeader(replica: Replica, appointment?: Appointment): void {
   assert(replica.role.kind === 'candidate' && replica.votedFor === replica.id, 'Only an elected candidate leads');
   assert(!replica.barred, 'A barred replica never leads');
@@ -40,9 +41,7 @@ export function becomeLeader(replica: Replica, appointment?: Appointment): void 
   replica.appendOwn({ kind: ENTRY_KIND.noop, payload: [] });
 }
 
-/**
- * Keeps one progress for everybody else in the membership. Who is being removed stays until that is committed, so that it learns of it and does not campaign for ever after.
- */
+/** A removed member is tracked until its removal commits. Otherwise it would not learn of it and campaign forever. */
 function trackMembers(replica: Replica, role: LeaderState): void {
   const possible = replica.configurations.possible;
   for (const { membership } of possible) {
@@ -55,7 +54,7 @@ function trackMembers(replica: Replica, role: LeaderState): void {
     if (!possible.some(({ membership }) => isMember(membership, replicaId))) role.progress.delete(replicaId);
 }
 
-/** Appends a configuration, which acts at once. */
+/** The configuration takes effect immediately. */
 export function appendConfiguration(replica: Replica, role: LeaderState, membership: Membership): LogIndex {
   const index = replica.appendOwn({
     kind: ENTRY_KIND.configuration,
@@ -66,7 +65,7 @@ export function appendConfiguration(replica: Replica, role: LeaderState, members
   return index;
 }
 
-/** Index up to which `replicaId` has flushed what this leader has. */
+/** The index up to which `replicaId` has flushed this leader's log. */
 export function matchIndexOf(replica: Replica, role: LeaderState, replicaId: ReplicaId): LogIndex {
   if (replicaId === replica.id) return replica.durability.persistedIndex;
   return role.progress.get(replicaId)?.matchIndex ?? logIndex(0);
@@ -78,7 +77,7 @@ export function flushedBy(replica: Replica, role: LeaderState, count: number): L
   return logIndex(Math.max(value, 0));
 }
 
-/** After a flush or an acknowledgement: commits what a quorum has flushed, and does what waited for it. */
+/** Runs after a flush or an acknowledgement. Commits the entries that a quorum has flushed. */
 export function advanceCommit(replica: Replica, role: LeaderState): void {
   const index = logIndex(quorumValue(replica.membership, (id) => matchIndexOf(replica, role, id)));
   if (index <= replica.commitIndex || replica.log.termAt(index) !== replica.currentTerm) return;
@@ -91,7 +90,7 @@ export function advanceCommit(replica: Replica, role: LeaderState): void {
     appendConfiguration(replica, role, leaveJoint(membership));
     return;
   }
-  // The removed are told before they are forgotten.
+  // Send the commit to removed members before dropping them.
   if (configurationIndex > before) {
     replicate(replica, role);
     trackMembers(replica, role);
@@ -99,7 +98,7 @@ export function advanceCommit(replica: Replica, role: LeaderState): void {
   if (!isVoter(membership, replica.id)) leaveOffice(replica, role);
 }
 
-/** The committed configuration has another leader in mind (thesis, section 4.2.2): the most caught-up voter is asked to start at once. */
+/** The committed configuration excludes this leader (thesis, 4.2.2). Hands over to the most caught-up voter. */
 function leaveOffice(replica: Replica, role: LeaderState): void {
   let successor: Progress | undefined;
   for (const progress of role.progress.values())
@@ -116,7 +115,7 @@ export function sendTimeoutNow(replica: Replica, to: ReplicaId): void {
   replica.outbox.send({ kind: 'timeoutNow', from: replica.id, to, term: replica.currentTerm });
 }
 
-/** At the end of each step of a leader: whatever may and should leave now. */
+/** Runs at the end of each step of a leader. */
 export function replicate(replica: Replica, role: LeaderState): void {
   for (const progress of role.progress.values()) replicateTo(replica, progress);
 }
@@ -136,7 +135,7 @@ function replicateTo(replica: Replica, progress: Progress): void {
     const entries = probe ? limits.probeEntriesMax : limits.appendEntriesMax;
     sendRange(replica, progress, logIndex(Math.min(prevIndex + entries, log.lastIndex)), probe);
   }
-  // Everything is sent, but not that it is committed: without news, followers would not apply until the next proposal.
+  // Only the commit index is new. Without it, followers would not apply until the next proposal.
   if (progress.state === 'replicate' && progress.nextIndex > log.lastIndex && progress.commitSent < replica.commitIndex)
     sendRange(replica, progress, log.lastIndex, false);
 }
@@ -159,7 +158,7 @@ function sendRange(replica: Replica, progress: Progress, lastIndex: LogIndex, pr
   progress.sent(lastIndex, replica.commitIndex, replica.nowMs);
 }
 
-/** An answer to an AppendEntries of this term; from a replica that is no member any more it says nothing. */
+/** Handles a response of the current term. Responses from former members are ignored. */
 export function handleAppendResponse(replica: Replica, role: LeaderState, response: AppendEntriesResponse): void {
   const progress = role.progress.get(response.from);
   if (progress === undefined) return;
@@ -178,7 +177,7 @@ export function handleAppendResponse(replica: Replica, role: LeaderState, respon
     progress.pauseUntil(replica.nowMs + replica.limits.overloadPauseMs * (1 + replica.options.random()));
     return;
   }
-  // The follower skipped terms above ours at that point; skip those of ours that are above its own.
+  // The follower's hint skips its terms above ours. Likewise, skip our terms above its own.
   const hintIndex =
     response.hintTerm > 0
       ? replica.log.lastIndexWithTermAtMost(response.hintIndex, response.hintTerm)
@@ -194,7 +193,7 @@ export function continueTransfer(replica: Replica, role: LeaderState): void {
   sendTimeoutNow(replica, role.transferee);
 }
 
-/** The leader's own deadlines: silent peers are probed again, a transfer that takes too long is given up. */
+/** Probes silent peers again, and abandons an overdue transfer. */
 export function leaderTimePassed(replica: Replica, role: LeaderState): void {
   if (replica.nowMs >= role.transferDeadlineMs) endTransfer(role);
   for (const progress of role.progress.values()) progress.takeTimeout(replica.nowMs);

@@ -1,7 +1,7 @@
 /**
- * Who belongs to the group: questions about one membership, the rules by which one may follow another, and the history that a truncation falls back on.
+ * Membership queries, the rules for changing a membership, and the history that a truncation falls back on.
  *
- * A configuration acts from the moment it is in the log (Raft thesis, section 4.1), so the one in force is always the last of the history.
+ * A configuration takes effect as soon as it is in the log (Raft thesis, section 4.1), so the last one is in force.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -25,7 +25,6 @@ export function isMember(membership: Membership, replica: ReplicaId): boolean {
   return isVoter(membership, replica) || includes(membership.learners, replica);
 }
 
-/** Every member once. */
 export function allMembers(membership: Membership): Member[] {
   const members = [...membership.voters];
   for (const member of membership.votersOutgoing) if (!includes(members, member.replicaId)) members.push(member);
@@ -33,7 +32,7 @@ export function allMembers(membership: Membership): Member[] {
   return members;
 }
 
-/** Every voter of either side once. */
+/** Incoming and outgoing voters, without duplicates. */
 export function allVoters(membership: Membership): readonly Member[] {
   if (!isJoint(membership)) return membership.voters;
   const members = [...membership.voters];
@@ -41,12 +40,11 @@ export function allVoters(membership: Membership): readonly Member[] {
   return members;
 }
 
-/** What a committed joint configuration becomes. */
 export function leaveJoint(membership: Membership): Membership {
   return { voters: membership.voters, votersOutgoing: [], learners: membership.learners };
 }
 
-/** Why `next` must not follow `current`, in a sentence; undefined if it may. Any two quorums of `current` and `next` overlap then. */
+/** Why `next` must not follow `current`. If undefined, every quorum of one overlaps every quorum of the other. */
 export function changeProblem(current: Membership, next: Membership): string | undefined {
   if (isJoint(current)) return 'A joint configuration is in force';
   if (next.voters.length === 0) return 'A group needs at least one voter';
@@ -71,7 +69,7 @@ function sameReplicas(left: readonly Member[], right: readonly Member[]): boolea
   return left.length === right.length && left.every((member) => includes(right, member.replicaId));
 }
 
-/** The configurations of one log, oldest first. At least one, always: the initial one, or that of the checkpoint. */
+/** The configurations of one log, oldest first. Never empty: it starts with the initial one or the checkpoint's. */
 export class ConfigurationHistory {
   #configurations: Configuration[];
 
@@ -82,14 +80,13 @@ export class ConfigurationHistory {
     this.#configurations = [...configurations];
   }
 
-  /** In force. */
   get current(): Configuration {
     return this.#configurations[this.#configurations.length - 1]!;
   }
 
   /**
-   * The last committed one and everything behind it: those that may turn out to be in force. Whoever votes in one of them is still needed: if the only replica with the longest log
-   * would not campaign because an uncommitted entry removes it, nobody could be elected (Raft thesis, section 4.2.2).
+   * The last committed configuration and all later ones. A voter in any of them may campaign: if an uncommitted removal
+   * stopped the only replica with the longest log, no leader could be elected (Raft thesis, section 4.2.2).
    */
   get possible(): readonly Configuration[] {
     return this.#configurations;
@@ -111,7 +108,7 @@ export class ConfigurationHistory {
     return changed;
   }
 
-  /** Nothing at or below `commitIndex` can be truncated: forgets what no truncation can need. */
+  /** Drops the configurations that no truncation can fall back on any more. */
   committed(commitIndex: LogIndex): void {
     const configurations = this.#configurations;
     let first = 0;
@@ -119,7 +116,7 @@ export class ConfigurationHistory {
     if (first > 0) configurations.splice(0, first);
   }
 
-  /** An installed checkpoint brought its own; those of the void log must not act any more. */
+  /** An installed checkpoint's configuration replaces those of the discarded log. */
   reset(configuration: Configuration): void {
     this.#configurations = [configuration];
   }

@@ -10,8 +10,8 @@ export const REPLICATION_LIMITS: ReplicationLimits = {
   snapshotRetryMs: 1000,
 };
 
-/** A peer that never answers is probed less and less often, up to this many times `appendRetryMs`: it announces itself by `peerReset` when it is back. */
+/** Caps the probe interval, as a multiple of `appendRetryMs`. A returning peer causes a `peerReset` anyway. */
 export const RETRY_BACKOFF_MAX = 64;
 
-/** Responses that wait for a flush, at most; more are dropped, as a network may drop them. One per peer and kind is kept. */
+/** One response per peer and kind may wait for a flush. Beyond this limit they are dropped, as a network may do. */
 export const WAITING_RESPONSES_MAX = 64;

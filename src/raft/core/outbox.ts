@@ -1,4 +1,4 @@
-/** The effects of one step while it runs. Reused by every step of one core; what it hands out is the receiver's, and empty lists are one shared constant. */
+/** Collects one step's effects, and is reused. The caller owns the lists, but empty ones are a shared constant. */
 import type { LogIndex, ReplicaId, Term } from '../../std/brands.ts';
 import type { Entry, HardState } from '../../wal/replica-storage.ts';
 import type { ConfirmedRead, OutboundMessage } from './types.ts';

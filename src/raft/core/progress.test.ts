@@ -21,7 +21,7 @@ test('probes one at a time, then follows without waiting', () => {
   progress.sent(at(11), at(5), 0);
   expect(progress.canSend(0)).toBe(false);
   expect(progress.accepted(at(10), at(11), 1)).toBe(true);
-  // The entry that the probe carried is under way and is not sent again.
+  // The probe's entry is in flight and is not sent again.
   expect([progress.state, progress.nextIndex, progress.appendsInFlight]).toEqual(['replicate', 12, 1]);
   progress.sent(at(12), at(5), 1);
   progress.sent(at(13), at(5), 1);

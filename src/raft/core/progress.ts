@@ -1,13 +1,15 @@
 /**
- * What a leader knows of one other replica, and when it may send to it.
+ * A leader's view of one other replica, which decides when it may send.
  *
- * - `probe`: where the logs agree is unknown. One message at a time, then wait for the answer.
- * - `replicate`: they agree up to nextIndex - 1 as far as sent. Messages follow each other without waiting, up to a window; nextIndex moves on sending.
- * - `snapshot`: the entries it needs are gone from the WAL; the driver runs a catch-up, nothing is sent until it ends.
+ * - `probe`: the point where the logs agree is unknown. One message is in flight at a time.
+ * - `replicate`: messages are pipelined up to a window. nextIndex advances on sending.
+ * - `snapshot`: the needed entries have left the WAL. Nothing is sent until the driver's catch-up ends.
  *
- * probe → replicate: an acceptance. replicate → probe: a rejection, a reset link, silence. probe, replicate → snapshot: next entry compacted. snapshot → probe: catch-up ended or failed.
+ * probe → replicate: an acceptance. replicate → probe: a rejection, a link reset or a timeout.
+ * probe, replicate → snapshot: the next entry is compacted. snapshot → probe: the catch-up ended or failed.
  *
- * matchIndex is a claim about the other's disk. It only grows, except that a replica in probe state may deny what it confirmed (its disk was damaged and cut): lower is always safe.
+ * matchIndex describes the other replica's disk. It only grows, except that a probed replica may deny entries that it
+ * acknowledged and then lost to corruption. Lowering it is always safe.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -23,19 +25,19 @@ export class Progress {
   #nextIndex: LogIndex;
   /** Last indexes of the messages that wait for an acknowledgement, ascending (state replicate). */
   readonly #inFlight: LogIndex[] = [];
-  /** The one message of state probe is under way, with entries up to #probeLastIndex. */
+  /** A probe is in flight, with entries up to #probeLastIndex. */
   #probeSent = false;
   #probeLastIndex: LogIndex = logIndex(0);
-  /** Nothing is sent before (state probe). */
+  /** Applies only in state probe. */
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** When silence is taken for loss; Infinity while nothing is under way. */
+  /** When an unanswered message counts as lost; Infinity while none is in flight. */
   #retryAtMs = Number.POSITIVE_INFINITY;
   #retries = 0;
-  /** Commit index of the last message sent since the link is believed: higher news are due. */
+  /** The commit index in the last message since the last reset. A higher one still has to be sent. */
   #commitSent: LogIndex = logIndex(0);
-  /** Highest round in which it confirmed to follow (ReadIndex). */
+  /** The highest ReadIndex round in which the replica confirmed this leader. */
   confirmedRound = Number.NEGATIVE_INFINITY;
-  /** When it has reached markIndex, it had at markMs everything the leader had at markMs. */
+  /** The leader's last index at #markMs. A replica that reaches it counts as caught up as of that time. */
   #markIndex: LogIndex;
   #markMs: number;
   #caughtUpMs = Number.NEGATIVE_INFINITY;
@@ -68,7 +70,6 @@ export class Progress {
     return this.#state === 'probe' ? Number(this.#probeSent) : this.#inFlight.length;
   }
 
-  /** May a message with entries (or a probe) leave now? */
   canSend(nowMs: number): boolean {
     switch (this.#state) {
       case 'probe':
@@ -80,7 +81,7 @@ export class Progress {
     }
   }
 
-  /** A message that ends at `lastIndex` and carries `commitIndex` leaves. */
+  /** Records a sent message that ends at `lastIndex`. */
   sent(lastIndex: LogIndex, commitIndex: LogIndex, nowMs: number): void {
     assert(this.#state !== 'snapshot' && lastIndex >= this.#nextIndex - 1, 'A message must not be sent out of turn');
     this.#commitSent = commitIndex;
@@ -95,11 +96,11 @@ export class Progress {
     }
   }
 
-  /** It flushed everything up to `matchIndex` as the leader has it; the leader's log ends at `lastIndex`. True if that is news. */
+  /** `lastIndex` is the end of the leader's log. Returns true if the match index advanced. */
   accepted(matchIndex: LogIndex, lastIndex: LogIndex, nowMs: number): boolean {
     const news = matchIndex > this.#matchIndex;
     if (news) this.#matchIndex = matchIndex;
-    // Less than the probe's prevIndex: an answer to something older, or only a part of it is flushed yet.
+    // An index below the probe's prevIndex is a stale response or a partial flush.
     if (this.#state === 'probe' && matchIndex >= this.#nextIndex - 1) this.#becomeReplicate();
     if (this.#nextIndex <= this.#matchIndex) this.#nextIndex = logIndex(this.#matchIndex + 1);
     if (this.#state === 'replicate') {
@@ -119,8 +120,8 @@ export class Progress {
   }
 
   /**
-   * It has no entry like ours at `rejectedIndex`; try again behind `hintIndex`. Ignored if stale: answers can be late and in any order, so only what contradicts the
-   * current belief counts. True if a probe is due.
+   * The replica's log does not match at `rejectedIndex`, so retry after `hintIndex`. Responses can be late and out of
+   * order, so stale ones are ignored. Returns true if a probe is due.
    */
   rejected(rejectedIndex: LogIndex, hintIndex: LogIndex): boolean {
     if (this.#state === 'snapshot') return false;
@@ -136,7 +137,7 @@ export class Progress {
     return true;
   }
 
-  /** What was under way is lost or doubtful: start again behind what is confirmed, or at `nextIndex`. */
+  /** Treats all messages in flight as lost, and resumes at `nextIndex`. */
   becomeProbe(nextIndex: LogIndex = logIndex(this.#matchIndex + 1)): void {
     this.#state = 'probe';
     this.#nextIndex = nextIndex;
@@ -148,14 +149,14 @@ export class Progress {
   }
 
   /**
-   * What was under way is lost. A probe goes on where it was: who acknowledged nothing in this term yet, because its broker comes up only now, most likely has all that came before it, and behind index 0 there
-   * is nothing but a catch-up.
+   * Messages in flight are lost. A probe keeps its position: a replica whose broker has just started has acknowledged
+   * nothing in this term, but probably has all earlier entries. Probing at index 0 would force a catch-up.
    */
   probeAgain(): void {
     this.becomeProbe(this.#state === 'probe' ? this.#nextIndex : logIndex(this.#matchIndex + 1));
   }
 
-  /** The peer is back, or its catch-up failed: silence so far says nothing about the next message. */
+  /** Resets the backoff: earlier silence says nothing about the next message. */
   resetRetries(): void {
     this.#retries = 0;
   }
@@ -170,7 +171,7 @@ export class Progress {
     this.#state = 'snapshot';
   }
 
-  /** True if the answer to something under way is overdue; it is probed again then, less and less often. */
+  /** True if a response is overdue. The peer is then probed again, with backoff. */
   takeTimeout(nowMs: number): boolean {
     if (nowMs < this.#retryAtMs) return false;
     this.probeAgain();
@@ -178,14 +179,13 @@ export class Progress {
     return true;
   }
 
-  /** When this peer wants the leader's attention without a message of its own. */
+  /** When the next pause or retry timeout ends. */
   get deadlineMs(): number {
     if (this.#state === 'snapshot') return Number.POSITIVE_INFINITY;
     if (this.#state === 'probe' && !this.#probeSent) return this.#pausedUntilMs;
     return this.#retryAtMs;
   }
 
-  /** See ReplicaProgress. */
   caughtUpMs(lastIndex: LogIndex, nowMs: number): number {
     return this.#matchIndex >= lastIndex ? nowMs : this.#caughtUpMs;
   }
@@ -193,7 +193,7 @@ export class Progress {
   #becomeReplicate(): void {
     this.#state = 'replicate';
     this.#inFlight.length = 0;
-    // The entries that the probe carried are under way.
+    // The probe's entries are still in flight.
     if (this.#probeSent && this.#probeLastIndex >= this.#nextIndex) {
       this.#nextIndex = logIndex(this.#probeLastIndex + 1);
       this.#inFlight.push(this.#probeLastIndex);

@@ -18,7 +18,7 @@ const membership = fc.record({ voters: idSet(1), outgoing: idSet(0) }).map(
 const valuesById = fc.array(fc.nat(6), { minLength: 10, maxLength: 10 });
 const subset = fc.uniqueArray(fc.integer({ min: 1, max: 9 })).map((ids) => new Set(ids.map(replicaId)));
 
-/** The definition: the largest value that so many reached, found by trying. */
+/** Reference implementation: the largest value that `count` voters reached, by brute force. */
 function reachedBy(voters: Membership['voters'], count: number, values: readonly number[]): number {
   const sorted = voters.map((member) => values[member.replicaId]!).sort((a, b) => b - a);
   return sorted[count - 1] ?? Number.NEGATIVE_INFINITY;

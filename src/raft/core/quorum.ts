@@ -1,18 +1,17 @@
 /**
- * Arithmetic of majorities, joint configurations included (Raft thesis, section 4.3): a decision needs a majority of the voters and, while a joint configuration is in force, of
- * the outgoing voters too. Pure; no allocation, since a leader asks with every acknowledgement.
+ * Quorum arithmetic. In a joint configuration (Raft thesis, section 4.3), a decision needs a majority of the incoming
+ * voters and of the outgoing ones. Pure and allocation-free, because it runs for every acknowledgement.
  */
 
 import { assert } from '../../std/assert.ts';
 import type { ReplicaId } from '../../std/brands.ts';
 import type { Member, Membership } from './types.ts';
 
-/** Smallest number of `voters` of which any two sets of that size overlap. */
 export function majority(voters: number): number {
   return (voters >> 1) + 1;
 }
 
-/** Largest value that at least `count` of the members reached; quadratic, but for a handful of members and without sorting a copy. */
+/** Largest value that `count` members reached. Quadratic, but groups are small and it avoids sorting a copy. */
 export function valueReachedBy(
   members: readonly Member[],
   count: number,
@@ -38,7 +37,6 @@ export function quorumValue(membership: Membership, valueFor: (replica: ReplicaI
   return Math.min(value, valueReachedBy(votersOutgoing, majority(votersOutgoing.length), valueFor));
 }
 
-/** True if the replicas for which `includes` holds are a quorum. */
 export function isQuorum(membership: Membership, includes: (replica: ReplicaId) => boolean): boolean {
   return (
     isMajority(membership.voters, includes) &&
@@ -46,7 +44,7 @@ export function isQuorum(membership: Membership, includes: (replica: ReplicaId) 
   );
 }
 
-/** How an election stands: won with a quorum of grants, lost when those who have not refused are no quorum any more. */
+/** An election is lost once the voters that have not rejected it are no longer a quorum. */
 export function voteResult(membership: Membership, votes: ReadonlyMap<ReplicaId, boolean>): 'won' | 'lost' | 'pending' {
   if (isQuorum(membership, (replica) => votes.get(replica) === true)) return 'won';
   return isQuorum(membership, (replica) => votes.get(replica) !== false) ? 'pending' : 'lost';

@@ -2,18 +2,18 @@
  * One replica's Raft state machine: `step(event) → effects`, pure and synchronous.
  *
  * Transitions:
- * - follower → preCandidate: its deadline passed, or its leader is lost; never while a leader is held, never a learner, removed or barred replica
- * - follower → candidate: TimeoutNow of its leader
+ * - follower → preCandidate: timeout or leader lost; never while held, nor as a learner, removed or barred replica
+ * - follower → candidate: TimeoutNow from its leader
  * - preCandidate → candidate: a quorum would vote for it
  * - candidate → leader: a quorum voted for it, its own flushed vote included
- * - follower, preCandidate, candidate → candidate → leader: appointed after the loss of a majority; only its own vote is flushed
- * - preCandidate, candidate → follower: refused by a quorum, leader of its term found, higher term seen, or barred
- * - preCandidate, candidate → preCandidate: nobody won in time
- * - leader → follower: higher term seen, no quorum active (CheckQuorum), not a voter of the committed configuration, resigned, or barred
+ * - any non-leader → candidate → leader: appointed after the loss of a majority; needs only its own flushed vote
+ * - preCandidate, candidate → follower: rejected by a quorum, leader of its term found, higher term seen, or barred
+ * - preCandidate, candidate → preCandidate: the election timed out
+ * - leader → follower: higher term seen, CheckQuorum failed, removal as a voter committed, resigned, or barred
  *
- * Durability: each step that has something to write gets a number (`write`), the driver reports `persisted` with it once a flush covers it. Until then the core keeps
- * to itself what must not be said: votes and their refusals, acknowledgements (one for everything a flush covers), the own vote and the request for others', the
- * leader's own share in a commit. So every message in `send` may leave at once.
+ * Durability: each step that writes gets a number (`write`), which the driver reports in `persisted` after the flush.
+ * Until then the core holds back vote responses, acknowledgements (one per flush), its own vote and vote requests, and
+ * the leader's own contribution to a commit. Every message in `send` may therefore be sent immediately.
  */
 
 import { assert, unreachable } from '../../std/assert.ts';
@@ -40,7 +40,7 @@ import type {
 
 export class RaftCore {
   readonly #replica: Replica;
-  // As of the last step's end, to tell what changed and that nothing went back.
+  // The values after the previous step, to detect changes and assert that none goes backwards.
   #role: Role = 'follower';
   #term: Term;
   #leaderId: ReplicaId | 0 = 0;
@@ -54,8 +54,6 @@ export class RaftCore {
     this.#commitIndex = this.#replica.commitIndex;
     this.#applyIndex = this.#replica.applyIndex;
   }
-
-  // -------------------------------------------------------------- what the driver may look at
 
   get replicaId(): ReplicaId {
     return this.#replica.id;
@@ -96,7 +94,6 @@ export class RaftCore {
     return this.#replica.log.lastIndex;
   }
 
-  /** Flushed here. */
   get persistedIndex(): LogIndex {
     return this.#replica.durability.persistedIndex;
   }
@@ -127,12 +124,11 @@ export class RaftCore {
     return this.#replica.log.runsFrom(this.commitIndex);
   }
 
-  /** The membership in force is committed: no change is pending. */
   get membershipCommitted(): boolean {
     return this.#replica.membershipCommitted;
   }
 
-  /** Leader whose own-term entry is committed and applied: only now it may decide anything. */
+  /** A leader may make decisions only after an entry of its own term is committed and applied. */
   get isReady(): boolean {
     return this.#replica.isReady;
   }
@@ -146,7 +142,7 @@ export class RaftCore {
     return this.#replica.role.kind === 'leader' ? this.#replica.role.transferee : 0;
   }
 
-  /** When this core wants `time`; also in the effects of each step. */
+  /** When the next `time` event is due. The effects of each step have it too. */
   get deadlineMs(): number {
     const replica = this.#replica;
     const role = replica.role;
@@ -155,7 +151,7 @@ export class RaftCore {
     return role.held || !replica.isPromotable ? Number.POSITIVE_INFINITY : role.deadlineMs;
   }
 
-  /** Leader only: one entry for everybody else in the membership; otherwise empty. */
+  /** One entry per other member; empty unless this replica leads. */
   progress(): ReplicaProgress[] {
     const replica = this.#replica;
     if (replica.role.kind !== 'leader') return [];
@@ -171,7 +167,7 @@ export class RaftCore {
     }));
   }
 
-  /** Leader only: is this replica not at the end of the log, and was it not at `sinceMs` either? */
+  /** Leader only: true if the replica lags now and has not been caught up since `sinceMs`. */
   isBehindSince(replicaId: ReplicaId, sinceMs: number): boolean {
     const { role, log, nowMs } = this.#replica;
     const progress = role.kind === 'leader' ? role.progress.get(replicaId) : undefined;
@@ -195,9 +191,7 @@ export class RaftCore {
     return role.kind === 'leader' ? leader.flushedBy(this.#replica, role, count) : logIndex(0);
   }
 
-  // -------------------------------------------------------------- step
-
-  /** Takes one event. The effects are the caller's; those with `write` > 0 must be written in the order of the steps. */
+  /** The caller owns the effects. Those with `write` > 0 must be written in step order. */
   step(event: RaftEvent): Effects {
     const replica = this.#replica;
     if ('nowMs' in event && event.nowMs > replica.nowMs) replica.nowMs = event.nowMs;
@@ -240,8 +234,9 @@ export class RaftCore {
         return requests.transferLeadership(replica, event.target);
       case 'campaign':
         if (!replica.isPromotable) this.#refuse('This replica may not lead');
-        // A pre-candidate asks again: who was asked before may not have had its replica yet (first leader of a new group). A candidate is left to its vote's flush and its answers. Who was announced
-        // a leader keeps it: everybody would refuse, and nobody is announced a second time in a term.
+        // A pre-candidate asks again, because the other replicas of a new group may not have existed yet. A candidate
+        // waits for its flush and responses. A follower keeps an announced leader: the voters would reject it, and that
+        // leader would not be announced again in this term.
         else if (replica.role.kind === 'preCandidate' || (replica.role.kind === 'follower' && !replica.role.held))
           election.campaign(replica);
         return;
@@ -316,8 +311,6 @@ export class RaftCore {
     this.#replica.outbox.refusal = reason;
   }
 
-  // -------------------------------------------------------------- time and disk
-
   #timePassed(): void {
     const replica = this.#replica;
     if (replica.nowMs < this.deadlineMs) return;
@@ -335,11 +328,9 @@ export class RaftCore {
     if (replica.role.kind === 'leader') leader.advanceCommit(replica, replica.role);
   }
 
-  // -------------------------------------------------------------- messages
-
   #handleMessage(message: RaftMessage): void {
     const replica = this.#replica;
-    // An id is never reused: what was meant for an earlier replica of this broker is not for this one.
+    // Ids are never reused, so this drops messages for an earlier replica on this broker.
     if (message.to !== replica.id || message.from === replica.id) return this.#refuse('A message for another replica');
     if (message.term > replica.currentTerm && !this.#takeHigherTerm(message)) return;
     if (message.term < replica.currentTerm) return this.#answerOldTerm(message);
@@ -362,7 +353,7 @@ export class RaftCore {
     }
   }
 
-  /** False: the message is to be ignored. A pre-vote and its grant name a term that nobody is in yet. */
+  /** False if the message must be ignored. A pre-vote and its grant name a term that has not begun. */
   #takeHigherTerm(message: RaftMessage): boolean {
     const replica = this.#replica;
     switch (message.kind) {
@@ -371,11 +362,11 @@ export class RaftCore {
       case 'preVoteResponse':
         if (message.granted) return true;
         if (replica.role.kind !== 'preCandidate') break;
-        // Asked in a term that is over: soon again in the right one.
+        // Our term was stale: retry soon in the current one.
         election.loseCampaign(replica, message.term);
         return true;
       case 'requestVote':
-        // Who has a leader helps nobody to depose it: a replica that was removed, or cut off, cannot disturb (thesis, sections 4.2.3 and 6.4).
+        // Leader stickiness keeps removed or partitioned replicas from disrupting the group (thesis, 4.2.3 and 6.4).
         if (!message.transfer && election.sticksToLeader(replica)) return false;
         break;
       case 'appendEntries':
@@ -386,13 +377,13 @@ export class RaftCore {
       case 'timeoutNow':
         break;
     }
-    // A removed replica's answer to an old message must not end the term of a leader that goes on without it.
+    // A removed replica's late response must not end the leader's term.
     if (message.kind !== 'requestVote' && !isMember(replica.membership, message.from)) return false;
     replica.becomeFollower(message.term, 0);
     return true;
   }
 
-  /** Says to who lives in an older term that it is over; without that, a cut-off replica with a higher term would stay alone. */
+  /** Tells the sender that its term is stale. Otherwise a replica with a higher term would stay isolated. */
   #answerOldTerm(message: RaftMessage): void {
     const replica = this.#replica;
     if (message.kind === 'appendEntries') follower.refuseAppend(replica, message.from, false);
@@ -405,8 +396,6 @@ export class RaftCore {
     if (term === replica.currentTerm) follower.followLeader(replica, from);
     follower.refuseAppend(replica, from, term === replica.currentTerm);
   }
-
-  // -------------------------------------------------------------- liveness, told by the driver
 
   #leaderAnnounced(leaderId: ReplicaId, term: Term): void {
     const replica = this.#replica;
@@ -433,9 +422,7 @@ export class RaftCore {
       replica.becomeFollower(replica.currentTerm, 0);
   }
 
-  // -------------------------------------------------------------- leaving office
-
-  /** Others go first: whoever leaves office by itself has a reason. */
+  /** A leader resigns for a reason, so it lets the others campaign first. */
   #resign(): void {
     const replica = this.#replica;
     replica.becomeFollower(replica.currentTerm, 0);
@@ -450,8 +437,6 @@ export class RaftCore {
     else if (replica.role.kind !== 'follower') replica.becomeFollower(replica.currentTerm, 0);
     else replica.role.deadlineMs = replica.nowMs + replica.role.timeoutMs;
   }
-
-  // -------------------------------------------------------------- catch-up
 
   #snapshotInstalled(index: LogIndex, term: Term, membership: Membership): void {
     const replica = this.#replica;

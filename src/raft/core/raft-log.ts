@@ -1,8 +1,8 @@
 /**
- * The terms of one replica's log, without its entries: runs of equal terms behind a base (checkpoint or compaction point), whose own term is known.
+ * The terms of a replica's log, as runs of equal terms after a base (a checkpoint or compaction point).
  *
- * Promise: indexes are contiguous from base + 1 to lastIndex, terms never decrease. Whoever truncates has checked that nothing committed goes (asserted by the callers, which know
- * the commit index).
+ * Invariant: indexes are contiguous from base + 1 to lastIndex, and terms never decrease. Callers know the commit
+ * index, so they assert that no committed entry is truncated.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -48,12 +48,12 @@ export class RaftLog {
     return runs.length === 0 ? this.#baseTerm : runs[runs.length - 1]!.term;
   }
 
-  /** Term of the entry at `index`; undefined below the base and behind the end. */
+  /** Undefined before the base and after the last entry. */
   termAt(index: LogIndex): Term | undefined {
     if (index > this.#lastIndex || index < this.#baseIndex) return undefined;
     if (index === this.#baseIndex) return this.#baseTerm;
     const runs = this.#runs;
-    // Almost always the last run: from the end.
+    // Search backwards: it is almost always the last run.
     for (let i = runs.length - 1; i >= 0; i--) {
       const run = runs[i]!;
       if (run.firstIndex <= index) return run.term;
@@ -66,7 +66,6 @@ export class RaftLog {
     return [{ firstIndex: index, term: this.termAt(index)! }, ...this.#runs.filter((run) => run.firstIndex > index)];
   }
 
-  /** Adds one entry behind the last. */
   append(index: LogIndex, entryTerm: Term): void {
     assert(index === this.#lastIndex + 1, 'An entry must follow the last one');
     const lastTerm = this.lastTerm;
@@ -83,7 +82,7 @@ export class RaftLog {
     this.#lastIndex = logIndex(index - 1);
   }
 
-  /** Moves the base to `index`, an entry of the log whose term stays known. Lower than the base: nothing to do. */
+  /** Moves the base forward to `index`, whose term stays known. */
   compactTo(index: LogIndex): void {
     assert(index <= this.#lastIndex, 'A log cannot be compacted beyond its end');
     if (index <= this.#baseIndex) return;
@@ -99,7 +98,7 @@ export class RaftLog {
     if (covered > 0) runs.splice(0, covered);
   }
 
-  /** Forgets all entries: the log continues behind (index, term) of an installed checkpoint. */
+  /** Drops all entries. The log continues after an installed checkpoint. */
   reset(index: LogIndex, indexTerm: Term): void {
     this.#baseIndex = index;
     this.#baseTerm = indexTerm;
@@ -108,8 +107,8 @@ export class RaftLog {
   }
 
   /**
-   * Largest index ≤ `index` whose term is ≤ `maxTerm`: where two logs may agree at best (Raft paper, section 5.3, as in etcd: skips whole terms). One below the base if
-   * everything known is newer.
+   * Largest index ≤ `index` whose term is ≤ `maxTerm`: the last point where two logs may agree. Skips whole terms, as
+   * etcd does (Raft paper, section 5.3). Returns base - 1 if all known terms are higher.
    */
   lastIndexWithTermAtMost(index: LogIndex, maxTerm: Term): LogIndex {
     let end: number = Math.min(index, this.#lastIndex);
@@ -125,14 +124,13 @@ export class RaftLog {
     return logIndex(Math.max(end, 0));
   }
 
-  /** True if a log that ends at (lastTerm, lastIndex) is at least as up to date as this one (Raft paper, section 5.4.1). */
+  /** True if the other log is at least as up to date as this one (Raft paper, section 5.4.1). */
   isUpToDate(otherLastTerm: Term, otherLastIndex: LogIndex): boolean {
     const lastTerm = this.lastTerm;
     return otherLastTerm > lastTerm || (otherLastTerm === lastTerm && otherLastIndex >= this.#lastIndex);
   }
 }
 
-/** An empty log. */
 export function emptyLog(): RaftLog {
   return new RaftLog(logIndex(0), term(0), logIndex(0), []);
 }

@@ -1,6 +1,7 @@
 /**
- * ReadIndex (Raft thesis, section 6.4): a read is answered from an index that was committed when it came, after a quorum confirmed in a round begun later that this leader still leads.
- * A leader without committed entry of its own term does not know what is committed; such a read waits for that entry.
+ * ReadIndex (Raft thesis, section 6.4). A read uses the commit index at its arrival, once a quorum has confirmed the
+ * leader in a round that began later. A new leader does not know the commit index until an entry of its own term
+ * commits, so reads wait for that entry.
  */
 import { assert } from '../../std/assert.ts';
 import type { ReplicaId, Term } from '../../std/brands.ts';
@@ -30,7 +31,6 @@ export function handleReadConfirmed(replica: Replica, peer: ReplicaId, term: Ter
   confirmReads(replica, role);
 }
 
-/** Answers the reads that are confirmed now. */
 export function confirmReads(replica: Replica, role: LeaderState): void {
   if (role.reads.length === 0 || !replica.ownTermCommitted) return;
   const confirmedRound = quorumValue(replica.membership, (id) =>

@@ -1,10 +1,10 @@
 /**
- * The state of one replica and the few ways to change it. Rules about when to change it are in election.ts, follower.ts, leader.ts, leader-requests.ts and read-index.ts;
- * these functions keep what must always hold:
+ * The state of one replica and its mutations. election.ts, follower.ts, leader.ts, leader-requests.ts and read-index.ts
+ * decide when to call them. The invariants are kept here:
  *
- * - term and vote change only together with a write of both; within a term a vote is given once and never taken back
- * - commitIndex only grows and nothing at or below it is truncated
- * - a response that rests on term or vote leaves after the flush of both, or never
+ * - term and vote change only together with a write of both; a term's one vote is never withdrawn
+ * - commitIndex only grows, and nothing at or below it is truncated
+ * - a response that depends on the term or vote is sent after both are flushed, or never
  */
 
 import { assert } from '../../std/assert.ts';
@@ -42,11 +42,11 @@ export class Replica {
   barred: boolean;
   nowMs: number;
   role: RoleState;
-  /** Elections lost in a row; spreads the next ones. */
+  /** Elections lost in a row, for the backoff. */
   campaignsFailed = 0;
-  /** The candidate that this replica helps, and until when it helps nobody else (election.ts). Forgotten in a restart: it protects no promise. */
+  /** The only candidate that this replica supports for now (election.ts). Not persisted: safety does not need it. */
   pledge: { readonly to: ReplicaId; readonly untilMs: number } | undefined;
-  /** Responses that wait for the flush of the write beside them. */
+  /** Responses that wait until their `write` is flushed. */
   #waiting: { readonly write: number; readonly response: Response }[] = [];
 
   constructor(options: RaftCoreOptions) {
@@ -95,7 +95,6 @@ export class Replica {
     return this.configurations.current.membership;
   }
 
-  /** No change of the membership is pending. */
   get membershipCommitted(): boolean {
     return this.configurations.current.index <= this.#commitIndex;
   }
@@ -105,14 +104,14 @@ export class Replica {
     return this.role.kind === 'follower' ? this.role.leaderId : 0;
   }
 
-  /** May start an election: not if barred (it may have forgotten entries that it acknowledged), as learner, or once its removal is committed. */
+  /** False for a learner, after a committed removal, and while barred (acknowledged entries may be lost). */
   get isPromotable(): boolean {
     if (this.barred) return false;
     for (const { membership } of this.configurations.possible) if (isVoter(membership, this.id)) return true;
     return false;
   }
 
-  /** Leader whose own-term entry is committed: everything committed before its time is known as such to it. */
+  /** If true, this leader knows every commit of earlier terms. */
   get ownTermCommitted(): boolean {
     return this.role.kind === 'leader' && this.#commitIndex >= this.role.ownTermIndex;
   }
@@ -121,19 +120,15 @@ export class Replica {
     return this.role.kind === 'leader' && this.ownTermCommitted && this.appliedIndex >= this.role.ownTermIndex;
   }
 
-  // -------------------------------------------------------------- term and vote
-
-  /** Enters a higher term without vote. */
   enterTerm(term: Term): void {
     assert(term > this.#currentTerm, 'A term never goes back');
     this.#currentTerm = term;
     this.#votedFor = 0;
-    // They speak of a term that is over.
+    // The waiting responses belong to the old term.
     this.#waiting = [];
     this.#writeHardState();
   }
 
-  /** Gives this term's only vote. */
   vote(candidate: ReplicaId): void {
     assert(this.#votedFor === 0, 'A replica votes once in a term');
     assert(!this.barred, 'A barred replica never votes');
@@ -145,7 +140,7 @@ export class Replica {
     this.outbox.hardState = { currentTerm: this.#currentTerm, votedFor: this.#votedFor };
   }
 
-  /** Number of the write that makes term and vote as they are now durable. */
+  /** The number of the write that makes the current term and vote durable. */
   get hardStateWrite(): number {
     return this.outbox.hardState === undefined ? this.durability.hardStateWrite : this.durability.nextWrite;
   }
@@ -154,7 +149,7 @@ export class Replica {
     return this.outbox.hardState === undefined && this.durability.isFlushed(this.durability.hardStateWrite);
   }
 
-  /** Sends once term and vote are flushed. Of several answers of a kind to one peer that wait, the last one counts. */
+  /** Sends once term and vote are flushed. Replaces a waiting response of the same kind to the same peer. */
   respond(response: Response): void {
     if (this.hardStateFlushed) {
       this.outbox.send(response);
@@ -167,14 +162,11 @@ export class Replica {
     if (this.#waiting.length < WAITING_RESPONSES_MAX) this.#waiting.push({ write: this.hardStateWrite, response });
   }
 
-  /** After a flush: what waited for it leaves. */
   releaseResponses(): void {
     if (this.#waiting.length === 0) return;
     for (const { write, response } of this.#waiting) if (this.durability.isFlushed(write)) this.outbox.send(response);
     this.#waiting = this.#waiting.filter(({ write }) => !this.durability.isFlushed(write));
   }
-
-  // -------------------------------------------------------------- log
 
   /** Seals and appends one entry of this term. Leader only. */
   appendOwn(content: ProposedEntry): LogIndex {
@@ -197,13 +189,13 @@ export class Replica {
     }
   }
 
-  /** A configuration acts as soon as it is in the log. */
+  /** A configuration takes effect as soon as it is in the log. */
   adoptConfiguration(index: LogIndex, membership: Membership): void {
     this.configurations.append({ index, membership });
     this.outbox.membershipChanged = true;
   }
 
-  /** Drops entries ≥ index, which contradict the leader's; a configuration among them stops to act. */
+  /** Drops entries ≥ index, which conflict with the leader's, and reverts any configuration among them. */
   truncateFrom(index: LogIndex): void {
     assert(index > this.#commitIndex, 'A committed entry must never be truncated');
     this.log.truncateFrom(index);
@@ -236,9 +228,7 @@ export class Replica {
     if (this.appliedIndex < index) this.appliedIndex = index;
   }
 
-  // -------------------------------------------------------------- roles
-
-  /** Follows `leaderId` (0: nobody known) in `term`, the current one or higher. Keeps the vote of the current term. */
+  /** `leaderId` is 0 if unknown. Keeps the vote unless `term` is higher than the current one. */
   becomeFollower(term: Term, leaderId: ReplicaId | 0): void {
     if (term > this.#currentTerm) this.enterTerm(term);
     assert(term === this.#currentTerm, 'A term never goes back');

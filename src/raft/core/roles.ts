@@ -1,21 +1,21 @@
-/** What each role knows, and only it: a follower has no progress of others, a leader has no election deadline. Transitions are in replica.ts, election.ts and leader.ts. */
+/** The state that is specific to each role. Transitions are in replica.ts, election.ts and leader.ts. */
 import type { LogIndex, ReplicaId } from '../../std/brands.ts';
 import type { Progress } from './progress.ts';
 import type { Appointment } from './types.ts';
 
 export interface FollowerState {
   readonly kind: 'follower';
-  /** Leader of this term as far as known, 0 if none: then this replica sticks to nobody. */
+  /** 0 if unknown, in which case leader stickiness does not apply. */
   leaderId: ReplicaId | 0;
-  /** The driver answers for the leader's life: no election deadline. */
+  /** The driver monitors the leader's liveness, so there is no election deadline. */
   held: boolean;
-  /** Counts unless held. */
+  /** Ignored while held. */
   deadlineMs: number;
-  /** How far a sign of the leader puts the deadline off. */
+  /** How far a message from the leader postpones the deadline. */
   readonly timeoutMs: number;
   /** The log equals this leader's up to here. */
   verifiedIndex: LogIndex;
-  /** The leader waits for an acknowledgement of what is verified. */
+  /** The leader is waiting for an acknowledgement of the verified entries. */
   ackOwed: boolean;
   /** Highest index acknowledged to this leader. */
   ackedIndex: LogIndex;
@@ -23,11 +23,11 @@ export interface FollowerState {
 
 export interface CandidateState {
   readonly kind: 'preCandidate' | 'candidate';
-  /** Asked by the leader to take over: others shall not stick to it. */
+  /** The leader asked for this election, which overrides leader stickiness. */
   readonly transfer: boolean;
   readonly votes: Map<ReplicaId, boolean>;
   readonly deadlineMs: number;
-  /** Candidate: its own vote is in this write, nobody is asked and nothing is counted before it is flushed. 0 once that happened. */
+  /** The write with the candidate's own vote; 0 once flushed. No votes are requested or counted until then. */
   voteWrite: number;
   /** It leads as soon as its own vote is flushed. */
   readonly appointment?: Appointment;
@@ -41,11 +41,11 @@ export interface PendingRead {
 
 export interface LeaderState {
   readonly kind: 'leader';
-  /** Everybody else in the membership. */
+  /** One entry per other member. */
   readonly progress: Map<ReplicaId, Progress>;
-  /** The no-op of this term: what lies before is committed with it, never alone (Raft paper, section 5.4.2). */
+  /** This term's no-op. Earlier entries commit only together with it (Raft paper, section 5.4.2). */
   readonly ownTermIndex: LogIndex;
-  /** Leadership is going there, 0 if nowhere. */
+  /** The target of a leadership transfer, 0 if there is none. */
   transferee: ReplicaId | 0;
   transferDeadlineMs: number;
   timeoutNowSent: boolean;

@@ -1,10 +1,11 @@
 /**
- * The vocabulary of the Raft core: what goes in (events), what comes out (effects), what travels between replicas (messages).
+ * The Raft core's inputs (events), outputs (effects) and messages between replicas.
  *
- * The core is one replica's state machine: `step(event) → effects`, synchronous, without timer, socket, promise, disk or payload. It keeps the terms of
- * its log, never bytes: effects name ranges, the driver fetches them. Same events, same effects, always.
+ * The core is one replica's synchronous, deterministic state machine: `step(event) → effects`. It has no timers,
+ * promises or I/O. It keeps only the terms of its log: effects name ranges, and the driver fetches the entries.
  *
- * Peers are {@link ReplicaId}s, not brokers: an id names one placement on one store and is never reused, so a wiped broker can't speak for its past.
+ * Peers are {@link ReplicaId}s, not brokers. An id names one placement on one store (data directory) and is never
+ * reused, so a wiped broker cannot act as its former replicas.
  */
 import type { BrokerId, LogIndex, ReplicaId, Term } from '../../std/brands.ts';
 import type { Entry, EntryKind, HardState, TermRun } from '../../wal/replica-storage.ts';
@@ -12,15 +13,15 @@ import type { Entry, EntryKind, HardState, TermRun } from '../../wal/replica-sto
 export interface Member {
   readonly replicaId: ReplicaId;
   readonly brokerId: BrokerId;
-  /** Store the replica was placed on, hex; a message from or to another store of that broker is dropped. */
+  /** The replica's data directory, in hex. Messages from or to another store of that broker are dropped. */
   readonly storeId: string;
 }
 
-/** Who votes. Joint (Raft thesis, section 4.3) while `votersOutgoing` is not empty: then a quorum is a majority of both sets. */
+/** Joint (Raft thesis, section 4.3) while `votersOutgoing` is not empty: a quorum then needs a majority of each. */
 export interface Membership {
   readonly voters: readonly Member[];
   readonly votersOutgoing: readonly Member[];
-  /** Receive entries, never vote and never count. One that is also outgoing votes until the joint configuration is left (demotion). */
+  /** Receive entries, but neither vote nor count. A demoted voter still votes until the joint configuration ends. */
   readonly learners: readonly Member[];
 }
 
@@ -30,7 +31,7 @@ export interface Configuration {
   readonly membership: Membership;
 }
 
-/** Payload of a proposal, without index and term: the core gives those. */
+/** The core assigns the index and term. */
 export interface ProposedEntry {
   readonly kind: EntryKind;
   readonly payload: readonly Uint8Array[];
@@ -52,14 +53,14 @@ export interface RaftCoreOptions {
   readonly replicaId: ReplicaId;
   /** As flushed. */
   readonly hardState: HardState;
-  /** Entries up to here are in the checkpoint; 0 and 0 if there is none. The log starts behind it. */
+  /** The log starts after this index. Index and term are 0 without a checkpoint. */
   readonly checkpointIndex: LogIndex;
   readonly checkpointTerm: Term;
-  /** Last flushed entry, `checkpointIndex` if there are none behind it. */
+  /** The last flushed entry, or `checkpointIndex` if the log is empty. */
   readonly lastIndex: LogIndex;
   /** Terms of the entries checkpointIndex + 1 … lastIndex. */
   readonly termRuns: readonly TermRun[];
-  /** Configuration of the checkpoint (or the initial one) first, then every one in the log, ascending. The last one is in force. */
+  /** The checkpoint's (or initial) configuration, then those in the log, ascending. The last one is in force. */
   readonly configurations: readonly Configuration[];
   /** Known committed: the checkpoint's index or a higher commit hint, at most lastIndex. */
   readonly commitIndex: LogIndex;
@@ -72,14 +73,13 @@ export interface RaftCoreOptions {
   readonly random: () => number;
   /** Makes the entry with its checksum. Pure. The payload is shared, never copied. */
   readonly sealEntry: (index: LogIndex, term: Term, content: ProposedEntry) => Entry;
-  /** Payload of configuration entries (raft/membership-codec.ts). `decode` throws on bytes it does not understand: that stops the replica. */
+  /** See driver/membership-codec.ts. `decode` throws on invalid bytes, which stops the broker. */
   readonly membershipCodec: {
     readonly encode: (membership: Membership) => Uint8Array;
     readonly decode: (payload: readonly Uint8Array[]) => Membership;
   };
   /** A replica without leader starts a pre-vote after 1 … 2 times this. */
   readonly electionTimeoutMs: number;
-  /** Limits and pauses of replication; the defaults are in options.ts. */
   readonly limits?: Partial<ReplicationLimits>;
 }
 
@@ -88,13 +88,13 @@ export interface ReplicationLimits {
   readonly appendsInFlightMax: number;
   /** Entries in one appendRange. The driver splits a range that has too many bytes for one message. */
   readonly appendEntriesMax: number;
-  /** Entries in a probe: its prevIndex may be rejected, then they were sent in vain. */
+  /** Entries in a probe. They are wasted if its prevIndex is rejected. */
   readonly probeEntriesMax: number;
-  /** A peer that answered nothing for this long although something is in flight is probed again. */
+  /** A peer that leaves messages unanswered for this long is probed again. */
   readonly appendRetryMs: number;
   /** Pause after a rejection for lack of memory lasts 1 … 2 times this. */
   readonly overloadPauseMs: number;
-  /** Pause after a failed catch-up before it is asked for again. */
+  /** The pause before a failed catch-up (snapshot transfer) is retried. */
   readonly snapshotRetryMs: number;
 }
 
@@ -103,7 +103,7 @@ export interface ReplicationLimits {
 interface MessageBase {
   readonly from: ReplicaId;
   readonly to: ReplicaId;
-  /** The sender's currentTerm; of a pre-vote (request, and its grant): the term it would campaign in. */
+  /** The sender's current term. A pre-vote request and its grant carry the term of the planned campaign. */
   readonly term: Term;
 }
 
@@ -120,10 +120,10 @@ export type RaftMessage =
       readonly kind: 'appendEntries';
       readonly prevIndex: LogIndex;
       readonly prevTerm: Term;
-      /** Entries prevIndex + 1 … ; may be empty (probe, or news of the commit index). */
+      /** Entries from prevIndex + 1. May be empty in a probe or a commit index update. */
       readonly entries: readonly Entry[];
       readonly commitIndex: LogIndex;
-      /** The leader waits for an answer even if there are no entries. Without entries and probe an accepted message is not answered. */
+      /** Requests a response even without entries. Otherwise an accepted empty message gets none. */
       readonly probe: boolean;
     })
   | (MessageBase & {
@@ -131,11 +131,11 @@ export type RaftMessage =
       /** Accepted: everything up to matchIndex is flushed here and equals the leader's log. */
       readonly accepted: boolean;
       readonly matchIndex: LogIndex;
-      /** Rejected: the prevIndex that did not match, and where the leader shall try next (largest index here with a term ≤ prevTerm). */
+      /** On rejection: the mismatched prevIndex. The hint is the largest local index with a term ≤ prevTerm. */
       readonly rejectedIndex: LogIndex;
       readonly hintIndex: LogIndex;
       readonly hintTerm: Term;
-      /** Rejected because the receiver is over its budget, not because of the log: the leader pauses, then probes. */
+      /** The receiver is over its budget, and the logs were not compared. The leader pauses, then probes. */
       readonly overloaded: boolean;
     })
   | (MessageBase & { readonly kind: 'timeoutNow' });
@@ -146,10 +146,9 @@ export type VoteRequest = Extract<RaftMessage, { kind: 'preVote' | 'requestVote'
 export type VoteResponse = Extract<RaftMessage, { kind: 'preVoteResponse' | 'requestVoteResponse' }>;
 
 /**
- * An AppendEntries that the driver completes: it fetches the entries (WAL or cache) and sends them; if that takes time it drops the message when the core's
- * term or role changed meanwhile. It may split a range into several consecutive messages (prevTerm of the later ones = term of the entry before), but
- * ranges to one peer must leave in the order given, and a range that can't be read must be answered with `peerReset`, or the peer waits for
- * `appendRetryMs`.
+ * An AppendEntries whose entries the driver fetches from the WAL or cache. The driver drops it if the term or role
+ * changes meanwhile, and may split it into consecutive messages, each with its own prevTerm. Ranges to one peer must be
+ * sent in order. An unreadable range must be reported with `peerReset`, or the peer waits for `appendRetryMs`.
  */
 export interface AppendRange extends MessageBase {
   readonly kind: 'appendRange';
@@ -171,30 +170,29 @@ export type RaftEvent =
   | { readonly kind: 'time'; readonly nowMs: number }
   /** A message of a peer, its entries verified (checksum). Duplicates and reordering are harmless. */
   | { readonly kind: 'message'; readonly nowMs: number; readonly message: RaftMessage }
-  /** The driver threw an appendEntries of `from` away because of its budget: the core answers it as `overloaded`. */
+  /** The driver dropped an appendEntries because of its budget. The core responds with `overloaded`. */
   | { readonly kind: 'appendRefused'; readonly nowMs: number; readonly from: ReplicaId; readonly term: Term }
   | { readonly kind: 'propose'; readonly nowMs: number; readonly entries: readonly ProposedEntry[] }
   /**
-   * A flush ended that covers the writes of all effects up to and including the one with this `write` number. Numbers, not (index, term): a completion can't be
-   * mistaken for that of an entry that replaced another and was replaced again. May skip numbers, never runs ahead of a flush.
+   * All writes up to and including `write` are flushed; numbers may be skipped. Unlike (index, term), a write number
+   * stays unambiguous when an entry is replaced and then replaced again.
    */
   | { readonly kind: 'persisted'; readonly nowMs: number; readonly write: number }
-  /** The state machine applied up to index. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
   /**
-   * A live peer's announcement names `leader` as leader of this group in `term`. Held from then on: no election deadline, no vote for others
-   * until `leaderLost`. Ignored (and answered with our term, if higher) when the term is over.
+   * A live peer announced `leader` for `term`. The follower is then held: it has no election deadline and grants no
+   * votes until `leaderLost`. A stale announcement is answered with our term.
    */
   | { readonly kind: 'leaderAnnounced'; readonly nowMs: number; readonly leader: ReplicaId; readonly term: Term }
-  /** The leader's broker is dead, silent, or no longer names this group: stickiness ends and an election starts after `delayMs` (rank). */
+  /** The leader's broker is dead, silent or dropped the group. Ends stickiness, and campaigns after `delayMs`. */
   | { readonly kind: 'leaderLost'; readonly nowMs: number; readonly delayMs: number }
-  /** Leader only: which replicas' brokers live and follow this group now; without a quorum of them the leader steps down (CheckQuorum). Sent when that set shrinks. */
+  /** CheckQuorum, sent when the set of live followers shrinks. The leader steps down without a quorum. */
   | { readonly kind: 'quorumCheck'; readonly nowMs: number; readonly active: ReadonlySet<ReplicaId> }
-  /** The link to a replica's broker was re-established, or the replica says that it follows after an exception: what was in flight is lost, probe. */
+  /** The link was re-established or the replica follows again. Messages in flight are lost, so the leader probes. */
   | { readonly kind: 'peerReset'; readonly nowMs: number; readonly replica: ReplicaId }
-  /** Leader only: wants to read at a confirmed index (ReadIndex, thesis 6.4). `round` is the driver's next confirmation round for this group, not started before this event. */
+  /** ReadIndex (thesis, section 6.4), leader only. Confirmation round `round` must start after this event. */
   | { readonly kind: 'read'; readonly nowMs: number; readonly requestId: number; readonly round: number }
-  /** A replica confirmed in `round` (or later) that it follows this leader in this term (`term`: ignored unless it is the current one). */
+  /** A replica confirmed this leader in `round` or later. Ignored unless `term` is current. */
   | {
       readonly kind: 'readConfirmed';
       readonly nowMs: number;
@@ -203,18 +201,18 @@ export type RaftEvent =
       readonly round: number;
     }
   | { readonly kind: 'transferLeadership'; readonly nowMs: number; readonly target: ReplicaId }
-  /** Start an election now, pre-vote first (first leader of a new group; operator). A pre-candidate asks again; nothing happens if this replica leads, is a candidate or was announced a leader. */
+  /** Starts or repeats a pre-vote now. Ignored by a leader, a candidate and a follower with an announced leader. */
   | { readonly kind: 'campaign'; readonly nowMs: number }
   /**
    * Lead without an election, because a majority is lost for good. Raft's guarantees end here: the caller has made sure
    * that no replica outside the new membership ever takes part again.
    */
   | { readonly kind: 'appoint'; readonly nowMs: number; readonly appointment: Appointment }
-  /** Leave leadership without a successor in mind (stalled disk). */
+  /** Step down without choosing a successor (stalled disk). */
   | { readonly kind: 'resign'; readonly nowMs: number }
   /**
-   * Leader only: propose this membership (one voter more or less, any learners; or a joint one, which is left by the core itself once committed).
-   * Refused unless the own-term entry is committed and no change is pending. Accepted: `proposed` names its index.
+   * Leader only: proposes a change of at most one voter and any learners, or a joint configuration, which the core
+   * leaves by itself. Needs a committed entry of this term and no pending change. `proposed` then has its index.
    */
   | { readonly kind: 'changeMembership'; readonly nowMs: number; readonly membership: Membership }
   /** The catch-up of a replica ended at checkpoint `index`, or failed (index undefined). */
@@ -224,7 +222,7 @@ export type RaftEvent =
       readonly replica: ReplicaId;
       readonly index: LogIndex | undefined;
     }
-  /** This replica installed and flushed a checkpoint from its leader: its log is empty and starts behind it. Never for an index inside the log that matches. */
+  /** A flushed checkpoint from the leader replaced the log. Never sent if the log has a matching entry at `index`. */
   | {
       readonly kind: 'snapshotInstalled';
       readonly nowMs: number;
@@ -235,8 +233,9 @@ export type RaftEvent =
   /** Entries below firstIndex can no longer be read from the WAL. */
   | { readonly kind: 'compacted'; readonly firstIndex: LogIndex }
   /**
-   * Entries were lost to damage, or are repaired. A barred replica takes entries but neither votes, pre-votes, campaigns nor leads. Where damage
-   * may have hidden a term or vote, being barred is not enough: such a replica must not acknowledge either, it rejoins as a learner under a new id.
+   * Quarantines (bars) a replica that lost entries to corruption, or releases it. A barred replica accepts entries, but
+   * does not vote, pre-vote, campaign or lead. That is not enough if a term or vote may be lost: such a replica must
+   * not acknowledge either, and rejoins as a learner under a new id.
    */
   | { readonly kind: 'barred'; readonly nowMs: number; readonly barred: boolean };
 
@@ -250,8 +249,8 @@ export interface Effects {
   /** Number of this step's writes, ascending; 0 if there is nothing to write. */
   readonly write: number;
   /**
-   * May leave at once, all of them. What must wait for a flush (votes, acknowledgements, also rejections, and the request for votes, which counts the own
-   * one) is kept by the core and comes out here in the step `persisted`; it is forgotten if the term changed meanwhile.
+   * May all be sent immediately. Vote requests, votes, acknowledgements and rejections that need a flush appear only in
+   * the `persisted` step, and are dropped if the term has changed by then.
    */
   readonly send: readonly OutboundMessage[];
   /** Entries up to here are committed; monotone. For the commit hint of the WAL. */
@@ -260,17 +259,17 @@ export interface Effects {
   readonly applyIndex: LogIndex;
   /** role, leader, term or isReady changed in this step. */
   readonly leadershipChanged: boolean;
-  /** Membership in force changed (configurations act from append on). */
+  /** A configuration takes effect when it is appended. */
   readonly membershipChanged: boolean;
   /** Replicas whose next entry was compacted away: start a catch-up, answer with `snapshotSent`. */
   readonly needSnapshot: readonly ReplicaId[];
-  /** Reads whose index is confirmed: answer once `index` is applied; undefined: not leader any more. */
+  /** Serve each read once its `index` is applied. An undefined index means that leadership was lost. */
   readonly reads: readonly ConfirmedRead[];
-  /** Index of the first of the proposed entries, they follow each other; undefined if the proposal was refused. */
+  /** The consecutive entries of an accepted proposal; undefined if it was rejected. */
   readonly proposed: { readonly firstIndex: LogIndex; readonly term: Term; readonly count: number } | undefined;
   /** Why the event was refused, for the log and the caller. */
   readonly refusal: string | undefined;
-  /** When this core wants `time` next (driver milliseconds); Infinity when idle. */
+  /** When the next `time` event is due, in driver time; Infinity when idle. */
   readonly deadlineMs: number;
 }
 
@@ -281,7 +280,7 @@ export interface ConfirmedRead {
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** What a leader knows of one replica: for metrics, in-sync replicas and catch-up of learners. */
+/** A leader's view of one replica, for metrics, the ISR and the promotion of learners. */
 export interface ReplicaProgress {
   readonly replicaId: ReplicaId;
   readonly voter: boolean;
@@ -289,6 +288,6 @@ export interface ReplicaProgress {
   readonly matchIndex: LogIndex;
   readonly nextIndex: LogIndex;
   readonly appendsInFlight: number;
-  /** Latest time at which the replica had everything the leader had then; `nowMs` of the last step if it still has. -Infinity: never in this term. */
+  /** When it last had the leader's whole log: the last step's `nowMs` if it still has, -Infinity if not this term. */
   readonly caughtUpMs: number;
 }

@@ -1,12 +1,12 @@
 /**
- * Sends entries: at the end of each pass, what all groups led here have for one peer goes into as few messages as possible, group after group, so that no group waits
- * for the backlog of another. Payloads are the views that the WAL's cache or the proposer holds.
+ * Sends entries at the end of each pass, batched per peer across groups. Groups take turns, so none waits for another's
+ * backlog. Payloads are views of the WAL cache's or the proposer's memory.
  *
- * That entries are committed travels with the next ones: under load a message and a pass of the follower less for each entry. If none come, it leaves after a moment, for all groups at once.
+ * A new commit index (the "news") travels with the next entries, which under load saves a message and a follower pass
+ * per entry. If no entries follow, it is sent after a short delay, for all groups at once.
  *
- * Entries of partitions take the append channel. The metadata log takes the control channel (control-sender.ts).
- *
- * Limits: bytes under way per (group, follower); the transport's budget per (peer, channel). What has no room waits here as a range, not as bytes.
+ * Partitions use the append channel, and the metadata log uses the control channel (control-sender.ts). Bytes in flight
+ * are limited per (group, follower) and per (peer, channel). The excess waits as ranges, without its data.
  */
 import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
 import type { Entry } from '../../wal/replica-storage.ts';
@@ -24,13 +24,13 @@ import type { WireWriter } from './wire.ts';
 
 /** Payload bytes that one group adds to a message before the next group's turn. */
 const TURN_BYTES = 256 * 1024;
-/** Reads from the disk under way for one peer: with TURN_BYTES, what they may hold in memory. */
+/** Concurrent disk reads per peer. Together with TURN_BYTES, this bounds their memory. */
 const READS_MAX = 16;
 
 export class AppendSender {
   readonly #context: DriverContext;
   readonly #control: ControlSender;
-  /** Streams that had only news when they were offered something last. */
+  /** Streams whose last offer had only a new commit index. */
   readonly #news = new Set<AppendStream>();
   readonly #newsTimer = new DeadlineTimer(() => this.#tellNews());
 
@@ -39,7 +39,6 @@ export class AppendSender {
     this.#control = control;
   }
 
-  /** The core wants a range sent. */
   offer(stream: AppendStream, range: AppendRange): void {
     if (stream.peer.link === undefined) return;
     if (range.probe) stream.forgetInFlight();
@@ -59,7 +58,6 @@ export class AppendSender {
     this.#news.clear();
   }
 
-  /** Sends what can be sent to a peer. */
   flush(peer: Peer): void {
     this.#flushMetadata(peer);
     this.#flushPartitions(peer);
@@ -98,7 +96,8 @@ export class AppendSender {
   #build({ streams }: AppendQueue): readonly Uint8Array[] | undefined {
     let writer: WireWriter | undefined;
     const { appendMessageBytes } = this.#context.config;
-    // A stream with more to send goes behind the others; one that waits (for an acknowledgement, for the disk) is left out until it is offered or woken again.
+    // A stream with more to send moves to the back. One that waits for an acknowledgement or the disk leaves the queue
+    // until it is offered or woken again.
     for (const stream of streams) {
       streams.delete(stream);
       const before = writer?.sizeBytes ?? 0;
@@ -147,7 +146,7 @@ export class AppendSender {
     return target;
   }
 
-  /** The entries are on the disk only. They are checked once more: what leaves this broker must be what the leader sealed. */
+  /** Entries read from disk are verified again, so that followers get exactly the bytes that the leader sealed. */
   #await(stream: AppendStream, term: Term, reading: Promise<readonly Entry[]>): void {
     const { generation, peer } = stream;
     stream.reading = true;
@@ -177,7 +176,7 @@ export class AppendSender {
     );
   }
 
-  /** The WAL no longer has what the follower needs; the core asks for a catch-up when it learns that. */
+  /** The follower's next entry has left the WAL. Tells the core, which then requests a catch-up. */
   #compacted(stream: AppendStream, firstIndex: LogIndex): void {
     stream.reset();
     const { replica, follower } = stream;
@@ -189,7 +188,7 @@ export class AppendSender {
   }
 }
 
-/** Who was removed from the group gets no more entries, and asks for votes until it knows. */
+/** A removed member gets no more entries, and campaigns until it learns of the commit. */
 function mayWait({ replica, follower }: AppendStream): boolean {
   return !replica.stateMachine.isReadOnFollowers && replica.memberOf(follower) !== undefined;
 }

@@ -1,8 +1,8 @@
 /**
- * The way of entries from one leading replica to one follower: what the core wants sent and was not sent yet, and the bytes under way.
+ * The unsent range and the bytes in flight from one leader to one follower.
  *
- * The core names ranges; consecutive ones are merged here, so that a slow link or reader gets few large messages. A range that does not follow the one waiting
- * replaces it: the core went back (rejection, reset) and believes nothing of what was before.
+ * Consecutive ranges are merged, so a slow link or disk leads to few large messages. Any other range replaces the
+ * waiting one, because the core has rewound after a rejection or a reset.
  */
 import { assert } from '../../std/assert.ts';
 import { type LogIndex, METADATA_GROUP_ID, type ReplicaId, type Term } from '../../std/brands.ts';
@@ -19,9 +19,8 @@ export class AppendStream {
   readonly peer: Peer;
   readonly queue: AppendQueue;
   #range: AppendRange | undefined;
-  /** Grows when the range is replaced or dropped: what was read for an older one is not sent. */
+  /** Incremented when the range is replaced or dropped, so that a stale read is not sent. */
   generation = 0;
-  /** Entries are being read from the disk. */
   reading = false;
   readonly #inFlight = new Fifo<{ readonly lastIndex: LogIndex; readonly bytes: number }>();
   inFlightBytes = 0;
@@ -38,12 +37,11 @@ export class AppendStream {
     this.queue.streams.add(this);
   }
 
-  /** What is left to send. */
   get range(): AppendRange | undefined {
     return this.#range;
   }
 
-  /** Is there nothing to send but the news that what was sent is committed? */
+  /** True if only a new commit index is waiting. */
   get hasOnlyNews(): boolean {
     const range = this.#range;
     return range !== undefined && range.lastIndex === range.prevIndex && !range.probe;
@@ -64,7 +62,7 @@ export class AppendStream {
     this.#range = range;
   }
 
-  /** Entries read for the range leave: gives the message and shortens the range. With no entries the whole (empty) range leaves. */
+  /** Builds the message for `entries` and removes them from the range. Without entries, consumes the empty range. */
   take(entries: readonly Entry[]): AppendEntries {
     const range = this.#range;
     assert(range !== undefined, 'Nothing waits to be sent');
@@ -82,7 +80,6 @@ export class AppendStream {
     return { kind: 'appendEntries', from, to, term, prevIndex, prevTerm, entries, commitIndex, probe };
   }
 
-  /** The follower flushed everything up to `matchIndex`. */
   acknowledged(matchIndex: LogIndex): void {
     for (let first = this.#inFlight.peek(); first !== undefined && first.lastIndex <= matchIndex; ) {
       this.inFlightBytes -= first.bytes;
@@ -91,20 +88,18 @@ export class AppendStream {
     }
   }
 
-  /** The follower rejected something, or the core starts again: nothing counts as under way. */
+  /** Called after a rejection and before a probe. */
   forgetInFlight(): void {
     this.#inFlight.clear();
     this.inFlightBytes = 0;
   }
 
-  /** Nothing is to be sent any more. */
   reset(): void {
     this.generation++;
     this.#range = undefined;
     this.forgetInFlight();
   }
 
-  /** Is the range still what the replica would send? */
   isCurrent(term: Term): boolean {
     return this.replica.role === 'leader' && this.replica.currentTerm === term;
   }

@@ -1,11 +1,11 @@
 /**
- * Applies committed entries, group after group, a bounded piece in each pass, so that one group with a long backlog starves nobody.
+ * Applies committed entries. Groups take bounded turns in each pass, so a long backlog starves no other group.
  *
- * Invariants: entries are applied in log order, each once in the life of the process; only what is committed and flushed here; a group whose entries are being
- * read from the disk, or that installs a catch-up, waits.
+ * Invariants: entries are applied in log order, once per process, and only when committed and flushed locally. A group
+ * waits while its entries are read from disk or while it installs a catch-up.
  *
- * A leader that is not ready has clients waiting, so it comes first: after a restart a broker has much to apply, most of it for groups that others lead. For what only followers apply nobody waits: its turn
- * is when everything that others do wait for has left the broker.
+ * Leaders that are not ready come first: clients wait for them, and after a restart most of the backlog belongs to
+ * followers. No client waits for followers, so they apply after the pass has sent its messages.
  */
 import { assert, unreachable } from '../../std/assert.ts';
 import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
@@ -21,7 +21,7 @@ import { membershipCodec } from './membership-codec.ts';
 const TURN_BYTES = 256 * 1024;
 /** Groups whose entries are being read from the disk at the same time. */
 const READS_MAX = 16;
-/** Of a pass's share, what followers get at least: one part of so many. */
+/** Followers get at least 1 / FOLLOWERS_PART of a pass's budget. */
 const FOLLOWERS_PART = 4;
 const NO_BYTES = new Uint8Array(0);
 
@@ -34,11 +34,11 @@ export class ApplyLoop {
   readonly #hurried = new Fifo<GroupReplica>();
   readonly #waitingToRead = new Fifo<GroupReplica>();
   #reads = 0;
-  /** What is left of this pass's share. */
+  /** The remaining budget of this pass. */
   #bytes = 0;
   #entries = 0;
 
-  /** `applied` is called after each piece of a group was applied. */
+  /** `applied` is called after each turn of a group. */
   constructor(context: DriverContext, applied: (replica: GroupReplica) => void) {
     this.#context = context;
     this.#applied = applied;
@@ -48,7 +48,6 @@ export class ApplyLoop {
     return this.#queue.size > 0 || this.#hurried.size > 0 || this.#followers.size > 0;
   }
 
-  /** The replica may have something to apply. */
   offer(replica: GroupReplica): void {
     if (replica.applyQueued || replica.applyReading || replica.frozen || replica.removed) return;
     if (replica.appliedIndex >= replica.applyTarget) return;
@@ -57,12 +56,11 @@ export class ApplyLoop {
     else (replica.stateMachine.isReadOnFollowers ? this.#queue : this.#followers).push(replica);
   }
 
-  /** The replica leads from now on. */
   hurry(replica: GroupReplica): void {
     if (replica.applyQueued && !replica.isReady) this.#hurried.push(replica);
   }
 
-  /** One pass's share of what somebody waits for. */
+  /** Applies entries that clients wait for, within one pass's budget. */
   run(): void {
     const { applyBytesPerPass, applyEntriesPerPass, applyMsPerPass } = this.#context.config;
     this.#bytes = applyBytesPerPass;
@@ -71,7 +69,8 @@ export class ApplyLoop {
   }
 
   /**
-   * What {@link run} left of the share, for followers, and something in any case: their WAL would fill while this broker leads under full load. So they also get as much time as the pass took until now.
+   * Followers get the budget that {@link run} left, a guaranteed minimum, and as much time as the pass has taken so
+   * far. Otherwise their entries would fill the WAL while this broker leads under full load.
    */
   runFollowers(passMs: number): void {
     const { applyBytesPerPass, applyEntriesPerPass, applyMsPerPass } = this.#context.config;
@@ -191,7 +190,7 @@ export class ApplyLoop {
   }
 }
 
-/** What a state machine gets of an entry. A leader's proposal may be in pieces, which are joined only if it asks for the whole. */
+/** A leader's proposal may be in pieces, which are joined only if the state machine reads `payload`. */
 class Command implements AppliedEntry {
   readonly index: LogIndex;
   readonly term: Term;

@@ -1,6 +1,6 @@
 /**
- * Sends requests and answers that are too large for the control channel, where heartbeats would wait behind them: over the bulk channel, one after the other, between the pieces of catch-ups. Which
- * channel a request came over means nothing to its receiver.
+ * Sends large requests and responses over the bulk channel, between the pieces of catch-ups, so that they do not delay
+ * heartbeats. The receiver does not care which channel a request used.
  */
 
 import { CHANNEL } from '../transport.ts';
@@ -16,7 +16,7 @@ export class BulkSender {
     this.#context = context;
   }
 
-  /** False: it is larger than the peer takes, or too much waits already. */
+  /** False if the item is too large for the peer or the backlog is full. */
   send(peer: Peer, item: RequestItem): boolean {
     const { config } = this.#context;
     const writer = startPeerMessage();
@@ -32,7 +32,6 @@ export class BulkSender {
     return true;
   }
 
-  /** The channel has room. */
   writable(peer: Peer): void {
     for (let next = peer.bulkBacklog.peek(); next !== undefined; next = peer.bulkBacklog.peek()) {
       if (!this.#context.transport.send(peer.brokerId, CHANNEL.bulk, next)) return;

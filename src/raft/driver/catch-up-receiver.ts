@@ -1,9 +1,10 @@
 /**
- * The follower's end of catch-ups. While one is installed the replica is frozen: no apply, no checkpoint, no entries are taken; terms and votes go on. The state machine
- * makes the pieces durable, then one WAL frame makes them current and voids the log before them; until that frame is flushed a restart finds the old state.
+ * The follower's side of catch-ups (snapshot transfers). The replica is frozen meanwhile: it does not apply, checkpoint
+ * or accept entries, but still handles terms and votes. The state machine makes the pieces durable, then one WAL frame
+ * activates them and discards the log. Until that frame is flushed, a restart finds the old state.
  *
- * Safety: a checkpoint replaces the log only if the log does not contain its last entry. Otherwise entries behind it might be thrown away that this replica acknowledged; then
- * nothing is installed, and the leader goes on from the log.
+ * Safety: if the log contains the snapshot's last entry, nothing is installed and the leader continues from the log.
+ * Installing it could discard later entries that this replica acknowledged.
  */
 import { assert } from '../../std/assert.ts';
 import type { LogIndex, Term } from '../../std/brands.ts';
@@ -22,7 +23,7 @@ import { decodeMembership } from './membership-codec.ts';
 import type { Peer } from './peer.ts';
 import type { CatchUpItem } from './peer-codec.ts';
 
-/** Small messages that the bulk channel had no room for; a leader that gets none of them gives up by itself. */
+/** Limits the small messages that wait for the bulk channel. A leader that misses them times out. */
 const UNSENT_MAX = 64;
 
 export class CatchUpReceiver {
@@ -31,7 +32,6 @@ export class CatchUpReceiver {
   readonly #unfrozen: (replica: GroupReplica) => void;
   readonly #receiving = new Map<GroupReplica, Receiving>();
 
-  /** `unfrozen` is called when a replica goes on. */
   constructor(context: DriverContext, checkpointer: Checkpointer, unfrozen: (replica: GroupReplica) => void) {
     this.#context = context;
     this.#checkpointer = checkpointer;
@@ -45,7 +45,7 @@ export class CatchUpReceiver {
 
   #start(peer: Peer, item: Extract<CatchUpItem, { kind: 'catchUpStart' }>): void {
     const replica = this.#context.replicas.get(item.groupId);
-    // A leader runs one catch-up for a follower at a time: it gave up the one before, and the word of it may not have got through.
+    // A leader runs one catch-up per follower, so it has aborted the previous one. That message may have been lost.
     const before = replica === undefined ? undefined : this.#receiving.get(replica);
     if (before?.isFrom(peer) === true) before.fail('The leader began another one');
     if (replica !== undefined) this.#followAgain(peer, replica, item);
@@ -62,7 +62,7 @@ export class CatchUpReceiver {
       if (!replica.removed) this.#unfrozen(replica);
     });
     this.#receiving.set(replica, receiving);
-    // The position must not move any more: what is being read for apply is dropped by the freeze, a running checkpoint is waited for.
+    // The position must stay fixed. Freezing drops pending reads for apply, but a running checkpoint must finish.
     this.#checkpointer.settled(replica).then(
       () => this.#context.enqueue(() => receiving.begin()),
       (error: unknown) => this.#context.fail(error),
@@ -70,8 +70,8 @@ export class CatchUpReceiver {
   }
 
   /**
-   * A replica that campaigned in vain has forgotten its leader. Entries would remind it, but to one that needs a catch-up none are sent; so what the peer announces, and still
-   * stands for, counts again.
+   * A failed campaign makes a replica forget its leader. Entries would remind it, but a replica that needs a catch-up
+   * gets none. So the peer's announcement is applied again if it is still valid.
    */
   #followAgain(peer: Peer, replica: GroupReplica, item: Extract<CatchUpItem, { kind: 'catchUpStart' }>): void {
     const { core, replicaId } = replica;
@@ -90,14 +90,14 @@ export class CatchUpReceiver {
     if (replica === undefined || core === undefined || replica.replicaId !== item.to) return 'Unknown replica';
     if (core.term !== item.term || core.leaderId !== item.from) return 'Another leader is followed';
     if (replica.frozen) return 'Another catch-up is under way';
-    // Spare replicas may be filled slowly: others do not wait for them.
+    // Catch-ups of spare replicas may be slow, so they have a separate limit.
     const spare = isSpare(replica, replica.replicaId);
     const alike = [...this.#receiving.keys()].filter((other) => isSpare(other, other.replicaId) === spare);
     if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many catch-ups are under way';
     return undefined;
   }
 
-  /** A frozen replica was offered entries by the leader it follows. One of another term began no catch-up, and the word that the one before is over may not have got through. */
+  /** Entries from the leader of another term mean that the catch-up is over, even if its abort message was lost. */
   refusedEntries(replica: GroupReplica): void {
     const receiving = this.#receiving.get(replica);
     if (receiving !== undefined && receiving.leaderTerm !== replica.core?.term)
@@ -131,7 +131,7 @@ class CatchUpFailure extends Error {
   override name = 'CatchUpFailure';
 }
 
-/** begun (position told) → open (state machine reads pieces) → installed, flushed. */
+/** begun (position sent) → installing (the state machine reads pieces) → flushing → over. */
 class Receiving {
   readonly #context: DriverContext;
   readonly #peer: Peer;
@@ -140,7 +140,7 @@ class Receiving {
   readonly #replica: GroupReplica;
   readonly #stall: DeadlineTimer;
   readonly #finished: () => void;
-  /** Resolves when the state machine is left alone. */
+  /** Resolves when the state machine is no longer in use. */
   readonly over: Promise<void>;
   #resolveOver: () => void = () => undefined;
   #stage: 'begun' | 'installing' | 'flushing' | 'over' = 'begun';
@@ -216,7 +216,7 @@ class Receiving {
     this.#term = item.term;
     this.#membership = decodeMembership(item.membership);
     if (item.index <= commitIndex || this.#context.storage.termAt(replicaId, item.index) === item.term) {
-      // The leader goes on from there; what it sends next is compared with the log as always.
+      // The leader continues from that index, with the usual log matching.
       this.#send({ kind: 'catchUpInstalled', id: this.#id });
       this.#end();
       return;
@@ -227,7 +227,7 @@ class Receiving {
       (checkpoint) => this.#context.enqueue(() => this.#installed(checkpoint)),
       (error: unknown) =>
         this.#context.enqueue(() => {
-          // The stream's own failure is expected, and what it carried is the leader's word; anything else broke the state machine.
+          // A failed stream and invalid data are recoverable. Any other error means a broken state machine.
           if (error instanceof CatchUpFailure) this.#end();
           else if (error instanceof CatchUpDataError) this.#refuse(error.message);
           else this.#context.fail(error);
@@ -235,7 +235,7 @@ class Receiving {
     );
   }
 
-  /** The content does not hold: the leader tries again after a pause, and so does this end. */
+  /** The content is invalid. The leader retries after a pause. */
   #refuse(reason: string): void {
     const { groupId } = this.#replica;
     this.#context.log.error({ groupId, peer: this.#peer.brokerId, reason }, 'A catch-up was refused');
@@ -267,7 +267,7 @@ class Receiving {
 
   #installed(checkpoint: StateCheckpoint): void {
     const replica = this.#replica;
-    // Durable already; a leader that went away meanwhile does not make committed state wrong.
+    // The state is durable and committed, so it is valid even if the leader has failed meanwhile.
     if (replica.removed) return this.#end();
     const { index, term } = checkpoint;
     const membership = this.#membership;
@@ -300,7 +300,7 @@ class Receiving {
     this.#context.deadlines.schedule(this.#stall, this.#context.nowMs + this.#context.config.catchUpStallMs);
   }
 
-  /** Link, leader or time: nothing of it counts. The replica thaws when the state machine let go. */
+  /** Aborts the catch-up. The replica stays frozen until the state machine has stopped reading. */
   fail(reason: string): void {
     if (this.#failure !== undefined || this.#stage === 'flushing' || this.#stage === 'over') return;
     this.#failure = new CatchUpFailure(reason);

@@ -1,10 +1,12 @@
 /**
- * The leader's end of catch-ups: a follower whose next entry is gone from the WAL gets the state itself, from its own position on, over the bulk channel; then
- * the log goes on behind it. Holds the WAL meanwhile, unless the WAL is under pressure: then the follower gets a second, shorter catch-up.
+ * The leader's side of catch-ups (snapshot transfers). A follower whose next entry has left the WAL gets the state that
+ * it lacks over the bulk channel, and then continues from the log. A hold pins the later entries meanwhile. If the WAL
+ * runs short of space, the hold is released and the follower gets a second, shorter catch-up.
  *
- * Where much was committed meanwhile, a shorter catch-up follows at once: state comes at its pace and in large pieces, entries would be read, flushed and applied one by one in a burst.
+ * Another catch-up also follows if many entries were committed meanwhile: state is throttled and sent in large pieces,
+ * whereas entries would be read, flushed and applied one by one in a burst.
  *
- * Whatever fails ends this catch-up only; the core asks again after a pause. Nothing here is durable.
+ * A failure ends only this catch-up, and the core requests another after a pause. Nothing here is durable.
  */
 import { type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
 import { StateDamageError } from '../state-damage-error.ts';
@@ -23,7 +25,7 @@ interface Hold {
   readonly replica: GroupReplica;
   readonly follower: ReplicaId;
   readonly sinceMs: number;
-  /** Set when the catch-up is installed: released once the follower's log reached so far, or at `untilMs`. */
+  /** Set once the catch-up is installed. The hold ends when the follower reaches `index`, or at `ms`. */
   until: { readonly index: LogIndex; readonly ms: number } | undefined;
 }
 
@@ -31,7 +33,7 @@ interface Wanted {
   readonly replica: GroupReplica;
   readonly follower: ReplicaId;
   readonly term: Term;
-  /** Committed during the catch-up that this one follows. */
+  /** Entries committed during the previous catch-up. */
   readonly behindEntries: number;
 }
 
@@ -42,7 +44,7 @@ interface Lane {
 
 export class CatchUpSender {
   readonly #context: DriverContext;
-  /** Those that can wait may go slowly, so they have places of their own. */
+  /** Catch-ups that can wait may be slow, so they have their own slots. */
   readonly #lanes = { urgent: newLane(), patient: newLane() };
   readonly #running = new Map<number, Sending>();
   readonly #holds = new Map<string, Hold>();
@@ -52,7 +54,7 @@ export class CatchUpSender {
     this.#context = context;
   }
 
-  /** The core needs `follower` brought up to date. Answered by a snapshotSent event, whatever happens. */
+  /** The core gets a `snapshotSent` event on success and on failure, unless its leadership has ended. */
   start(replica: GroupReplica, follower: ReplicaId): void {
     const lane = canWait(replica, follower) ? this.#lanes.patient : this.#lanes.urgent;
     lane.waiting.push({ replica, follower, term: replica.currentTerm, behindEntries: Number.POSITIVE_INFINITY });
@@ -82,7 +84,7 @@ export class CatchUpSender {
       lane.running--;
       this.#ended(replica, follower, index, reason);
       const behindEntries = index === undefined ? 0 : replica.commitIndex - index;
-      // Only while that gains ground: a throttle may be below what clients write.
+      // Repeat only while the lag halves: the throttle may be below the produce rate.
       const isAgain =
         behindEntries > this.#context.config.catchUpAgainEntries && behindEntries <= wanted.behindEntries / 2;
       if (isAgain) this.#begin(lane, { ...wanted, behindEntries });
@@ -139,7 +141,7 @@ export class CatchUpSender {
       if (sending.isTo(peer)) sending.abort('The link went down', false);
   }
 
-  /** A replica is removed or leads no more: its catch-ups end. */
+  /** Also called when the replica is removed. */
   leadershipLost(replica: GroupReplica): void {
     for (const sending of [...this.#running.values()]) {
       if (sending.replica === replica) sending.abort('The leadership ended', true);
@@ -171,7 +173,7 @@ export class CatchUpSender {
     }
   }
 
-  /** The WAL needs room: holds that are as old as this end. */
+  /** Frees WAL space by releasing the holds that are at least `ageMs` old. */
   releaseHolds(ageMs: number): void {
     for (const { replica, follower, sinceMs } of [...this.#holds.values()]) {
       if (this.#context.nowMs - sinceMs >= ageMs) this.#release(replica, follower);
@@ -187,7 +189,7 @@ function newLane(): Lane {
   return { waiting: new Fifo(), running: 0 };
 }
 
-/** The group lacks nothing without this follower. */
+/** True if the group is fully replicated without this follower. */
 function canWait(replica: GroupReplica, follower: ReplicaId): boolean {
   return isSpare(replica, follower) && replica.inSyncBrokers.length === replica.membership.voters.length;
 }
@@ -301,14 +303,14 @@ class Sending {
     );
   }
 
-  /** Sends what credit and channel allow, reads the next piece. */
+  /** Sends as much as the credit and the channel allow, and reads the next piece. */
   #pump(): void {
     if (this.#over || this.#source === undefined) return;
     if (!this.#openSent && !this.#sendOpen(this.#source)) return;
     if (this.#finished && !this.#endSent) this.#endSent = this.#send({ kind: 'catchUpEnd', id: this.#id });
     while (!this.#finished) {
       if (this.#piece !== undefined) {
-        // A piece larger than the whole window goes when nothing else is under way.
+        // A piece larger than the whole window is sent when nothing else is in flight.
         const { length } = this.#piece;
         if (this.#credit < Math.min(length, this.#context.config.catchUpWindowBytes)) return;
         if (!this.#send({ kind: 'catchUpPiece', id: this.#id, piece: this.#piece })) return;
@@ -333,7 +335,7 @@ class Sending {
     return this.#openSent;
   }
 
-  /** A removed replica's files may vanish while they are read, and damaged ones are repaired before the next attempt. */
+  /** A removed replica's files may vanish during a read. Corrupt ones are repaired before the next attempt. */
   #failed(error: unknown): void {
     if (this.#replica.removed) return;
     if (!(error instanceof StateDamageError)) return this.#context.fail(error);

@@ -1,6 +1,6 @@
 /**
- * Makes checkpoints so that WAL segments become free: of groups that pin the oldest segment, of groups that applied much, of all at shutdown. A bounded
- * number runs at a time; a checkpoint is current when its WAL frame is flushed.
+ * Frees WAL segments by checkpointing groups: those that pin the oldest segment, those that have applied enough, and
+ * all at shutdown. Concurrency is bounded. A checkpoint takes effect when its WAL frame is flushed.
  */
 import { assert } from '../../std/assert.ts';
 import type { StateCheckpoint } from '../state-machine.ts';
@@ -11,7 +11,7 @@ import { encodeCheckpointPayload } from './replica-codec.ts';
 
 /** Looking for the groups that hold most of the WAL costs a walk over all of them. */
 const RELIEVE_MS = 20;
-/** How many checkpoints are asked for at a time, for each one that may run: enough for the time until the next look. */
+/** Checkpoints requested per concurrency slot: enough to last until the next scan. */
 const RELIEVE_ROUNDS = 4;
 
 export class Checkpointer {
@@ -21,7 +21,7 @@ export class Checkpointer {
   readonly #again = new WeakSet<GroupReplica>();
   #running = 0;
   #relievedMs = Number.NEGATIVE_INFINITY;
-  /** At the last look, some group had applied entries that a checkpoint can take out of the WAL. */
+  /** The last scan found applied entries that a checkpoint can release from the WAL. */
   #hasFoundSome = true;
   #idleWaiters: (() => void)[] = [];
 
@@ -29,12 +29,12 @@ export class Checkpointer {
     this.#context = context;
   }
 
-  /** Asks for a checkpoint of a replica; one that runs or waits is enough. */
+  /** Does nothing if a checkpoint of the replica is already queued or running. */
   request(replica: GroupReplica): void {
     if (replica.appliedIndex > replica.checkpointIndex) this.#queueUp(replica);
   }
 
-  /** Asks for a checkpoint although the last one may be of the same index: its files are damaged, or were replaced. */
+  /** Requests a checkpoint even at the same index, because the last one's files are corrupt or were replaced. */
   again(replica: GroupReplica): void {
     if (replica.appliedIndex === 0 || replica.frozen) return;
     this.#again.add(replica);
@@ -48,12 +48,12 @@ export class Checkpointer {
     this.#startNext();
   }
 
-  /** Checkpoints will take something out of the WAL, without anything else happening. */
+  /** True if checkpoints alone will free WAL space. */
   get mayRelieve(): boolean {
     return this.#hasFoundSome || this.#running + this.#queue.size > 0;
   }
 
-  /** The WAL fills up: the groups that hold most of it come first. At most a few are asked for at a time, because their checkpoints change the picture. */
+  /** Checkpoints the groups that take the most WAL space, a few at a time, because each changes the ranking. */
   relieve(): void {
     const { storage, replicas, nowMs, config } = this.#context;
     if (this.#running + this.#queue.size >= config.checkpointsRunningMax || nowMs < this.#relievedMs + RELIEVE_MS)
@@ -69,7 +69,6 @@ export class Checkpointer {
     for (const { replica } of holding.slice(0, config.checkpointsRunningMax * RELIEVE_ROUNDS)) this.request(replica);
   }
 
-  /** Applied enough since the last one? */
   considerSize(replica: GroupReplica): void {
     if (replica.checkpointRequested || replica.checkpointing) return;
     if (replica.stateMachine.bytesSinceCheckpoint() >= this.#context.config.checkpointBytes) this.request(replica);
@@ -80,7 +79,6 @@ export class Checkpointer {
     while (replica.checkpointing) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  /** Resolves when nothing runs or waits. */
   async idle(): Promise<void> {
     while (this.#running > 0 || this.#queue.size > 0) {
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));

@@ -97,7 +97,7 @@ describe('the metadata log on the control channel', () => {
       }),
     );
     await time.runUntilTrue(() => command.isApplied && isReplicated(), 10_000);
-    // 49 are of the entry.
+    // The entry accounts for 49 of them.
     expect(parts).toBe(49 + 3);
     expect(linksLost()).toEqual([0, 0, 0]);
   });

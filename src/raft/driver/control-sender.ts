@@ -1,10 +1,10 @@
 /**
- * Sends control messages: in each pass everything for one peer (votes, acknowledgements, heartbeats, requests) goes into one message. Nothing of it may be lost within a life of a link, because
- * announcements and exceptions travel as changes: what the transport has no room for waits here, in order, and a link that takes nothing for too long is ended.
+ * Sends one control message per peer and pass, with all votes, acknowledgements, heartbeats and requests. Announcements
+ * and exceptions are sent as changes, so nothing may be lost while a link is up. Messages that the transport rejects
+ * wait here in order, and the link is closed if too many bytes wait.
  *
- * The metadata log shares the channel at a lower priority: it is sent only while little is queued, so a heartbeat waits
- * for at most one of its messages or parts. What is left goes out in later passes, which acknowledgements and
- * heartbeats cause.
+ * The metadata log shares the channel at a lower priority. It is sent only while little is queued, so a heartbeat waits
+ * for at most one of its messages or parts. Acknowledgements and heartbeats trigger the passes that send the rest.
  */
 
 import { CHANNEL } from '../transport.ts';
@@ -32,7 +32,6 @@ export class ControlSender {
     if (peer.control.sizeBytes >= CONTROL_MESSAGE_BYTES) this.flush(peer);
   }
 
-  /** Sends what was added, and what still waits. */
   flush(peer: Peer): void {
     const message = peer.takeControl();
     if (peer.link === undefined) return;
@@ -59,7 +58,6 @@ export class ControlSender {
     this.writable(peer);
   }
 
-  /** The channel may have room. */
   writable(peer: Peer): void {
     const { controlBacklog, metadataParts } = peer;
     for (let message = controlBacklog[0]; message !== undefined; message = controlBacklog[0]) {

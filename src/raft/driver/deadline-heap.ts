@@ -1,6 +1,6 @@
 /**
- * The driver's one place for deadlines: a binary heap whose items know their place, so that moving a deadline costs no garbage and an idle
- * item costs nothing. Items with deadline Infinity are not in the heap.
+ * A binary heap of all the driver's deadlines. Items store their own position, so moving a deadline allocates nothing.
+ * Idle items (deadline Infinity) are not in the heap. Ties are broken deterministically.
  */
 import { assert } from '../../std/assert.ts';
 
@@ -14,7 +14,6 @@ export interface Deadline {
 
 export class DeadlineHeap {
   readonly #items: Deadline[] = [];
-  /** Ties are broken by the order in the heap, which depends on nothing but the calls made. */
   get size(): number {
     return this.#items.length;
   }
@@ -103,7 +102,6 @@ export class DeadlineHeap {
   }
 }
 
-/** A callback with a deadline in driver time. */
 export class DeadlineTimer implements Deadline {
   deadlineMs = Number.POSITIVE_INFINITY;
   heapIndex = -1;

@@ -1,6 +1,4 @@
-/**
- * What the parts of the driver share. There is one per broker; raft-driver.ts makes it and is the only one that runs passes.
- */
+/** The state that the driver's parts share, one per broker. Only raft-driver.ts runs passes. */
 import type { BrokerId, GroupId, Lsn, ReplicaId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
@@ -39,27 +37,27 @@ export interface DriverContext {
 
   /** How full the WAL is: un-checkpointed entries as a share of its limit, or how far it has grown beyond it. */
   readonly walShare: number;
-  /** Entries of other leaders have to wait until there is room, which comes by itself. */
+  /** Appends from other leaders must wait for space that is already being freed. */
   readonly isWalFull: boolean;
 
-  /** Payload of the largest entry that all brokers of the cluster take. */
+  /** The largest entry payload that all brokers of the cluster accept. */
   readonly entryBytesMax: number;
   /**
-   * Whether an entry above {@link entryBytesMax} is too large for good. A broker that just started, or was cut off, may
-   * not know yet that the cluster's level takes it.
+   * Whether an entry above {@link entryBytesMax} is definitely too large. A broker that just started, or was
+   * partitioned, may not know yet that the cluster's feature level allows it.
    */
   isNeverTaken(bytes: number): Promise<boolean>;
-  /** Whether proposals of so many bytes fit what this broker may have under way, and its WAL. */
+  /** Whether a proposal of this size fits the broker's in-flight budget and its WAL. */
   hasRoomFor(bytes: number): boolean;
   /** Calls back once, in a pass in which there is room for proposals. */
   whenRoom(callback: () => void): void;
   /** A pass runs once all pending input was read. */
   schedule(): void;
-  /** Runs `task` in the next pass: for everything that comes from outside a pass. Cores are stepped in passes only. */
+  /** Runs `task` in the next pass. Cores may be stepped only within a pass. */
   enqueue(task: () => void): void;
-  /** Steps a core and does what its effects say. Within a pass. */
+  /** Steps a core and carries out its effects. Within a pass. */
   step(replica: GroupReplica, event: RaftEvent): Effects;
-  /** Whether this replica follows its announced leader may have changed without a step saying so. Within a pass. */
+  /** Rechecks whether the replica follows its announced leader, for changes that no step reports. Within a pass. */
   reviewFollowing(replica: GroupReplica): void;
   /** Adds a linearizable read to the next confirmation round. Within a pass. */
   requestRead(replica: GroupReplica, requestId: number): void;
@@ -69,8 +67,8 @@ export interface DriverContext {
   sendControl(peer: Peer, item: PeerItem): void;
   /** Sends a message of its own; false if there is no room, see Transport.send. */
   sendItem(peer: Peer, channel: Channel, item: PeerItem): boolean;
-  /** Ends a link whose bytes are not to be believed, or that takes none. */
+  /** Closes a link that is stuck or delivers invalid data. */
   resetLink(peer: Peer, reason: string): void;
-  /** Something broke that no replica survives: the broker stops. */
+  /** Stops the broker. */
   fail(error: unknown): void;
 }

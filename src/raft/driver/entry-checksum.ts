@@ -1,8 +1,8 @@
 /**
- * The one checksum of an entry between brokers: CRC-32C over (group, index, term, kind, payload), computed once by the leader, verified by
- * every follower before its WAL and by whoever reads the bytes back from a disk. It covers the identity, so a well-formed entry in the wrong place fails too.
+ * An entry's end-to-end checksum: CRC-32C over (group, index, term, kind, payload). The leader computes it once. It is
+ * verified before a follower's WAL append and after a read from disk, and also catches a misplaced entry.
  *
- * It is put together from the checksums of identity and payload: who made or received the bytes has read them once, and need not again.
+ * It is combined from the checksums of identity and payload, so the payload is read only once.
  */
 import type { GroupId, LogIndex, Term } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
@@ -12,11 +12,11 @@ import type { ProposedEntry } from '../core/types.ts';
 
 const IDENTITY_BYTES = 25;
 
-/** Not state: filled and read within one call. */
+/** Scratch space, used within one call. */
 const identity = new Uint8Array(IDENTITY_BYTES);
 const identityView = new DataView(identity.buffer);
 
-/** CRC-32C of the pieces, one behind the other. */
+/** CRC-32C of the concatenated pieces. */
 export function payloadChecksum(payload: readonly Uint8Array[]): number {
   let checksum = 0;
   for (const piece of payload) checksum = crc32c(piece, checksum);

@@ -1,4 +1,4 @@
-/** A queue with cheap shift: an array and the place of its first item. */
+/** A queue with a cheap `shift`. */
 export class Fifo<T> {
   #items: (T | undefined)[] = [];
   #head = 0;
@@ -11,7 +11,6 @@ export class Fifo<T> {
     this.#items.push(item);
   }
 
-  /** The first item, left in the queue. */
   peek(): T | undefined {
     return this.#items[this.#head];
   }
@@ -34,7 +33,6 @@ export class Fifo<T> {
     return item;
   }
 
-  /** Removes and returns the last item. */
   pop(): T | undefined {
     if (this.#head === this.#items.length) return undefined;
     const item = this.#items.pop();
@@ -42,7 +40,6 @@ export class Fifo<T> {
     return item;
   }
 
-  /** Removes and returns everything, in order. */
   takeAll(): T[] {
     const all = (this.#head === 0 ? this.#items : this.#items.slice(this.#head)) as T[];
     this.#items = [];

@@ -1,9 +1,9 @@
 /**
- * The following end of liveness: takes what peers announce, tells the cores whom they follow, keeps the list of exceptions true, and tells the
- * cores when their leader is lost.
+ * The follower's side of liveness: tells the cores about announced and lost leaders, and maintains the exceptions.
  *
- * Invariant: whenever an acknowledgement leaves, `peer.ownExceptions` names every group of the peer's list that this broker does not follow in the announced term. So
- * whatever changes a core's term or leader, or a replica's existence, ends in a review.
+ * Invariant: whenever an acknowledgement is sent, `peer.ownExceptions` has every group in the peer's list that this
+ * broker does not follow in the announced term. So every change of a core's term or leader, and every creation or
+ * removal of a replica, must trigger a review.
  */
 import type { GroupId, ReplicaId } from '../../std/brands.ts';
 import { allVoters } from '../core/membership.ts';
@@ -47,16 +47,17 @@ export class Following {
   }
 
   /**
-   * After brokers were started together nobody leads anything, and waiting for election timeouts would only cost time: where a quorum is connected, candidates come one after the other, in the order of
-   * the membership, so that leaders are where they are preferred. So do groups: a thousand that began at once would all be done at the same late moment. One whose broker is not there yet is waited for, but not for long. A leader that was not heard of yet announces itself meanwhile, and
-   * pre-votes keep it where it is.
+   * After a cluster start, elects leaders wherever a quorum is connected, without waiting for election timeouts.
+   * Candidates campaign in replica order, so the preferred leader wins unless its broker is too late. Groups start in
+   * waves, because a thousand simultaneous elections would all finish late. An existing leader announces itself
+   * meanwhile, and pre-votes keep it from being deposed.
    */
   #electLeaderless(): void {
     const { replicas, peers, brokerId, nowMs, config } = this.#context;
     const leaderless = [...replicas.values()].filter(
       ({ core, role }) => core !== undefined && !core.barred && role === 'follower' && core.leaderId === 0,
     );
-    // The same everywhere; cluster metadata is the first.
+    // The same order on every broker, with the cluster metadata first.
     leaderless.sort((some, other) => some.groupId - other.groupId);
     for (const [position, replica] of leaderless.entries()) {
       const { membership } = replica;
@@ -106,7 +107,7 @@ export class Following {
     return replica?.core !== undefined && replica.replicaId === announcement.receiver ? replica : undefined;
   }
 
-  /** A replica's term, leader, existence or fitness to count changed. */
+  /** Call when a replica is created, removed, barred or released, or when its term or leader changes. */
   reviewGroup(groupId: GroupId): void {
     for (const peer of this.#context.peers.values()) {
       const announcement = peer.leaderships.get(groupId);
@@ -126,7 +127,7 @@ export class Following {
     peer.setOwnException(groupId, !follows);
   }
 
-  /** A replica's core started: it may be announced a leader already. */
+  /** The replica's leader may have been announced before its core started. */
   replicaStarted(replica: GroupReplica): void {
     for (const peer of this.#context.peers.values()) {
       const announcement = peer.leaderships.get(replica.groupId);
@@ -134,12 +135,12 @@ export class Following {
     }
   }
 
-  /** The peer is dead, silent or its disk stalls: what it leads needs another leader. */
+  /** The peer is dead or silent, or its disk has stalled. Its groups need new leaders. */
   peerLost(peer: Peer): void {
     for (const announcement of peer.leaderships.values()) this.#lost(peer, announcement, 0);
   }
 
-  /** The peer is heard of again, in the same life of the link: its list still holds. */
+  /** The peer responds again on the same link, so its list is still valid. */
   peerBack(peer: Peer): void {
     for (const announcement of peer.leaderships.values()) {
       this.#hold(peer, announcement);
@@ -147,7 +148,7 @@ export class Following {
     }
   }
 
-  /** The peer's process started anew: it leads nothing. */
+  /** The peer's process died or restarted, so it leads nothing. */
   forgetList(peer: Peer): void {
     const before = peer.leaderships;
     peer.leaderships = new Map();
@@ -165,7 +166,7 @@ export class Following {
   }
 }
 
-/** Few groups are in the first wave, four times as many in each that follows: all but the last end early, and nearly all groups still share messages and flushes with many others. */
+/** Waves grow fourfold: all but the last finish early, and most groups still share messages and flushes. */
 function waveOf(position: number): number {
   let wave = 0;
   for (let end = FIRST_WAVE_GROUPS; position >= end; end *= 4) wave++;
@@ -173,8 +174,8 @@ function waveOf(position: number): number {
 }
 
 /**
- * Place of this replica among those that can lead after `lost`, those with a full disk behind the others: the same on every survivor that sees the same brokers alive, another order for each (group, term), so that a
- * thousand groups find their new leaders spread over the survivors, mostly in the first attempt.
+ * This replica's rank among the possible successors of `lost`, with full disks last. Survivors that see the same live
+ * brokers agree on the order, so one election is usually enough. It differs per (group, term) to spread the leaders.
  */
 function rankOf(context: DriverContext, replica: GroupReplica, lost: Peer): number {
   const own = rankHash(replica.groupId, replica.currentTerm, replica.replicaId);

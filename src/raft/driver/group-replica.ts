@@ -1,6 +1,6 @@
 /**
- * One replica of one group on this broker: the pure core, the state machine and what lies between them. Implements what the broker sees ({@link RaftGroup}); the driver
- * steps the core. Every method that steps a core asks the driver to do it in its next pass.
+ * One local replica of a group: its core, its state machine and the state between them. Implements {@link RaftGroup},
+ * whose methods defer any step of the core to the driver's next pass.
  */
 import { assert } from '../../std/assert.ts';
 import { type BrokerId, type GroupId, type LogIndex, logIndex, type ReplicaId, type Term } from '../../std/brands.ts';
@@ -20,7 +20,7 @@ import { MembershipHistory } from './membership-history.ts';
 import { PendingProposals } from './pending-proposals.ts';
 import { Withholding } from './withholding.ts';
 
-/** How often the first leader of a new group asks for votes until somebody answers. */
+/** The interval at which the first candidate of a new group repeats its pre-vote. */
 const CAMPAIGN_AGAIN_MS = 15;
 
 interface ReadWaitingForApply {
@@ -33,15 +33,14 @@ export class GroupReplica implements RaftGroup, Deadline {
   readonly replicaId: ReplicaId;
   readonly #context: DriverContext;
   #stateMachine: StateMachine | undefined;
-  /** Undefined until its state was restored, and for good if damage may have hidden its vote or term. */
+  /** Undefined until the state is restored, and forever if corruption may have lost a vote or term. */
   #core: RaftCore | undefined;
   damage: ReplicaDamage | undefined;
-  /** It goes on from a state that was captured elsewhere and is not here yet (seeding.ts): it is barred until then. */
+  /** Set while a restored group's initial state is missing (seeding.ts). The replica is barred until then. */
   seed: GroupSeed | undefined;
-  /** Why its state could not be restored. Log, checkpoint and files are left as they are, and it is frozen, until a leader is there that can give everything back. */
+  /** Why the state could not be restored. The replica stays frozen, with its data untouched, until it has a leader. */
   stateLost: string | undefined;
 
-  // Deadline of the core in the driver's heap.
   deadlineMs = Number.POSITIVE_INFINITY;
   heapIndex = -1;
 
@@ -50,16 +49,15 @@ export class GroupReplica implements RaftGroup, Deadline {
   /** Apply up to here. */
   applyTarget: LogIndex = logIndex(0);
   applyQueued = false;
-  /** Entries are being read for apply. */
   applyReading = false;
-  /** A catch-up is being installed: no apply, no checkpoint, and no entries are taken. */
+  /** A catch-up is being installed: the replica does not apply, checkpoint or accept entries. */
   frozen = false;
   checkpointing = false;
   checkpointRequested = false;
   checkpointIndex: LogIndex = logIndex(0);
   checkpointedMs = 0;
   removed = false;
-  /** Step to the core was asked for before it existed. */
+  /** `campaign` was called before the core existed. */
   campaignOnStart = false;
   #campaigns = 0;
   #campaignTimer: DeadlineTimer | undefined;
@@ -70,7 +68,7 @@ export class GroupReplica implements RaftGroup, Deadline {
   proposeQueued = false;
   readonly streams = new Map<ReplicaId, AppendStream>();
   readonly withholding: Withholding;
-  /** Broker of each replica that was heard of; the membership's first. */
+  /** The broker of each member, and of other replicas that sent messages. */
   readonly #routes = new Map<ReplicaId, BrokerId>();
   readonly membershipHistory: MembershipHistory;
   #nextReadId = 1;
@@ -79,11 +77,10 @@ export class GroupReplica implements RaftGroup, Deadline {
   #readsWaitingForApply: ReadWaitingForApply[] = [];
   transfer: LeadershipTransfer | undefined;
   change: MembershipChange | undefined;
-  /** What the state machine was told last. */
   leadershipQueued = false;
-  /** Role and term before the changes of this pass, for metrics and for what ends with a leadership. */
+  /** The term in which this replica leads, as last seen by the driver. Used to detect won and lost leaderships. */
   ledTerm: Term | undefined;
-  /** Undefined: not damaged, or repaired. Otherwise the commit index of the leader in whose term this replica is being repaired, see repair-watch.ts. */
+  /** The leader's commit index that a barred replica must reach (repair-watch.ts). */
   repairTarget: { readonly term: Term; readonly index: LogIndex } | undefined;
 
   constructor(
@@ -114,8 +111,6 @@ export class GroupReplica implements RaftGroup, Deadline {
     this.#core = core;
     this.membershipChanged();
   }
-
-  // -------------------------------------------------------------- what the broker sees
 
   get core(): RaftCore | undefined {
     return this.#core;
@@ -211,7 +206,7 @@ export class GroupReplica implements RaftGroup, Deadline {
     this.#context.whenRoom(callback);
   }
 
-  /** Here, where another broker leads soon if it has space, or on so many others that a quorum can not do without them. */
+  /** True if this disk is full (a broker with space will soon lead), or if no quorum has space. */
   #isSpaceShort(): boolean {
     if (this.#context.diskFull) return true;
     for (const peer of this.#context.peers.values()) {
@@ -263,7 +258,7 @@ export class GroupReplica implements RaftGroup, Deadline {
     });
   }
 
-  /** Within a pass. The other replicas of a new group appear within moments, one after the other: it asks again until a quorum was there to answer. */
+  /** Within a pass. The replicas of a new group appear one by one, so this repeats until a quorum has responded. */
   campaignNow(): void {
     const core = this.#core;
     if (this.removed || core === undefined) return;
@@ -287,23 +282,19 @@ export class GroupReplica implements RaftGroup, Deadline {
     });
   }
 
-  // -------------------------------------------------------------- what the driver does with it
-
   due(nowMs: number): void {
     this.#context.step(this, { kind: 'time', nowMs });
   }
 
-  /** Where a replica of this group lives. */
   brokerOf(replicaId: ReplicaId): BrokerId | undefined {
     return this.#routes.get(replicaId);
   }
 
-  /** A replica outside the membership was heard from there (it may know a newer one). */
+  /** Remembers the route to a replica outside the membership, which may know a newer one. */
   heardFrom(replicaId: ReplicaId, brokerId: BrokerId): void {
     if (!this.#routes.has(replicaId) && this.#routes.size < 64) this.#routes.set(replicaId, brokerId);
   }
 
-  /** The member with this id, as this replica knows the membership. */
   memberOf(replicaId: ReplicaId): Member | undefined {
     const { voters, votersOutgoing, learners } = this.membership;
     const isIt = (member: Member): boolean => member.replicaId === replicaId;
@@ -331,7 +322,7 @@ export class GroupReplica implements RaftGroup, Deadline {
     }
   }
 
-  /** The way of entries to a follower; undefined if its broker is unknown. */
+  /** Undefined if the follower's broker is unknown. */
   streamTo(follower: ReplicaId): AppendStream | undefined {
     const brokerId = this.#routes.get(follower);
     const peer = brokerId === undefined ? undefined : this.#context.peers.get(brokerId);
@@ -344,7 +335,6 @@ export class GroupReplica implements RaftGroup, Deadline {
     return created;
   }
 
-  /** A follower's acknowledgement was handled by the core. */
   acknowledged(follower: ReplicaId, accepted: boolean, matchIndex: LogIndex): void {
     const stream = this.streams.get(follower);
     if (stream !== undefined) {
@@ -356,7 +346,7 @@ export class GroupReplica implements RaftGroup, Deadline {
     this.flushesAdvanced();
   }
 
-  /** Did `required` voters flush everything up to `index`? Never, in a group that has fewer. */
+  /** Always false in a group with fewer than `required` voters. */
   isFlushedBy(required: number, index: LogIndex): boolean {
     return this.#core !== undefined && this.#core.flushedBy(required) >= index;
   }
@@ -377,7 +367,6 @@ export class GroupReplica implements RaftGroup, Deadline {
     return activeReplicas(this.#context, this);
   }
 
-  /** The core confirmed reads, or gave them up. */
   confirmReads(reads: readonly ConfirmedRead[]): void {
     for (const { requestId, index } of reads) {
       const done = this.#reads.get(requestId);
@@ -405,7 +394,7 @@ export class GroupReplica implements RaftGroup, Deadline {
     done(true);
   }
 
-  /** The replica is being removed, or the broker stops: everything that waits ends. */
+  /** Ends all pending operations, because the replica is being removed or the broker is stopping. */
   abandon(): void {
     this.removed = true;
     this.#context.deadlines.cancel(this);

@@ -1,10 +1,10 @@
-/** Who counts, as a leader sees it: for CheckQuorum (L1), and for the in-sync replicas that producers and operators are told (L7). */
+/** Decides which followers a leader counts for CheckQuorum (L1) and for the ISR (L7). */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { isQuorum } from '../core/quorum.ts';
 import type { DriverContext } from './driver-context.ts';
 import type { GroupReplica } from './group-replica.ts';
 
-/** Does the peer's broker live and follow what this replica leads? What it has not been told of yet counts: it had no chance to object. */
+/** A live peer counts as following until it reports an exception, even before it has seen the announcement. */
 function isFollowing(context: DriverContext, replica: GroupReplica, brokerId: BrokerId): boolean {
   const peer = context.peers.get(brokerId);
   return peer?.fit === true && !peer.exceptions.has(replica.groupId);
@@ -27,7 +27,7 @@ export function hasQuorumWithSpace(context: DriverContext, replica: GroupReplica
   return isQuorum(replica.membership, (replicaId) => having.has(replicaId));
 }
 
-/** Brokers of voters that follow, get entries and are at most replica.lag.time.max.ms behind, this one included; empty unless leader. */
+/** The ISR, if leader: itself and the voters that follow, get entries and are within replica.lag.time.max.ms. */
 export function inSyncBrokers(context: DriverContext, replica: GroupReplica): readonly BrokerId[] {
   const { core } = replica;
   if (core === undefined || core.role !== 'leader') return [];
@@ -45,7 +45,7 @@ export function inSyncBrokers(context: DriverContext, replica: GroupReplica): re
   return inSync;
 }
 
-/** Is some follower not at the end of the log? Then time alone can take it out of sync, and the group is looked at again. */
+/** A lagging voter can drop out of the ISR without any event, so its group needs periodic checks. */
 export function hasLaggards(replica: GroupReplica): boolean {
   const { core } = replica;
   if (core === undefined || core.role !== 'leader') return false;

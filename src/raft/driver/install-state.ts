@@ -6,8 +6,8 @@ import type { GroupReplica } from './group-replica.ts';
 import { encodeCheckpointPayload } from './replica-codec.ts';
 
 /**
- * Makes a state current that the state machine of a frozen replica took and made durable: by one WAL frame, which voids the log before it. Until that frame is flushed a restart finds what was there
- * before. `done` is called afterwards, also if the replica was removed meanwhile. Within a pass.
+ * Activates the state that a frozen replica has made durable, with one WAL frame that discards the log. Until that
+ * frame is flushed, a restart finds the old state. Calls `done` even if the replica was removed. Within a pass.
  */
 export function installState(
   context: DriverContext,

@@ -6,7 +6,7 @@ export interface LaggingFollower {
   readonly groupId: GroupId;
   readonly broker: BrokerId;
   readonly entriesBehind: number;
-  /** Undefined unless it is being sent the state itself. */
+  /** Undefined unless a catch-up is running. */
   readonly copiedBytes: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Who leads which group, as far as this broker was told: its own leaderships and what its connected, living peers announce; the highest term wins. Never a guess:
- * a leader whose broker died or whose link is down is unknown.
+ * Each group's leader, from this broker's own leaderships and the announcements of live, connected peers. The highest
+ * term wins. If the leader's broker is dead or its link is down, the leader is unknown.
  */
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { LeaderAnnouncement } from '../raft-group.ts';
@@ -29,17 +29,17 @@ export class LeaderTable {
     this.#listeners.push(listener);
   }
 
-  /** Something that decides about this group's leader changed. */
+  /** Marks a group whose leader may have changed. */
   touch(groupId: GroupId): void {
     this.#touched.add(groupId);
   }
 
-  /** A peer's life or link changed: so may everything it announced. */
+  /** Marks all groups of a peer whose liveness or link changed. */
   touchPeer(peer: Peer): void {
     for (const groupId of peer.leaderships.keys()) this.#touched.add(groupId);
   }
 
-  /** Makes what was touched visible and tells the listeners, once per pass. */
+  /** Updates the marked groups and notifies the listeners, once per pass. */
   flush(): void {
     if (this.#touched.size === 0) return;
     const changed: GroupId[] = [];

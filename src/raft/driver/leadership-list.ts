@@ -1,6 +1,6 @@
 /**
- * The ordered list of what this broker leads. Each change takes the next sequence number; a peer gets the whole list when its link comes up and
- * what changed since after that, in the order of the channel. What a follower acknowledges ("I follow everything up to sequence n, except …") refers to these numbers.
+ * The groups that this broker leads. Each change gets the next sequence number, to which acknowledgements refer. A peer
+ * gets the whole list when its link comes up, and then the changes in order.
  */
 import type { BrokerId, GroupId, ReplicaId, Term } from '../../std/brands.ts';
 import type { Announcement } from './peer-codec.ts';
@@ -27,12 +27,10 @@ export class LeadershipList {
   /** Changes that some peer may not have been sent, ascending. */
   #changes: { readonly sequence: number; readonly groupId: GroupId }[] = [];
 
-  /** Number of the latest change. */
   get sequence(): number {
     return this.#sequence;
   }
 
-  /** What is led now. */
   get(groupId: GroupId): (Leadership & { readonly sequence: number }) | undefined {
     const listed = this.#listed.get(groupId);
     return listed?.leading ? { ...listed.leadership, sequence: listed.sequence } : undefined;
@@ -53,7 +51,7 @@ export class LeadershipList {
     if (listed?.leading) this.#record(listed.leadership, false);
   }
 
-  /** What a peer that was sent everything up to `sequence` lacks, once per group; with 0, the whole list. */
+  /** The changes after `sequence`, one per group. 0 returns the whole list. */
   changesSince(sequence: number, receiver: BrokerId): Announcement[] {
     const announcements: Announcement[] = [];
     if (sequence === 0) {
@@ -65,13 +63,13 @@ export class LeadershipList {
     for (let at = firstAfter(changes, sequence); at < changes.length; at++) {
       const { groupId, sequence: changed } = changes[at]!;
       const listed = this.#listed.get(groupId)!;
-      // An older change of a group that changed again: only the latest state is told.
+      // Send only a group's latest change.
       if (listed.sequence === changed) announcements.push(toAnnouncement(listed, receiver));
     }
     return announcements;
   }
 
-  /** Every connected peer was sent everything up to `sequence`: forget how it came to be. */
+  /** Drops the changes up to `sequence`, which every connected peer has been sent. */
   trim(sequence: number): void {
     const keepFrom = firstAfter(this.#changes, sequence);
     for (let at = 0; at < keepFrom; at++) {
@@ -94,7 +92,6 @@ function toAnnouncement({ leadership, leading }: Listed, receiver: BrokerId): An
   return { groupId, term, leading, ready, leader, receiver: members.get(receiver) ?? 0, inSync };
 }
 
-/** Position of the first change after `sequence`. */
 function firstAfter(changes: readonly { readonly sequence: number }[], sequence: number): number {
   let low = 0;
   let high = changes.length;

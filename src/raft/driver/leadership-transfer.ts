@@ -1,6 +1,6 @@
 /**
- * One transfer of a leadership to another broker: asks the core, then waits until this replica does not lead any more, or long enough. Nothing is lost either way:
- * the core takes no proposals meanwhile and goes on leading if the target does not win.
+ * One leadership transfer: asks the core, then waits until this replica steps down or a timeout passes. Nothing is lost
+ * either way, because the core rejects proposals meanwhile and keeps leading if the target does not win.
  */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
@@ -36,7 +36,7 @@ export class LeadershipTransfer {
     if (effects.refusal !== undefined) transfer.end(false);
   }
 
-  /** Called when the leadership ended (true), or nothing came of it (false). */
+  /** `moved` is true if the leadership ended. */
   end(moved: boolean): void {
     if (this.#replica.transfer !== this) return;
     this.#replica.transfer = undefined;
@@ -45,7 +45,7 @@ export class LeadershipTransfer {
   }
 }
 
-/** The voter asked for, or the one that has most of the log, on a broker that can lead; on one with a full disk only if nobody has space. */
+/** The requested or most caught-up voter on a fit broker. Brokers with a full disk are the last resort. */
 function chooseTarget(
   context: DriverContext,
   replica: GroupReplica,
@@ -59,7 +59,7 @@ function chooseTarget(
     const peer = context.peers.get(member.brokerId);
     if (peer?.fit !== true || peer.link === undefined || peer.exceptions.has(replica.groupId)) continue;
     const { diskFull } = peer;
-    // It would give it back at once.
+    // It would hand the leadership back immediately.
     if (diskFull && target !== undefined && !context.diskFull) continue;
     const matchIndex = replica.progressOf(member.replicaId)?.matchIndex ?? 0;
     const isBetter = best === undefined || (diskFull === best.diskFull ? matchIndex > best.matchIndex : best.diskFull);

@@ -1,6 +1,6 @@
 /**
- * The leading end of liveness: announces what this broker leads, counts who follows, starts confirmation rounds for reads, and keeps the in-sync
- * replicas that are announced up to date. Costs nothing for a group in which nothing happens.
+ * The leader's side of liveness: announces this broker's leaderships and their ISRs, tracks the followers, and starts
+ * confirmation rounds for reads. An idle group costs nothing.
  */
 import type { BrokerId, GroupId, ReplicaId } from '../../std/brands.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -21,7 +21,7 @@ export class Leading {
   readonly #due = new Set<GroupReplica>();
   /** Groups with a follower that is not at the end of the log. */
   readonly #watched = new Set<GroupReplica>();
-  /** Sequence number at which the term led now was first announced. */
+  /** The sequence number at which each group's current term was first announced. */
   readonly #since = new Map<GroupId, number>();
   /** Groups with reads that wait for a confirmation. */
   readonly #readers = new Set<GroupReplica>();
@@ -49,7 +49,7 @@ export class Leading {
     this.#watched.add(replica);
   }
 
-  /** Looks again at groups that time alone can change. */
+  /** Checks the groups whose ISR can change without an event. */
   review(): void {
     for (const replica of this.#watched) {
       this.#due.add(replica);
@@ -62,7 +62,7 @@ export class Leading {
     this.#list.trim(sent);
   }
 
-  /** Brings the list up to date; then a round begins if reads wait for one. Before heartbeats are written. */
+  /** Updates the list, then starts a round if reads are waiting. Must run before heartbeats are written. */
   flush(): void {
     for (const replica of this.#due) {
       replica.withholding.review();
@@ -104,7 +104,7 @@ export class Leading {
     for (const peer of this.#context.peers.values()) peer.heartbeatDue = true;
   }
 
-  /** What followers said belongs to a term that is over. */
+  /** Exceptions are valid for one term only. */
   #forgetTerm(groupId: GroupId): void {
     for (const peer of this.#context.peers.values()) peer.exceptions.delete(groupId);
   }
@@ -121,7 +121,7 @@ export class Leading {
     }
     for (const groupId of ack.exceptionsAdded) {
       const since = this.#since.get(groupId);
-      // Said before the term that is led now was announced: about an earlier one.
+      // The exception predates the announcement of the current term.
       if (since === undefined || ack.sequence < since) continue;
       peer.exceptions.add(groupId);
       const replica = this.#ledBy(groupId);
@@ -130,7 +130,7 @@ export class Leading {
     if (this.#readers.size > 0) this.#confirmReads(peer, ack);
   }
 
-  /** The acknowledgement speaks for every group whose term it knows and that it does not except. */
+  /** An acknowledgement confirms a group if it covers the current term's announcement and has no exception for it. */
   #confirmReads(peer: Peer, ack: HeartbeatAck): void {
     for (const replica of this.#readers) {
       if (!replica.hasReads) {
@@ -161,7 +161,7 @@ export class Leading {
     this.#context.step(replica, { kind: 'read', nowMs: this.#context.nowMs, requestId, round });
   }
 
-  /** The broker of some followers does not count any more, or counts again. */
+  /** The peer's liveness or disk state changed. */
   peerChanged(peer: Peer): void {
     for (const replica of this.#context.replicas.values()) {
       if (replica.role !== 'leader' || !isMember(replica.membership, peer.brokerId)) continue;
@@ -170,7 +170,7 @@ export class Leading {
     }
   }
 
-  /** A new life of a link began: what was under way to its followers is lost. */
+  /** Messages in flight on the previous link are lost. */
   linkUp(peer: Peer): void {
     for (const replica of this.#context.replicas.values()) {
       if (replica.role !== 'leader') continue;
@@ -180,7 +180,7 @@ export class Leading {
     }
   }
 
-  /** Our disk stalls: others lead better. */
+  /** Called while this broker's disk is stalled. */
   resignAll(): void {
     for (const replica of this.#context.replicas.values()) {
       if (replica.role === 'leader') this.#context.step(replica, { kind: 'resign', nowMs: this.#context.nowMs });

@@ -1,6 +1,6 @@
 /**
- * The life of peers: hears them, misses them, sends heartbeats and acknowledgements. One heartbeat per peer and interval speaks for all groups; what
- * it means for groups is in leading.ts and following.ts.
+ * Detects live and dead peers, and sends heartbeats and their acknowledgements. One heartbeat per peer covers all
+ * groups. leading.ts and following.ts handle the consequences for the groups.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { CHANNEL, type Channel, type LinkDownReason, type LinkInfo } from '../transport.ts';
@@ -13,11 +13,12 @@ import { messageSizes } from './message-parts.ts';
 import type { Peer } from './peer.ts';
 import { type Heartbeat, startPeerMessage } from './peer-codec.ts';
 
-/** A link that carried nothing for so many liveness timeouts is ended, in case only this connection is dead. */
+/** A link is closed after this many liveness timeouts of silence, in case only the connection is dead. */
 const SILENT_LINK_TIMEOUTS = 5;
 /**
- * Channels other than control may have nothing to carry for hours, and each has a connection of its own: what breaks there while heartbeats go on (a length that a flipped bit made larger, so that the receiver waits for
- * bytes that never come; a window that is never opened again) would be noticed by nobody. So they carry an empty message now and then, and one on which nothing arrives ends the link.
+ * These channels have their own connections and may be idle for hours. Heartbeats would not reveal that one is stuck,
+ * for example on a corrupt length or a window that never reopens. So they carry periodic empty messages, and silence on
+ * one closes the link.
  */
 const QUIET_CHANNELS = [CHANNEL.append, CHANNEL.bulk] as const;
 const QUIET_CHANNELS_WITH_FORWARD = [...QUIET_CHANNELS, CHANNEL.forward] as const;
@@ -66,7 +67,7 @@ export class Liveness {
     return this.#nextHeartbeatMs;
   }
 
-  /** The own disk stalls: nothing is led meanwhile. */
+  /** While true, this broker leads no group. */
   get ownDiskStalled(): boolean {
     return this.#ownDiskStalled;
   }
@@ -101,7 +102,7 @@ export class Liveness {
       peer.resetLink();
       this.#table.touchPeer(peer);
     }
-    // A connection that ended may come back; a process that refuses connections is gone, and its leaderships with it.
+    // A broken connection may come back, but a refused one means that the process and its leaderships are gone.
     if (reason === 'refused') {
       this.#died(peer);
       this.#following.forgetList(peer);
@@ -174,7 +175,7 @@ export class Liveness {
     this.#nextProbeMs = nowMs + config.livenessTimeoutMs;
     for (const peer of this.#context.peers.values()) {
       if (peer.link === undefined) continue;
-      // A channel without room has something that will arrive, or is what the peer finds out.
+      // A full channel needs no probe: either its data arrives, or the peer notices the silence.
       for (const channel of quietChannelsOf(peer)) transport.send(peer.brokerId, channel, startPeerMessage().finish());
     }
   }
@@ -202,7 +203,7 @@ export class Liveness {
     for (const listener of this.#listeners) listener(peer.brokerId, peer.live);
   }
 
-  /** Writes the heartbeats and acknowledgements that are due into this pass's control messages; the list and the exceptions are up to date. */
+  /** Adds the due heartbeats and acknowledgements. The list and the exceptions must be up to date. */
   write(): void {
     for (const peer of this.#context.peers.values()) {
       if (peer.link === undefined) continue;

@@ -1,6 +1,7 @@
 /**
- * One change of a group's members, driven by its leader: new voters join as learners, catch up, then a joint configuration makes the change and the core
- * leaves it (thesis, section 4.3). One at a time; if leadership is lost the change ends and whoever asked asks the new leader, which continues from where it was.
+ * One membership change, driven by the leader. New voters join as learners and catch up, then a joint configuration
+ * promotes them (thesis, section 4.3). A group runs one change at a time. If leadership is lost, the caller must ask
+ * the new leader, which resumes from the current configuration.
  */
 import { majority } from '../core/quorum.ts';
 import type { Member, Membership } from '../core/types.ts';
@@ -9,7 +10,7 @@ import type { DriverContext } from './driver-context.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { activeReplicas } from './in-sync.ts';
 
-/** How often a step that the core refused, or the catch-up of the new members, is looked at again. */
+/** The interval for retrying a rejected step and checking the new members' progress. */
 const RETRY_MS = 50;
 
 export class MembershipChange {
@@ -20,7 +21,7 @@ export class MembershipChange {
   readonly #done: (changed: boolean) => void;
   readonly #timer: DeadlineTimer;
   readonly #term: number;
-  /** A change to the configuration in force ends only with an entry behind this one. */
+  /** If the target is already in force, the change must write it again after this index. */
   readonly #restatesAfter: number;
   /** Sum of the new members' match indexes, and when it last grew. */
   #progress = -1;
@@ -58,11 +59,11 @@ export class MembershipChange {
     replica.change.advance();
   }
 
-  /** Looks how far the change is and makes the next step. Called when configurations are applied, and by its own timer. */
+  /** Takes the next step if possible. Called after entries are applied, and by the timer. */
   advance(): void {
     const replica = this.#replica;
     if (replica.change !== this) return;
-    // What is applied is committed: the final configuration may be the one that ended our leadership.
+    // Check for success first: the committed final configuration may be the reason that our leadership ended.
     const isApplied = this.#isFinal(replica.membershipHistory.latest) && this.#isFinal(replica.membership);
     if (isApplied && this.#isWritten && replica.commitIndex >= (replica.core?.configuration.index ?? 0))
       return this.end(true);
@@ -82,7 +83,7 @@ export class MembershipChange {
     this.#done(changed);
   }
 
-  /** Leadership ended; if because the final configuration leaves this replica out, it is committed and about to be applied. */
+  /** Leadership ended. That is a success if the committed final configuration excludes this replica. */
   #endUnlessFinal(): void {
     const { core } = this.#replica;
     const isCommitted = core !== undefined && this.#replica.commitIndex >= core.configuration.index;
@@ -112,14 +113,14 @@ export class MembershipChange {
     return { voters: this.#target, votersOutgoing: voters, learners: this.#learners };
   }
 
-  /** A joint configuration acts at once: without a majority of its new half, the group could not even take it back. */
+  /** A joint configuration takes effect immediately. Without a majority of the target, it could not even be undone. */
   #hasTargetQuorum(): boolean {
     const active = activeReplicas(this.#context, this.#replica);
     const ready = this.#target.filter((member) => active.has(member.replicaId) && this.#isCaughtUp(member));
     return ready.length >= majority(this.#target.length);
   }
 
-  /** All new voters have what the leader had a moment ago, so that the joint configuration commits at once. */
+  /** All new voters must have been caught up recently, so that the joint configuration commits quickly. */
   #areCaughtUp(joining: readonly Member[]): boolean {
     const progress = joining.reduce(
       (sum, { replicaId }) => sum + (this.#replica.progressOf(replicaId)?.matchIndex ?? 0),

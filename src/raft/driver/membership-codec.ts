@@ -3,9 +3,9 @@
  *
  *     membership  = version:u8 (1) voters:members votersOutgoing:members learners:members
  *     members     = count:u8 member*
- *     member      = replicaId:u64 brokerId:u32 storeIdLength:u8 storeId:bytes          (big-endian; storeId is the hex text's bytes)
+ *     member      = replicaId:u64 brokerId:u32 storeIdLength:u8 storeId:bytes   (big-endian; storeId is hex-decoded)
  *
- * Strict: another version, a missing or a surplus byte is an error, never a guess. Equal memberships have equal bytes.
+ * An unknown version and missing or surplus bytes are errors. Equal memberships have equal bytes.
  */
 
 import { assert } from '../../std/assert.ts';
@@ -63,7 +63,6 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   return { voters, votersOutgoing, learners };
 }
 
-/** What the core needs to make and to read configuration entries. */
 export const membershipCodec: RaftCoreOptions['membershipCodec'] = {
   encode: encodeMembership,
   decode: (payload) => decodeMembership(payload.length === 1 ? payload[0]! : concatenate(payload)),

@@ -1,4 +1,4 @@
-/** Which membership was in force at which applied index: a checkpoint names the one at its own index, not the latest. */
+/** The membership at each applied index. A checkpoint needs the one at its own index, not the latest. */
 import { type LogIndex, logIndex } from '../../std/brands.ts';
 import type { Configuration, Membership } from '../core/types.ts';
 
@@ -10,7 +10,6 @@ export class MembershipHistory {
     this.#configurations = [{ index: logIndex(0), membership: initial }];
   }
 
-  /** Of the latest configuration that was applied. */
   get latest(): Membership {
     return this.#configurations[this.#configurations.length - 1]!.membership;
   }
@@ -28,7 +27,7 @@ export class MembershipHistory {
     return found.membership;
   }
 
-  /** A checkpoint at `index` is durable: what was in force before is no longer asked for. */
+  /** Drops the configurations that were superseded by `index`. */
   checkpointed(index: LogIndex): void {
     while (this.#configurations.length > 1 && this.#configurations[1]!.index <= index) this.#configurations.shift();
   }

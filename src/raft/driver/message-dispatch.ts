@@ -1,8 +1,8 @@
 /**
- * Takes what peers send apart and hands each item to its part: Raft messages to their cores, liveness, requests and catch-ups to theirs.
+ * Decodes peer messages and routes each item to its core, or to liveness, requests or catch-ups.
  *
- * Nothing gets past here unchecked: a message must decode as a whole, a Raft message must come from the store that the membership names for its sender, entries must
- * have the checksum that their leader gave them (W8), and there must be room for them (L3).
+ * Everything is validated here. A message must decode completely. A Raft message must come from the store that the
+ * membership names for its sender. Entries must match their leader's checksum (W8) and fit the memory budget (L3).
  */
 import type { BrokerId } from '../../std/brands.ts';
 import type { RaftMessage } from '../core/types.ts';
@@ -26,7 +26,7 @@ export interface InboundMessage {
   readonly peer: BrokerId;
   readonly channel: Channel;
   readonly bytes: Uint8Array;
-  /** What their CRC-32C must be; undefined if somebody looked. */
+  /** The expected CRC-32C of `bytes`; undefined if the transport has verified it. */
   readonly checksum: number | undefined;
 }
 
@@ -50,7 +50,7 @@ export class MessageDispatch {
     this.#parts = parts;
   }
 
-  /** Handles a message of a peer; one that is not to be believed ends the link. */
+  /** An invalid message closes the link. */
   message(inbound: InboundMessage): void {
     const peer = this.#context.peers.get(inbound.peer);
     if (peer?.link === undefined) return;
@@ -76,7 +76,7 @@ export class MessageDispatch {
     return whole === undefined ? undefined : decodePeerMessage(whole);
   }
 
-  /** False: the rest of the message is not to be believed. */
+  /** False if the rest of the message must be discarded. */
   #item(peer: Peer, item: PeerItem): boolean {
     switch (item.kind) {
       case 'raft':
@@ -115,7 +115,7 @@ export class MessageDispatch {
   #raftMessage(peer: Peer, message: RaftMessage): boolean {
     const replica = this.#context.replicasById.get(message.to);
     if (replica?.core === undefined) return true;
-    // An id speaks for one replica on one store.
+    // A replica id is valid only from its own store.
     const member = replica.memberOf(message.from);
     if (member !== undefined && (member.brokerId !== peer.brokerId || member.storeId !== peer.link?.storeId))
       return true;

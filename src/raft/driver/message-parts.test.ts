@@ -5,7 +5,7 @@ import { startPeerMessage } from './peer-codec.ts';
 import { WireError } from './wire.ts';
 
 const PART = 100;
-/** What a part has beside its bytes. */
+/** The overhead of a part. */
 const HEADER_BYTES_MAX = 20;
 const pieces = fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 8 });
 const joined = (message: readonly Uint8Array[]): Buffer => Buffer.concat(message);

@@ -1,8 +1,8 @@
 /**
- * Peer messages that are too large to travel whole: they leave in parts, which follow each other on one channel, and are put together before anybody reads them. Whole messages may pass between them.
- * Only for peers whose feature level is {@link LEVEL.largeEntries} or more.
+ * Splits large peer messages into parts, which are sent in order on one channel and reassembled before decoding. Whole
+ * messages may pass between them. The peer needs feature level {@link LEVEL.largeEntries}.
  *
- *   part := version:u8 (2) offset total bytes      offset: where in the message the bytes go · total: length of the message
+ *   part := version:u8 (2) offset total bytes      offset: position in the message; total: length of the message
  */
 
 import { LEVEL } from '../../std/feature-level.ts';
@@ -12,16 +12,15 @@ import type { RaftDriverConfig } from './raft-driver-config.ts';
 import { WireError, WireReader, WireWriter } from './wire.ts';
 
 const PART_VERSION = 2;
-/** What a message may have beside one entry, or one answer, of the largest size. */
+/** A message's overhead around one entry or response of the maximum size. */
 const MESSAGE_OVERHEAD_BYTES_MAX = 64 * 1024;
 
 export interface MessageSizes {
-  /** Whole. */
+  /** Before splitting. */
   readonly messageBytesMax: number;
   readonly partBytes: number;
 }
 
-/** For messages to a peer. */
 export function messageSizes({ featureLevel }: LinkInfo, { transport, config }: DriverContext): MessageSizes {
   const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
   if (featureLevel < LEVEL.largeEntries) {
@@ -30,18 +29,18 @@ export function messageSizes({ featureLevel }: LinkInfo, { transport, config }: 
   return { messageBytesMax: largestMessageBytes(config), partBytes: frameBytesMax / 16 };
 }
 
-/** That is sent in parts. An entry closes a message that may be almost full. */
+/** An entry of the maximum size may be added to a message that is almost full. */
 export function largestMessageBytes(config: RaftDriverConfig): number {
   return config.appendMessageBytes + config.entryBytesMax + MESSAGE_OVERHEAD_BYTES_MAX;
 }
 
-/** Payload of the largest entry in a cluster whose feature level is below: that of a message that leaves whole, with what may be before it. */
+/** The largest entry payload below {@link LEVEL.largeEntries}, where a message cannot be split. */
 export function wholeEntryBytesMax({ transport, config }: Pick<DriverContext, 'transport' | 'config'>): number {
   const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
   return Math.min(config.releasedEntryBytesMax, frameBytesMax - config.appendMessageBytes - MESSAGE_OVERHEAD_BYTES_MAX);
 }
 
-/** The message itself, or its parts of `partBytes` each if it is more than twice as large. A part is never cut again. */
+/** Splits a message only if it exceeds twice `partBytes`, so a part is never split again. */
 export function cutMessage(message: readonly Uint8Array[], partBytes: number): (readonly Uint8Array[])[] {
   const totalBytes = sizeOf(message);
   if (totalBytes <= 2 * partBytes) return [message];
@@ -70,12 +69,12 @@ export function isPart(bytes: Uint8Array): boolean {
   return bytes[0] === PART_VERSION;
 }
 
-/** Puts the messages of one channel together. */
+/** Reassembles the messages of one channel. */
 export class PartialMessage {
   #bytes: Uint8Array | undefined;
   #received = 0;
 
-  /** The whole message with its last part. Throws a {@link WireError} for anything but the part that comes next. */
+  /** Returns the whole message after its last part. Throws a {@link WireError} for a part that is out of sequence. */
   take(part: Uint8Array, totalBytesMax: number): Uint8Array | undefined {
     const reader = new WireReader(part);
     reader.byte();
@@ -96,7 +95,7 @@ export class PartialMessage {
     return whole;
   }
 
-  /** Forgets what came of a message whose rest will not. */
+  /** Discards an incomplete message. */
   clear(): void {
     this.#bytes = undefined;
     this.#received = 0;

@@ -1,12 +1,13 @@
 /**
- * What brokers say to each other once their link is up: a message is a version byte and items back to back. Owns the bytes of all of them.
+ * The encoding of messages between brokers once their link is up.
  *
  *   message      := version:u8 item*            control, append and bulk channel alike
  *   item         := kind:u8 body
  *   raft body    := from to term …              see the branches of writeRaftMessage
  *   entry        := kind:u8 term checksum:u32 length payload       index = prevIndex + 1, + 2, …
  *
- * Numbers without a width are LEB128. Payloads are views: of the proposal when written, of the received buffer when read.
+ * Numbers without a width are LEB128. Payloads are views: of the proposal when written, of the received buffer when
+ * read.
  */
 import type { BrokerId, GroupId, LogIndex, ReplicaId, Term } from '../../std/brands.ts';
 import { ENTRY_KIND, type Entry, type EntryKind } from '../../wal/replica-storage.ts';
@@ -23,19 +24,18 @@ export interface Announcement {
   /** False: the sender does not lead this group any more. */
   readonly leading: boolean;
   readonly ready: boolean;
-  /** The leading replica. */
   readonly leader: ReplicaId;
-  /** The receiver's replica of the group as the leader knows it; 0 if it has none: then nothing is expected of the receiver. */
+  /** The receiver's replica as the leader knows it. 0 if it has none, and then it need not follow. */
   readonly receiver: ReplicaId | 0;
   readonly inSync: readonly BrokerId[];
 }
 
-/** Sign of life of a broker, for all its groups. Always answered by a {@link HeartbeatAck}: at once if it says something new, else together with the answerer's next heartbeat. */
+/** Covers all of a broker's groups. Acknowledged at once if it has changes, otherwise with the next heartbeat. */
 export interface Heartbeat {
   readonly kind: 'heartbeat';
   /** Confirmation round (ReadIndex); grows. */
   readonly round: number;
-  /** `announcements` is the whole list: what it does not name is not led by the sender. */
+  /** `announcements` is the whole list: the sender leads no other group. */
   readonly full: boolean;
   /** Sequence number of the sender's list after `announcements`. */
   readonly sequence: number;
@@ -46,7 +46,7 @@ export interface Heartbeat {
   readonly diskFull: boolean;
 }
 
-/** "I follow everything in your list up to `sequence`, except …"; the exceptions travel as changes, which the order of the channel allows. */
+/** "I follow your list up to `sequence`, except …". The channel is ordered, so exceptions are sent as changes. */
 export interface HeartbeatAck {
   readonly kind: 'heartbeatAck';
   readonly round: number;
@@ -56,7 +56,7 @@ export interface HeartbeatAck {
 }
 
 export type CatchUpItem =
-  /** Leader → follower: wants to bring `to` up to date; where is it? */
+  /** Leader → follower: starts a catch-up of `to` and requests its position. */
   | {
       readonly kind: 'catchUpStart';
       readonly id: number;
@@ -77,11 +77,11 @@ export type CatchUpItem =
     }
   | { readonly kind: 'catchUpPiece'; readonly id: number; readonly piece: Uint8Array }
   | { readonly kind: 'catchUpEnd'; readonly id: number }
-  /** Follower → leader: so many bytes more may be sent. */
+  /** Follower → leader: permits this many more bytes. */
   | { readonly kind: 'catchUpCredit'; readonly id: number; readonly bytes: number }
   /** Follower → leader: installed and flushed. */
   | { readonly kind: 'catchUpInstalled'; readonly id: number }
-  /** Either way. `byReceiver`: the id is one of the leader's that reads this. */
+  /** Either direction. `byReceiver` means that the follower aborted. */
   | { readonly kind: 'catchUpAbort'; readonly id: number; readonly byReceiver: boolean; readonly reason: string };
 
 export type RequestItem =
@@ -123,11 +123,10 @@ const ITEM = {
   catchUpAbort: 27,
 } as const;
 
-/** Least bytes that one entry, announcement, id takes: bounds what a count may claim. */
+/** Minimum encoded sizes, which bound the counts that a message can claim. */
 const ENTRY_BYTES_MIN = 7;
 const ANNOUNCEMENT_BYTES_MIN = 6;
 
-/** A new message, to which items are written. */
 export function startPeerMessage(): WireWriter {
   return new WireWriter().byte(PEER_MESSAGE_VERSION);
 }
@@ -227,9 +226,7 @@ export function writeRaftMessage(writer: WireWriter, message: RaftMessage): void
   }
 }
 
-/**
- * The items of a message, in order. Throws {@link WireError} for anything that is not one, and if its CRC-32C is not `checksum`, which is put together from those of its entries; then none of it may be used.
- */
+/** Throws a {@link WireError} if the message is malformed or its CRC-32C is not `checksum`. */
 export function decodePeerMessage(bytes: Uint8Array, checksum?: number): PeerItem[] {
   const reader = new WireReader(bytes);
   const version = reader.byte();

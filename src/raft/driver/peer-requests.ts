@@ -1,6 +1,6 @@
 /**
- * Requests between brokers: forwarded commands, questions to a leader. Small ones travel over the control channel, large ones over the bulk channel. Bounded in number and size both ways; a request
- * whose link goes down rejects, because nobody knows whether it was handled.
+ * Requests between brokers, limited in number and size in both directions. Small ones use the control channel and large
+ * ones the bulk channel. If the link goes down, a request rejects and its outcome is unknown.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { messageOf } from '../../std/message-of.ts';
@@ -15,7 +15,7 @@ export class PeerRequestError extends Error {
   override name = 'PeerRequestError';
 }
 
-/** Larger requests and answers leave the control channel to heartbeats. */
+/** Larger requests and responses use the bulk channel, so that they do not delay heartbeats. */
 const CONTROL_BYTES_MAX = 64 * 1024;
 
 type Handler = (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>;
@@ -87,7 +87,7 @@ export class PeerRequests {
   #serve(peer: Peer, id: number, service: string, payload: Uint8Array): void {
     const { link, brokerId } = peer;
     const answer = (ok: boolean, content: Uint8Array): void => {
-      // The answer to a request of an earlier life of the link would be mistaken for another one's.
+      // On a new link, the response could be mistaken for that of another request.
       if (peer.link !== link || this.#send(peer, { kind: 'response', id, ok, payload: content })) return;
       const reason = Buffer.from(`An answer of ${content.length} bytes has no room on the link`);
       this.#send(peer, { kind: 'response', id, ok: false, payload: reason });
@@ -109,7 +109,7 @@ export class PeerRequests {
     );
   }
 
-  /** False: it is too large, or too much waits. */
+  /** False if the item is too large or the backlog is full. */
   #send(peer: Peer, item: RequestItem): boolean {
     if (item.payload.length > CONTROL_BYTES_MAX) return this.#bulkSender.send(peer, item);
     this.#context.sendControl(peer, item);

@@ -1,8 +1,8 @@
 /**
- * What this broker knows of another one, and what waits to be sent to it. Pure bookkeeping; liveness.ts, append-sender.ts and the driver act on it.
+ * The state of one peer and its send queues. liveness.ts, append-sender.ts and the driver act on it.
  *
- * Two lists cross each other on a link. *Ours*: what this broker leads, how much of it was sent and acknowledged, and the groups that the peer does not follow
- * (`exceptions`). *Theirs*: what the peer leads (`leaderships`), and the groups of it that this broker does not follow (`ownExceptions`).
+ * A link carries two leadership lists. *Ours* has the groups that this broker leads, and `exceptions` are those that
+ * the peer does not follow. *Theirs* is `leaderships`, and `ownExceptions` are those that this broker does not follow.
  */
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { LinkInfo } from '../transport.ts';
@@ -24,19 +24,18 @@ export interface AppendQueue {
 
 export class Peer {
   readonly brokerId: BrokerId;
-  /** Undefined while the link is down. */
   link: LinkInfo | undefined;
-  /** Of the latest life of its process that was heard of. */
+  /** The peer's latest known start counter. */
   session = 0;
   readonly starts = new StartHistory();
-  /** Of messages to it, in this life of the link. */
+  /** Limits for messages on the current link. */
   sizes: MessageSizes = { messageBytesMax: 0, partBytes: Number.POSITIVE_INFINITY };
   /** Heard within the liveness timeout and not refused. */
   live = false;
   lastHeardMs = Number.NEGATIVE_INFINITY;
-  /** When something arrived on each channel, by channel, in this life of the link. */
+  /** When each channel of the current link last received a message. */
   readonly channelHeardMs: [control: number, append: number, bulk: number, forward: number] = [0, 0, 0, 0];
-  /** Its disk stalls: not fit to lead or to count. */
+  /** Its disk has stalled, so it can neither lead nor count towards a quorum. */
   stalled = false;
   diskFull = false;
   /** Its wall clock, and when that was heard on the monotonic clock here. */
@@ -45,7 +44,7 @@ export class Peer {
 
   // Our list.
   sentSequence = 0;
-  /** The whole list was sent in this life of the link. */
+  /** The whole list was sent on the current link. */
   fullSent = false;
   acknowledgedSequence = 0;
   /** Groups led here that the peer said it does not follow. */
@@ -57,7 +56,7 @@ export class Peer {
   heardSequence = 0;
   heardRound = 0;
   ackDue = false;
-  /** An acknowledgement that says nothing new leaves together with the next heartbeat: half as many messages between idle brokers. */
+  /** An acknowledgement without changes waits for the next heartbeat, which halves the idle traffic. */
   ackOwed = false;
   readonly ownExceptions = new Set<GroupId>();
   readonly #sentExceptions = new Set<GroupId>();
@@ -72,13 +71,12 @@ export class Peer {
   readonly metadataParts: (readonly Uint8Array[])[] = [];
   readonly partitionQueue: AppendQueue = { streams: new Set(), backlog: [] };
   readonly metadataQueue: AppendQueue = { streams: new Set(), backlog: [] };
-  /** Streams that wait until fewer reads of the disk are under way. */
+  /** Streams that wait for a disk read slot. */
   readonly appendWaiting = new Set<AppendStream>();
   appendReads = 0;
-  /** Large requests and answers, or their parts, that the transport had no room for. */
+  /** Large requests and responses, or their parts, that the transport had no room for. */
   readonly bulkBacklog = new Fifo<readonly Uint8Array[]>();
   bulkBacklogBytes = 0;
-  /** By channel. */
   readonly partialMessages = [
     new PartialMessage(),
     new PartialMessage(),
@@ -95,7 +93,6 @@ export class Peer {
     return this.live && !this.stalled;
   }
 
-  /** The control message of this pass. */
   get control(): WireWriter {
     this.#control ??= startPeerMessage();
     return this.#control;
@@ -107,7 +104,7 @@ export class Peer {
     return pieces;
   }
 
-  /** A life of the link ended or begins: nothing of what was under way arrives. */
+  /** The link went down or came up. All messages in flight are lost. */
   resetLink(): void {
     this.sentSequence = 0;
     this.fullSent = false;
@@ -137,13 +134,13 @@ export class Peer {
     for (const partial of this.partialMessages) partial.clear();
   }
 
-  /** A new announcement of a group arrived: both sides forget what was said about the one before. */
+  /** Both sides drop a group's exception when its announced term ends. */
   forgetException(groupId: GroupId): void {
     this.ownExceptions.delete(groupId);
     this.#sentExceptions.delete(groupId);
   }
 
-  /** Says whether this broker follows what the peer leads; an acknowledgement is due when that changed. */
+  /** A change makes an acknowledgement due. */
   setOwnException(groupId: GroupId, excepted: boolean): void {
     if (excepted === this.ownExceptions.has(groupId)) return;
     if (excepted) this.ownExceptions.add(groupId);
@@ -152,7 +149,6 @@ export class Peer {
     this.ackDue = true;
   }
 
-  /** What changed in our exceptions since the last call. */
   takeExceptionChanges(): { readonly added: GroupId[]; readonly removed: GroupId[] } {
     const added: GroupId[] = [];
     const removed: GroupId[] = [];

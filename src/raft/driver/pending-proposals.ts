@@ -1,7 +1,6 @@
 /**
- * The proposals of one replica on their way from `propose` to their one outcome: queued → in the log → applied, or unknown, or refused.
- *
- * Order is the whole structure: proposals are queued, logged and applied in the order of the calls, so each stage is a queue.
+ * Tracks a replica's proposals from `propose` to their single outcome: applied, unknown or refused. Proposals are
+ * queued, logged and applied in call order, so each stage is a queue.
  */
 import { assert } from '../../std/assert.ts';
 import type { LogIndex, Term } from '../../std/brands.ts';
@@ -33,11 +32,11 @@ export class PendingProposals {
   readonly #queued = new Fifo<Proposal>();
   readonly #logged = new Fifo<Logged>();
   readonly #awaitingFlushes = new Fifo<AwaitingFlushes>();
-  /** Of everything without an outcome. */
+  /** The size of all unresolved proposals. */
   #bytes = 0;
   readonly #released: (bytes: number) => void;
 
-  /** `released` is told the bytes of each proposal that leaves. */
+  /** `released` gets the size of each resolved proposal. */
   constructor(released: (bytes: number) => void) {
     this.#released = released;
   }
@@ -59,12 +58,10 @@ export class PendingProposals {
     this.#queued.push(proposal);
   }
 
-  /** Takes everything queued, to be logged or refused. */
   takeQueued(): Proposal[] {
     return this.#queued.takeAll();
   }
 
-  /** They are in the log from `firstIndex` on. */
   logged(proposals: readonly Proposal[], firstIndex: LogIndex, term: Term): void {
     let index = firstIndex as number;
     for (const proposal of proposals) this.#logged.push({ proposal, index: index++ as LogIndex, term });
@@ -78,7 +75,7 @@ export class PendingProposals {
     }
   }
 
-  /** The entry at (index, term) was applied with `result`. Gives the proposal it was, if it is one of ours. `isFlushedBy`: did so many voters flush it? */
+  /** Returns the proposal that this entry resolves, if any. `isFlushedBy` tells whether enough voters flushed it. */
   applied(
     index: LogIndex,
     term: Term,
@@ -99,8 +96,8 @@ export class PendingProposals {
   }
 
   /**
-   * More voters flushed, or there are others now; `isFlushedBy`: did so many flush everything up to index? What waits for more voters than the group still has ends unknown: it is committed, but will never be
-   * what was asked for, and would count against the group's limit for good.
+   * Call when voters flush or change. A proposal that needs more voters than the group now has ends as unknown: it is
+   * committed but can never meet its requirement, and would count against the group's limit forever.
    */
   flushesAdvanced(voters: number, isFlushedBy: (required: number, index: LogIndex) => boolean): void {
     for (let first = this.#awaitingFlushes.peek(); first !== undefined; first = this.#awaitingFlushes.peek()) {
@@ -114,7 +111,7 @@ export class PendingProposals {
     }
   }
 
-  /** Leadership is lost: what is logged may or may not survive; what was only queued was never written. Gives how many ended unknown. */
+  /** Leadership is lost. Queued proposals are refused, and logged ones end as unknown. Returns the unknown count. */
   abandon(): number {
     const waiting = this.#awaitingFlushes.takeAll();
     const logged = this.#logged.takeAll();

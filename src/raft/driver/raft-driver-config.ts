@@ -1,21 +1,21 @@
 import { ENTRY_BYTES_MAX, releasedEntryBytesMax } from '../../std/size-limits.ts';
 
-/** What can be tuned in the Raft driver, with the values that production starts from. Times are driver milliseconds. */
+/** Times are in milliseconds of driver time. */
 export interface RaftDriverConfig {
   /** A replica without a leader starts a pre-vote after 1 … 2 times this. */
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** A peer that was silent for so long is dead. */
+  /** A peer that is silent for this long counts as dead. */
   readonly livenessTimeoutMs: number;
-  /** A channel of a link on which nothing arrived for so long does not work, and the link is ended. Long enough for the largest message on a slow line. */
+  /** A link is closed if one channel is silent for this long. Allows for the largest message on a slow network. */
   readonly channelSilenceMaxMs: number;
   /** Survivors of a dead leader start their elections one after the other, this far apart. */
   readonly rankDelayMs: number;
-  /** The same where nobody leads because all were started together: others wait longer for the preferred leader, which may still be on its way. */
+  /** The same after a cluster start. It is longer, because the preferred leader may still be starting. */
   readonly leaderlessRankDelayMs: number;
-  /** Groups that nobody leads begin in waves, so far apart: the few of the first wave have their leaders before the others are in their way. */
+  /** The gap between election waves, so that the small first wave finishes before the others compete with it. */
   readonly leaderlessWaveDelayMs: number;
-  /** Start of the ranks when the leader's broker lives and only stepped down: mostly somebody was asked to take over. */
+  /** Added to the rank delay when a live leader steps down, because a transfer is usually in progress. */
   readonly steppedDownDelayMs: number;
   /** Most that driver time advances in one pass. */
   readonly timeStepMaxMs: number;
@@ -23,59 +23,59 @@ export interface RaftDriverConfig {
   readonly flushWaitMaxMs: number;
   /** A follower further behind than this is not in sync (replica.lag.time.max.ms). */
   readonly replicaLagTimeMaxMs: number;
-  /** How often lagging followers, holds, own disk and the ages of checkpoints are looked at. */
+  /** How often lagging followers, holds and a full local disk are checked. */
   readonly reviewIntervalMs: number;
 
   /** Payload of the largest entry. */
   readonly entryBytesMax: number;
-  /** The same while the cluster has brokers of the first release, whose WAL takes a quarter of a segment. */
+  /** The same while the cluster has brokers of the first release, whose WAL allows a quarter of a segment. */
   readonly releasedEntryBytesMax: number;
-  /** Bytes proposed and not yet applied, of one group and of all groups of the broker; above, proposals are refused. The broker's is at most a quarter of the WAL. */
+  /** Bytes proposed but not applied, above which proposals are rejected. Per broker, at most a quarter of the WAL. */
   readonly groupProposedBytesMax: number;
   readonly brokerProposedBytesMax: number;
-  /** Bytes received and not yet flushed, of one group and of all; above, an append is rejected as overloaded. The broker's is at most a quarter of the WAL. */
+  /** Bytes received but not flushed, above which appends are rejected. Per broker, at most a quarter of the WAL. */
   readonly groupReceivedBytesMax: number;
   readonly brokerReceivedBytesMax: number;
   /** Entry bytes sent to one follower of one group and not yet acknowledged. */
   readonly groupInFlightBytesMax: number;
-  /** How long followers may not know that their last entries are committed, while there is nothing else to send to them. */
+  /** How long a new commit index may wait for entries to travel with. */
   readonly newsDelayMs: number;
   /** Size at which a message of entries is closed; one entry may exceed it. */
   readonly appendMessageBytes: number;
-  /** Control bytes that may wait for a link that takes nothing; above, the link is ended. */
+  /** A link is closed when more control bytes than this wait for it. */
   readonly controlBacklogBytesMax: number;
 
-  /** Bytes and entries applied in one pass, over all groups, and how long it may take: everybody else waits for the end of a pass. */
+  /** The apply budget of one pass, over all groups. All other work waits for the pass to end. */
   readonly applyBytesPerPass: number;
   readonly applyEntriesPerPass: number;
   readonly applyMsPerPass: number;
 
   /**
-   * Shares of the WAL's limit that un-checkpointed entries may take: above the first, the groups that hold most of it are checkpointed; above the second, proposals are refused; above the third, entries
-   * of other leaders too. What remains is for what is under way, and for the WAL to move entries.
+   * Thresholds for the share of the WAL that no checkpoint covers. In turn, the largest groups are checkpointed,
+   * proposals are rejected, and appends are rejected. The rest is for writes in flight and for moved entries.
    */
   readonly walShareCheckpoint: number;
   readonly walShareProposals: number;
   readonly walShareAppends: number;
   readonly checkpointsRunningMax: number;
-  /** A checkpoint is made when a state machine applied so many bytes since the last one. */
+  /** A group is checkpointed after applying this many bytes. */
   readonly checkpointBytes: number;
 
-  /** At a time, and as many again for replicas that are only being added. */
+  /** Concurrent catch-ups. Replicas that are still being added get the same number again. */
   readonly catchUpsSendingMax: number;
   readonly catchUpsReceivingMax: number;
-  /** Bytes of a catch-up under way, per stream. */
+  /** Bytes in flight per catch-up. */
   readonly catchUpWindowBytes: number;
-  /** A catch-up that made no step for so long is given up. */
+  /** A catch-up is aborted after this long without progress. */
   readonly catchUpStallMs: number;
-  /** How long the log behind a finished catch-up is held for the follower to continue from. */
+  /** How long the entries after a finished catch-up stay pinned for the follower. */
   readonly catchUpHoldMs: number;
-  /** A follower that a catch-up leaves further behind gets another one. */
+  /** A follower that lags by more entries after a catch-up gets another one. */
   readonly catchUpAgainEntries: number;
-  /** A membership change whose new members made no progress for so long is given up. */
+  /** A membership change is aborted after its new members make no progress for this long. */
   readonly membershipStallMs: number;
 
-  /** Requests under way to, and from, one peer. */
+  /** Requests in flight per peer and direction. */
   readonly requestsMax: number;
 }
 
@@ -98,7 +98,7 @@ export const RAFT_DRIVER_DEFAULTS: RaftDriverConfig = {
   groupProposedBytesMax: 16 * 2 ** 20,
   brokerProposedBytesMax: 64 * 2 ** 20,
   groupReceivedBytesMax: 16 * 2 ** 20,
-  // Eight full flushes. Each byte is held twice, and the broker's own writes wait behind it.
+  // Eight full flushes. Each byte is held twice, and delays the broker's own writes.
   brokerReceivedBytesMax: 32 * 2 ** 20,
   groupInFlightBytesMax: 4 * 2 ** 20,
   newsDelayMs: 50,

@@ -1,15 +1,16 @@
 /**
  * Runs thousands of pure Raft cores of one broker on one WAL and a few links.
  *
- * Everything happens in passes. A pass takes all input that is there (messages, proposals, ended flushes, disk reads, deadlines), steps the cores concerned, writes what they
- * want written into the WAL's buffer, asks for one flush, and sends one batch per peer and channel. Cores hold back what must wait for a flush, so entries travel to the
- * followers while the own disk writes them. Between a flush and the answer it allows there is no promise and no timer.
+ * The driver works in passes. A pass handles all pending input (messages, proposals, completed flushes, disk reads,
+ * deadlines), steps the affected cores, appends their writes to the WAL, requests one flush, and sends one batch per
+ * peer and channel. Cores hold back whatever needs a flush, so a leader sends entries while its own disk writes them.
+ * No promise or timer stands between a flush and the response that it allows.
  *
- * Nothing costs anything for a group in which nothing happens: deadlines are in one heap, liveness is per peer (liveness.ts), in-sync replicas are looked at only where a
- * follower is behind (leading.ts).
+ * An idle group costs nothing: deadlines are in one heap, liveness is per peer (liveness.ts), and the ISR is checked
+ * only where a follower lags (leading.ts).
  *
- * Driver time: advances after all pending input was handled, by at most one step a pass, so an event loop or process that stood still finds its peers'
- * messages before their silence.
+ * Driver time advances after the input is handled, by a bounded step per pass. A process that was paused therefore
+ * reads its peers' messages before it can conclude that they are silent.
  */
 import { assert } from '../../std/assert.ts';
 import type { BrokerId, GroupId, LogIndex, Lsn, ReplicaId } from '../../std/brands.ts';
@@ -73,11 +74,11 @@ export interface RaftDriverOptions {
   readonly brokerId: BrokerId;
   /** Hex. */
   readonly storeId: string;
-  /** The highest that this broker knows; default: that of this version. */
+  /** The highest level that this broker supports. Defaults to that of this version. */
   readonly featureLevel?: number;
   /** Where clients reach this broker. */
   readonly clientAddresses?: readonly NamedAddress[];
-  /** The one that the cluster is at, as far as this broker knows; default: the highest. */
+  /** The cluster's feature level, as far as this broker knows. Defaults to the highest. */
   readonly clusterLevel?: () => number;
   /** Brings {@link clusterLevel} up to date; false if that could not be done in time. */
   readonly refreshClusterLevel?: () => Promise<boolean>;
@@ -90,29 +91,32 @@ export interface RaftDriverOptions {
   readonly storage: ReplicaStorage;
   /** Not started; the driver starts it when its replicas are ready to take part, and closes it. */
   readonly transport: Transport;
-  /** Makes the state machine of a replica from what {@link CreateGroup.descriptor} said, when it is created and after each restart. */
+  /** Called with {@link CreateGroup.descriptor} when a replica is created, and after each restart. */
   readonly createStateMachine: (group: RaftGroup, descriptor: Uint8Array) => StateMachine;
-  /** Deletes what a removal that a crash interrupted left of a replica that the WAL no longer knows. */
+  /** Finishes a removal that a crash interrupted: deletes the files of a replica that the WAL no longer has. */
   readonly destroyRemains?: (groupId: GroupId, replicaId: ReplicaId) => Promise<void>;
   /** Where groups with a {@link GroupSeed} get their state from. */
   readonly readSeed?: ReadSeed;
   /** A heartbeat tells how far a peer's WAL is flushed. */
   readonly onPeerFlushed?: (peer: LinkInfo, flushedLsn: number) => void;
-  /** The broker cannot go on (failed flush, broken invariant): it must stop. Called once. */
+  /** The broker must stop (failed flush, broken invariant). Called once. */
   readonly fatal: (error: unknown) => void;
   readonly config?: Partial<RaftDriverConfig>;
   readonly replicationLimits?: Partial<ReplicationLimits>;
 }
 
-/** What a flush completes: the writes of one step of one core, or something else that waited. */
+/** Either the writes of one core step, or a callback. */
 type AwaitingFlush =
   | { readonly lsn: Lsn; readonly replica: GroupReplica; readonly write: number; readonly receivedBytes: number }
   | { readonly lsn: Lsn; readonly replica?: undefined; readonly done: () => void };
 
-/** A hold younger than this survives pressure of the WAL, or catch-ups would never meet the log. */
+/** A younger hold survives WAL pressure. Otherwise a follower might never get from catch-ups to the log. */
 const HOLD_MS_MIN = 5_000;
 
-/** An entry that is needed now cannot be read back. The next start decides what was lost, bars the replica and has it refilled; nothing is decided about that while others still count on it. */
+/**
+ * A needed entry is unreadable. The loss is not handled while other replicas still count on this one: the next start
+ * determines it, bars the replica and has it repaired.
+ */
 export class UnreadableEntryError extends Error {
   override name = 'UnreadableEntryError';
 
@@ -138,7 +142,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   readonly peers = new Map<BrokerId, Peer>();
   readonly replicas = new Map<GroupId, GroupReplica>();
   readonly replicasById = new Map<ReplicaId, GroupReplica>();
-  /** Set by the broker when its disk is nearly full: it leads nothing that others with space can lead, and counts as a dead follower where a quorum has space. */
+  /** Set when the disk is nearly full. The broker then hands over leaderships, and is skipped if a quorum has space. */
   diskFull = false;
   proposedBytes = 0;
   receivedBytes = 0;
@@ -148,7 +152,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   #inbox = new Fifo<(() => void) | InboundMessage>();
   readonly #awaitingFlush = new Fifo<AwaitingFlush>();
   readonly #leadershipDirty = new Set<GroupReplica>();
-  /** Who wants to propose and waits for room, in order. */
+  /** Proposers that wait for room, in order. */
   readonly #awaitingRoom = new Fifo<() => void>();
   #scheduled = false;
   #inPass = false;
@@ -182,7 +186,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.brokerId = options.brokerId;
     this.storeId = options.storeId;
     const config = { ...RAFT_DRIVER_DEFAULTS, ...options.config };
-    // What waits for a stalled disk goes into the WAL at once when it goes on: it must fit.
+    // The backlog of a stalled disk enters the WAL all at once, so it must fit.
     const quarter = options.storage.stats.bytesLimit / 4;
     this.config = {
       ...config,
@@ -252,13 +256,13 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   get walShare(): number {
     const { liveBytes, bytesInUse, oversizeBytes, bytesLimit } = this.storage.stats;
-    // The WAL grows to twice its limit while segments are released more slowly than they fill; then it must get time.
-    // Time does not release an oversized segment that is being written, so that one must not hold up appends.
+    // The WAL can grow to twice its limit while segments fill faster than they are released, and then needs time.
+    // Waiting does not release an oversized segment that is still being written, so that must not block appends.
     return Math.max(liveBytes / bytesLimit, (bytesInUse - oversizeBytes) / bytesLimit - 1);
   }
 
   get isWalFull(): boolean {
-    // What is not committed yet leaves the WAL only once more is taken, and all brokers would wait for each other.
+    // Uncommitted entries leave the WAL only after more appends, so waiting for them would deadlock the brokers.
     const getsRoom = this.#checkpointer.mayRelieve || this.storage.isReclaiming;
     return this.walShare > this.config.walShareAppends && getsRoom;
   }
@@ -273,9 +277,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#awaitingRoom.push(callback);
   }
 
-  // -------------------------------------------------------------- start and end
-
-  /** Restores all replicas the WAL knows, starts the cores and then the links; what is known committed is applied as leaders appear. Rejects if the broker must not run. */
+  /** Restores the replicas, then starts the cores, then the links. Rejects if the broker must not run. */
   async start(): Promise<void> {
     assert(this.#state === 'new', 'A driver starts once');
     this.#state = 'running';
@@ -302,7 +304,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.schedule();
   }
 
-  /** Checkpoints every replica, ends the links and closes the state machines. For a graceful stop, after {@link transferAll}. */
+  /** Checkpoints every replica, then closes links and state machines. Call {@link transferAll} first. */
   async close(): Promise<void> {
     if (this.#state !== 'running') return;
     for (const replica of this.replicas.values()) this.#checkpointer.request(replica);
@@ -310,7 +312,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     await new Promise<void>((resolve) => this.enqueue(() => this.afterFlush(this.storage.appendedLsn, resolve)));
     this.#state = 'closing';
     await this.transport.close();
-    // Whatever a closed link still brings is for cores that are about to end.
+    // Ignore late events from closed links: the cores are about to stop.
     this.transport.handlers = { linkUp: () => {}, linkDown: () => {}, message: () => {} };
     await new Promise<void>((resolve) => {
       this.enqueue(() => {
@@ -338,8 +340,6 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#timer = undefined;
     this.#inbox.clear();
   }
-
-  // -------------------------------------------------------------- passes
 
   schedule(): void {
     if (this.#scheduled || this.#inPass || this.#state === 'new' || this.#state === 'stopped') return;
@@ -390,7 +390,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#armTimer();
   }
 
-  /** What this pass wrote goes to the disk and to the peers. */
+  /** Flushes and sends this pass's output. */
   #letGo(): void {
     if (this.storage.appendedLsn > this.storage.flushedLsn) this.storage.flush();
     for (const peer of this.peers.values()) {
@@ -439,7 +439,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     const stepMs = Math.min(Math.max(passedMs, 0), this.config.timeStepMaxMs);
     this.#nowMs += stepMs;
     this.metrics.stalledMs += Math.max(passedMs - stepMs, 0);
-    // Without links every peer would soon be missed, and cores told so that have ended.
+    // Without links, every peer would time out and stopped cores would be stepped.
     if (this.#state === 'closing') return;
     this.deadlines.fire(this.#nowMs);
     this.#liveness.tick();
@@ -466,8 +466,6 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     });
   }
 
-  // -------------------------------------------------------------- cores
-
   step(replica: GroupReplica, event: RaftEvent): Effects {
     const { core } = replica;
     assert(
@@ -489,7 +487,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     }
     const { deadlineMs } = effects;
     if (deadlineMs !== replica.deadlineMs) {
-      // Time moves on before the same core is asked again, whatever it wants.
+      // Let time advance before the same core fires again.
       this.deadlines.schedule(replica, deadlineMs <= this.#nowMs ? this.#nowMs + 1 : deadlineMs);
     }
     if (core.barred) this.#repair.consider(replica);
@@ -523,7 +521,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   afterFlush(lsn: Lsn, done: () => void): void {
     const last = this.#awaitingFlush.last();
-    // Whatever waits is in the order of the log.
+    // Keep the queue in LSN order.
     this.#awaitingFlush.push({ lsn: last !== undefined && last.lsn > lsn ? last.lsn : lsn, done });
     this.schedule();
   }
@@ -546,7 +544,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       this.metrics.leadershipsLost++;
       this.#leadershipLost(replica);
     }
-    // What a start recovered has waited for this.
+    // The replay of recovered entries waits for a leader.
     if (replica.leader !== undefined) this.#applyLoop.offer(replica);
   }
 
@@ -559,7 +557,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     replica.change?.advance();
   }
 
-  /** State machines hear of changes once per pass, when everything they may look at is in place. */
+  /** Notifies state machines once per pass, when all the state that they may read is up to date. */
   #tellLeadership(): void {
     if (this.#leadershipDirty.size === 0) return;
     const dirty = [...this.#leadershipDirty];
@@ -579,7 +577,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.deadlines.schedule(replica, replica.core!.deadlineMs);
     this.#following.replicaStarted(replica);
     this.#leadershipDirty.add(replica);
-    // There is nobody to wait for where this replica is the only voter.
+    // A sole voter need not wait for a timeout.
     if (replica.campaignOnStart || isOnlyVoter(replica)) replica.campaignNow();
     if (replica.seed !== undefined) this.#seeding.begin(replica, replica.seed);
   }
@@ -597,7 +595,10 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     if (this.walShare > this.config.walShareProposals) this.#catchUpSender.releaseHolds(0);
   }
 
-  /** What is applied can do without its entry: a checkpoint takes its place, and who is behind gets the state instead. An entry that only the WAL has is lost here: the next start finds that out, and bars the replica. */
+  /**
+   * A checkpoint can replace an applied entry, and lagging followers then get a catch-up. An unapplied entry is lost on
+   * this broker: the next start detects that and bars the replica.
+   */
   #entryDamaged(replica: GroupReplica, index: LogIndex, error: DamageError): void {
     const { groupId, replicaId } = replica;
     if (index > replica.appliedIndex) return this.fail(error);
@@ -616,8 +617,6 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
       if (replica !== undefined) this.#checkpointer.request(replica);
     }
   }
-
-  // -------------------------------------------------------------- messages out
 
   #send(replica: GroupReplica, message: OutboundMessage): void {
     const brokerId = replica.brokerOf(message.to);
@@ -660,8 +659,6 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     }
   }
 
-  // -------------------------------------------------------------- messages in
-
   #linkUp(link: LinkInfo): void {
     const peer = this.peers.get(link.brokerId);
     if (peer === undefined) return;
@@ -687,9 +684,6 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     this.#leading.requestRead(replica, requestId);
   }
 
-  // -------------------------------------------------------------- what the broker uses
-
-  /** Brokers to have links with. */
   setPeers(addresses: readonly PeerAddress[]): void {
     // The metadata may still change, and brokers may introduce themselves, after the links are closed.
     if (this.#state === 'closing' || this.#state === 'stopped') return;
@@ -814,7 +808,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     );
   }
 
-  /** Replicas that lost something to a damaged disk and are not repaired. With `identity` they take no part at all: metadata must replace them. */
+  /** Corrupt replicas that are not repaired yet. Those marked `identity` do not run: the controller replaces them. */
   damagedReplicas(): {
     readonly groupId: GroupId;
     readonly replicaId: ReplicaId;
@@ -827,22 +821,22 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     return damaged;
   }
 
-  /** Replicas that wait for the state with which their groups begin, and why those wait that were tried in vain. */
+  /** Replicas that wait for their initial state, with the last error if a read failed. */
   unseededReplicas(): { readonly groupId: GroupId; readonly problem: string | undefined }[] {
     return Array.from(this.#seeding.waiting(), ({ replica, problem }) => ({ groupId: replica.groupId, problem }));
   }
 
-  /** What was recovered as committed is still being applied. */
+  /** True while recovered, committed entries are still being applied. */
   get isReplaying(): boolean {
     return this.#lifecycle.isReplaying;
   }
 
-  /** The driver's own disk stalls: leaderships were given up. */
+  /** While true, this broker leads no group. */
   get isDiskStalled(): boolean {
     return this.#liveness.ownDiskStalled;
   }
 
-  /** Makes everything applied by `replica` so far let go of the WAL. */
+  /** Releases the group's applied entries from the WAL. */
   checkpoint(groupId: GroupId): void {
     this.enqueue(() => {
       const replica = this.replicas.get(groupId);
@@ -850,7 +844,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     });
   }
 
-  /** The stored form of the last checkpoint of `replica` is damaged, its state in memory is not: another checkpoint is made, even if nothing was applied since. */
+  /** Replaces a corrupt checkpoint from the intact state in memory, even if nothing was applied since. */
   checkpointAgain(groupId: GroupId): void {
     this.enqueue(() => {
       const replica = this.replicas.get(groupId);

@@ -1,9 +1,10 @@
 /**
- * When a replica that lost entries to damage may count again. It may have acknowledged entries that it does not have now; it must not vote or lead until it has
- * everything that was committed with its help.
+ * Decides when a barred (quarantined) replica is released. It may have acknowledged entries that it then lost, so it
+ * must not vote or lead until it has everything that was committed with its help.
  *
- * Rule: a leader whose own-term entry is committed knows everything committed before its term, and what was committed with this replica's old acknowledgements arrived at it before this life of
- * the link began. So a commit index heard from it over this link, whose entry has its term, covers all of that; once our flushed log reaches it, the replica is whole.
+ * A leader that has committed an entry of its own term knows all commits of earlier terms. This replica's old
+ * acknowledgements reached it before the current link came up. So a commit index received over this link, whose entry
+ * has the leader's term, covers all of those commits. The replica is repaired once it has flushed up to that index.
  */
 import type { AppendEntries } from '../core/types.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -16,7 +17,7 @@ export class RepairWatch {
     this.#context = context;
   }
 
-  /** A barred replica took a message of its leader. */
+  /** A barred replica received a message from its leader. */
   heard(replica: GroupReplica, message: AppendEntries): void {
     const { core } = replica;
     if (core === undefined || core.term !== message.term || core.leaderId !== message.from) return;
@@ -27,7 +28,7 @@ export class RepairWatch {
   /** After a step of a barred replica. */
   consider(replica: GroupReplica): void {
     const { core, repairTarget } = replica;
-    // A log that is whole does not mend a state that is not.
+    // A complete log does not make up for a lost state.
     if (core === undefined || replica.stateLost !== undefined) return;
     if (repairTarget === undefined || repairTarget.term !== core.term) return;
     if (core.applyIndex < repairTarget.index || core.termAt(repairTarget.index) !== repairTarget.term) return;

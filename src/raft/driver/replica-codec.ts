@@ -1,7 +1,4 @@
-/**
- * What the driver itself stores of a replica: the descriptor written when it is created, and its part of every checkpoint (the membership as of the
- * checkpoint's index). Both begin with a format version.
- */
+/** The driver's stored formats, each with a version: a replica's descriptor, and the wrapper of its checkpoints. */
 import { assert } from '../../std/assert.ts';
 import { type GroupId, logIndex, term } from '../../std/brands.ts';
 import type { Membership } from '../core/types.ts';
@@ -10,14 +7,14 @@ import { decodeMembership, encodeMembership } from './membership-codec.ts';
 import { WireReader, WireWriter } from './wire.ts';
 
 const DESCRIPTOR_VERSION = 1;
-/** With a seed, which only a restore gives: that takes feature level 4. */
+/** Only restored groups have a seed, which needs feature level 4. */
 const SEEDED_DESCRIPTOR_VERSION = 2;
 const CHECKPOINT_VERSION = 1;
 
 export interface ReplicaDescriptor {
   readonly groupId: GroupId;
   readonly membership: Membership;
-  /** Opaque: what the state machine is. */
+  /** Identifies the state machine. Opaque to the driver. */
   readonly descriptor: Uint8Array;
   readonly seed?: GroupSeed | undefined;
 }

@@ -8,7 +8,7 @@ import type { Transport } from '../transport.ts';
 import { RaftDriver } from './raft-driver.ts';
 import { encodeReplicaDescriptor } from './replica-codec.ts';
 
-/** A driver whose store has one replica of that group, with that damage; nothing of it but the start is asked for. */
+/** A driver with one damaged replica of `group`. It supports only `start`. */
 function driverWith(group: number, kind: 'entries' | 'identity') {
   const time = new SimulatedTime();
   const voters = [1, 2, 3].map((id) => ({

@@ -1,9 +1,9 @@
 /**
- * How replicas come to be and go: created by metadata, recovered from the WAL, removed on a committed tombstone.
+ * Creates replicas for the metadata, recovers them from the WAL, and removes them on a committed deletion marker.
  *
- * Recovery of all replicas: restore the state machines from their checkpoints, and only when all are there start the cores, so that nobody's deadline runs while others are still being read. What is
- * known committed behind the checkpoints is applied as groups get their leaders: it holds nobody up but its own group, whose leader is ready only when it applied everything. Metadata
- * alone is replayed before, because everything else starts from it.
+ * Recovery restores all state machines before it starts any core, so that no deadline runs while files are still being
+ * read. Committed entries after a checkpoint are applied once the group has a leader. That delays only this group,
+ * whose leader is not ready until it has applied them. The metadata is replayed first, because everything needs it.
  */
 import { assert } from '../../std/assert.ts';
 import {
@@ -56,13 +56,13 @@ export class ReplicaLifecycle {
     readonly replicasById: Map<ReplicaId, GroupReplica>;
   };
   readonly #options: LifecycleOptions;
-  /** Replicas whose state is not there yet; what is created meanwhile must not be removed under it. */
+  /** Restores in progress. A removal waits for them, so that it does not delete files that are being created. */
   readonly #restoring = new Map<GroupReplica, Promise<void>>();
   readonly #removing = new Map<ReplicaId, Promise<void>>();
   readonly #replaying = new Map<GroupReplica, () => void>();
-  /** Started before they applied what was recovered as committed, up to there. */
+  /** Replicas that started before applying their recovered commit index, with that index. */
   readonly #catchingUp = new Map<GroupReplica, LogIndex>();
-  /** Did not apply all that was recovered, up to there: the newest entries are known committed only once there is a leader. */
+  /** The same for the last recovered index. The newest entries are known to be committed only with a leader. */
   readonly #unapplied = new Map<GroupReplica, LogIndex>();
   #recoveredTimer: DeadlineTimer | undefined;
 
@@ -76,8 +76,6 @@ export class ReplicaLifecycle {
     this.#context = context;
     this.#options = options;
   }
-
-  // -------------------------------------------------------------- creation
 
   create(group: CreateGroup): GroupReplica {
     const { groupId, replicaId, membership, descriptor, seed } = group;
@@ -102,12 +100,12 @@ export class ReplicaLifecycle {
         }),
       (error: unknown) => this.#context.fail(error),
     );
-    // The frame is flushed in the next pass, with or before anything that this replica tells anybody.
+    // The next pass flushes the frame, no later than any write that this replica's messages depend on.
     this.#context.schedule();
     return replica;
   }
 
-  /** Its first term was not won in an election, but elections go on from it. A crash may have come between the frames of its creation. */
+  /** Elections continue from the seed's term. Recovery repeats this, because a crash may have split the creation. */
   #enterTermOfSeed({ replicaId, seed }: GroupReplica, hardState: HardState): HardState {
     if (seed === undefined || hardState.currentTerm >= seed.term) return hardState;
     const seeded: HardState = { currentTerm: seed.term, votedFor: 0 };
@@ -138,11 +136,9 @@ export class ReplicaLifecycle {
     this.#options.started(replica);
   }
 
-  // -------------------------------------------------------------- recovery
-
   async recover(): Promise<void> {
     const { storeDamage } = this.#context.storage;
-    // No replica of this store may act, not even under ids that look whole.
+    // No replica of this store may run, even if it looks intact.
     if (storeDamage !== undefined) {
       throw new Error(
         `The WAL is damaged in a way that may hide votes; this broker needs an empty data directory, with which it rejoins: ${storeDamage}`,
@@ -151,7 +147,7 @@ export class ReplicaLifecycle {
     const recovered = [...this.#context.storage.recovered];
     for (const { damage, descriptor } of recovered) {
       if (damage?.kind !== 'identity' || decodeReplicaDescriptor(descriptor).groupId !== METADATA_GROUP_ID) continue;
-      // Metadata names successors of other replicas, nobody one of its own; without it this broker would lead by topics and settings of the past, for good.
+      // Nothing can replace a metadata replica, and without it this broker would act on stale metadata forever.
       throw new Error(
         `The replica of cluster metadata may have forgotten a vote; this broker needs an empty data directory, with which it rejoins: ${damage.reason}`,
       );
@@ -166,7 +162,7 @@ export class ReplicaLifecycle {
     await Promise.all(Array.from({ length: RESTORES_MAX }, worker));
     await new Promise<void>((resolve) => {
       this.#context.enqueue(() => {
-        // In an order that does not depend on whose files were read first.
+        // The order must not depend on which files were read first.
         starts.sort((some, other) => some.replica.groupId - other.replica.groupId);
         for (const { replica, start } of starts) {
           if (replica.removed) continue;
@@ -185,8 +181,8 @@ export class ReplicaLifecycle {
   }
 
   /**
-   * A replica applies what was recovered when its group has a leader: before that nobody asks for it, and links and
-   * elections would wait behind the files of all partitions. One that gets no leader does it in the end, too.
+   * Replay waits for a leader, because no request needs the state earlier and the I/O would delay links and elections.
+   * A replica that gets no leader replays after a timeout.
    */
   #replayLeaderlessLater(): void {
     const { deadlines, nowMs, config } = this.#context;
@@ -196,7 +192,7 @@ export class ReplicaLifecycle {
     deadlines.schedule(timer, nowMs + 2 * config.electionTimeoutMs);
   }
 
-  /** Brings one replica to the state at its commit hint. Undefined: it must not take part. */
+  /** Restores a replica from its checkpoint. Returns undefined if its core must not start. */
   async #restore(recovered: RecoveredReplica): Promise<{ replica: GroupReplica; start: CoreStart } | undefined> {
     const { replicaId, checkpoint, lastIndex, termRuns, damage } = recovered;
     const { groupId, membership: initial, descriptor, seed } = decodeReplicaDescriptor(recovered.descriptor);
@@ -212,10 +208,10 @@ export class ReplicaLifecycle {
     replica.commitIndexAtStart = logIndex(Math.max(checkpointIndex, recovered.commitHint));
     this.#register(replica);
     replica.attach(this.#options.createStateMachine(replica, descriptor));
-    // One that had its state and lost it must not go back to where it began: a leader has what came since.
+    // A replica that lost its state must not return to the seed: a leader has the later entries.
     if (checkpoint === undefined && damage === undefined) replica.seed = seed;
     const hardState = this.#enterTermOfSeed(replica, recovered.hardState);
-    // The WAL has no state for it any more. Its files stay until a leader is there, as they do where they cannot be read.
+    // The WAL has lost its state. As with unreadable files, the files stay until there is a leader.
     if (damage !== undefined && checkpoint === undefined && lastIndex === 0)
       return this.#restoreNothing(replica, hardState, membership, damage.reason);
     try {
@@ -235,7 +231,7 @@ export class ReplicaLifecycle {
       );
     const commitIndex = logIndex(Math.min(replica.commitIndexAtStart, lastIndex));
     if (groupId === METADATA_GROUP_ID) await this.#replay(replica, commitIndex);
-    // Damage may have hidden a vote: acting under this id again could elect a second leader.
+    // Corruption may have lost a vote. Running under this id again could elect a second leader.
     if (damage?.kind === 'identity') return undefined;
     const configurations: Configuration[] = [{ index: checkpointIndex, membership }];
     for (const index of recovered.configurationIndexes) {
@@ -251,8 +247,8 @@ export class ReplicaLifecycle {
   }
 
   /**
-   * The state cannot be restored: the core starts as one that has nothing, barred, with the term and vote that it gave. Nothing is thrown away yet: with a majority in this condition no leader can be
-   * elected, and then what is left on the disks may be the last there is.
+   * The state cannot be restored, so the core starts empty and barred, but keeps its term and vote. Nothing is deleted
+   * yet: if a majority is in this condition, no leader can be elected and these files may be the last copy.
    */
   #restoreNothing(
     replica: GroupReplica,
@@ -283,8 +279,9 @@ export class ReplicaLifecycle {
   }
 
   /**
-   * A replica whose state is lost follows a leader. That one was elected without its vote, by replicas that have everything that was committed (Raft paper, section 5.4.3): what is left here is
-   * not needed any more, and makes way for what the leader sends. The frame before the files: a crash in between finds nothing to restore.
+   * Discards the data of a replica with a lost state once it follows a leader. That leader was elected without it, and
+   * so has every committed entry (Raft paper, section 5.4.3). The frame is flushed before the files are deleted, so a
+   * crash in between leaves nothing to restore.
    */
   renew(replica: GroupReplica): void {
     const { storage, log } = this.#context;
@@ -321,7 +318,6 @@ export class ReplicaLifecycle {
     });
   }
 
-  /** The replica applied something. */
   applied(replica: GroupReplica): void {
     if (replica.core !== undefined) this.#caughtUp(replica);
     else if (replica.appliedIndex >= replica.applyTarget) {
@@ -330,7 +326,7 @@ export class ReplicaLifecycle {
     }
   }
 
-  /** Some replica did not apply yet what was recovered as committed: if it has to lead, that takes a while. */
+  /** True while a replica has recovered, committed entries to apply, which would delay it as a leader. */
   get isReplaying(): boolean {
     return this.#catchingUp.size > 0;
   }
@@ -343,16 +339,14 @@ export class ReplicaLifecycle {
     if (this.#unapplied.size === 0) this.#forgetRecovered();
   }
 
-  /** What was recovered stays in memory until it is applied, but not for ever: a group without a majority never applies it, and what is left of it can be read from the disk. */
+  /** Frees recovered entries, also on a timeout: a group without a majority never applies them. They stay on disk. */
   #forgetRecovered(): void {
     this.#unapplied.clear();
     if (this.#recoveredTimer !== undefined) this.#context.deadlines.cancel(this.#recoveredTimer);
     this.#context.storage.endReplay();
   }
 
-  // -------------------------------------------------------------- end
-
-  /** Metadata may ask again before it has its answer: there is one removal. */
+  /** A retry joins the removal in progress. */
   remove(groupId: GroupId, replicaId: ReplicaId): Promise<void> {
     const running = this.#removing.get(replicaId);
     if (running !== undefined) return running;
@@ -376,7 +370,7 @@ export class ReplicaLifecycle {
         this.#options.removed(replica);
         this.#caughtUp(replica);
         this.#keepRemovalKnown();
-        // First the frame, then the files: what a crash in between leaves is removed when metadata asks again, which it does until it gets its answer.
+        // The frame comes first. After a crash, the metadata retries the removal, which deletes the remaining files.
         const lsn = this.#context.storage.removeReplica(replicaId);
         this.#context.afterFlush(lsn, () => {
           this.#destroy(replica).then(resolve, (error: unknown) => {
@@ -389,8 +383,8 @@ export class ReplicaLifecycle {
   }
 
   /**
-   * A removal follows from what this broker applied of metadata. That must be known committed after a restart as well: an image from before it would place the replica on this store again, which would
-   * create it empty under the same id, and its vote would elect a leader without what it once acknowledged.
+   * The metadata entry that caused a removal must still be known as committed after a restart. An older image would
+   * recreate the replica empty under the same id, and its vote could elect a leader that lacks entries it acknowledged.
    */
   #keepRemovalKnown(): void {
     const metadata = this.#context.replicas.get(METADATA_GROUP_ID);
@@ -410,7 +404,6 @@ export class ReplicaLifecycle {
   }
 }
 
-/** A core without log and state. */
 function emptyStart(hardState: HardState, membership: Membership, barred: boolean): CoreStart {
   const none = logIndex(0);
   return {

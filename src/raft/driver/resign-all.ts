@@ -1,11 +1,11 @@
-/** Hands all leaderships of this broker to others, before it stops: so nobody has to miss it first. */
+/** Hands over all leaderships before the broker stops, so that peers need not detect its absence first. */
 import type { Timers } from '../../std/environment.ts';
 import type { DriverContext } from './driver-context.ts';
 
-/** Pause before leaderships that nobody took are offered again. */
+/** The pause before failed transfers are retried. */
 const RETRY_MS = 100;
 
-/** Resolves when nothing is led any more that another voter could lead, after `timeoutMs`, or when the driver stops. */
+/** Resolves when this broker leads no group with another voter, after `timeoutMs`, or when the driver stops. */
 export async function resignAll(
   context: DriverContext,
   timers: Timers,
@@ -24,7 +24,7 @@ export async function resignAll(
         timers.after(Math.max(1, endMs - context.clock.monotonicMs()), () => resolve(undefined));
       }),
     ]);
-    // Nobody could take any of them: trying again at once would change nothing.
+    // Every transfer failed, so an immediate retry would fail too.
     if (moved?.every((success) => !success)) {
       await new Promise<void>((resolve) => {
         timers.after(RETRY_MS, resolve);

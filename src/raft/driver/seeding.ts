@@ -1,8 +1,9 @@
 /**
- * Brings replicas whose group goes on from a captured state (see {@link GroupSeed}) to that state. Until then they are barred, or empty ones could elect an empty leader.
+ * Installs the initial state ({@link GroupSeed}) of restored replicas. They are barred until then, because empty
+ * replicas could elect an empty leader.
  *
- * Each replica reads the state by itself, frozen as in a catch-up, and all come to the same one. Whatever fails is tried again. In the pauses a leader that others elected may bring the replica up to
- * date, so one that comes late does not depend on where the state was.
+ * Each replica reads the same state itself, frozen as in a catch-up. Failures are retried. Between attempts, a leader
+ * that the others elected may send a catch-up, so a late replica does not depend on the backup.
  */
 import { CatchUpDataError } from '../catch-up-data-error.ts';
 import type { GroupSeed, RaftGroup } from '../raft-group.ts';
@@ -13,7 +14,7 @@ import { Fifo } from './fifo.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { installState } from './install-state.ts';
 
-/** Large ones must not hold up all others, and each holds some pieces in memory. */
+/** Several, so that a large state does not block the others. Few, because each holds pieces in memory. */
 const READS_MAX = 8;
 const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 30_000;
@@ -21,7 +22,6 @@ const RETRY_MAX_MS = 30_000;
 /** The pieces of the state that a group begins with, as a catch-up would bring them. */
 export type ReadSeed = (group: RaftGroup, seed: GroupSeed) => AsyncIterable<Uint8Array>;
 
-/** The state could not be read. */
 class SeedFailure extends Error {
   override name = 'SeedFailure';
 }
@@ -34,7 +34,7 @@ interface Unseeded {
   problem: string | undefined;
   /** Ends the wait for the next piece. */
   abort: (reason: SeedFailure) => void;
-  /** Resolves when the state machine is left alone. */
+  /** Resolves when the state machine is no longer in use. */
   over: Promise<void>;
 }
 
@@ -46,21 +46,19 @@ export class Seeding {
   readonly #queue = new Fifo<GroupReplica>();
   #reads = 0;
 
-  /** `unfrozen` is called when a replica goes on. */
   constructor(context: DriverContext, read: ReadSeed | undefined, unfrozen: (replica: GroupReplica) => void) {
     this.#context = context;
     this.#read = read;
     this.#unfrozen = unfrozen;
   }
 
-  /** Replicas without their state, with the reason if they were tried in vain. */
+  /** Replicas without their state, with the last error if a read failed. */
   *waiting(): Generator<{ readonly replica: GroupReplica; readonly problem: string | undefined }> {
     for (const [replica, { problem }] of this.#unseeded) {
       if (replica.checkpointIndex === 0) yield { replica, problem };
     }
   }
 
-  /** The core of a replica with a seed started. */
   begin(replica: GroupReplica, seed: GroupSeed): void {
     this.#unseeded.set(replica, {
       seed,
@@ -124,7 +122,7 @@ export class Seeding {
     } catch (error) {
       throw error instanceof SeedFailure ? error : new SeedFailure(String(error), { cause: error });
     } finally {
-      // Not waited for: a store that does not answer may keep it for minutes.
+      // Not awaited: an unresponsive object store could take minutes.
       source.return?.().catch(() => undefined);
     }
   }
@@ -143,7 +141,7 @@ export class Seeding {
         this.#context.reviewFollowing(replica);
       }
       this.#ended(replica, unseeded);
-      // Who is preferred asks at once; until a majority has the state it is refused, and asks again.
+      // The preferred replica campaigns immediately, and is rejected until a majority has the state.
       if (!replica.removed && membership.voters[0]?.replicaId === replica.replicaId) replica.campaignNow();
     });
   }

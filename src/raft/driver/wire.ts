@@ -1,13 +1,13 @@
 /**
- * Owns the bytes of peer messages at the lowest level: a writer that makes a message of pieces (large payloads stay the views they are, small ones are
- * copied between the headers) and a bounds-checked reader that gives views. Numbers are unsigned LEB128 up to 2^53 − 1.
+ * The primitives of peer messages. The writer produces pieces: it copies small payloads and keeps large ones as views.
+ * The reader checks bounds and returns views. Numbers are unsigned LEB128 up to 2^53 − 1.
  */
 import { assert } from '../../std/assert.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import { crc32cShifted } from '../../std/crc32c-combine.ts';
 import type { MessagePieces } from '../transport.ts';
 
-/** Bytes of a peer that are not a message. The link is ended; nothing of the message is used. */
+/** A malformed peer message. None of it is used, and the link is closed. */
 export class WireError extends Error {
   override name = 'WireError';
 }
@@ -15,14 +15,14 @@ export class WireError extends Error {
 /** Payloads below this size are copied: a piece of its own costs more than the copy. */
 const VIEW_BYTES_MIN = 1024;
 const BLOCK_BYTES = 8192;
-/** From this size on, a known checksum costs less to put in its place than to compute again. */
+/** From this size on, combining a known checksum is cheaper than computing it again. */
 const KNOWN_BYTES_MIN = 8192;
-/** Below, reading bytes once more costs less than to put their checksum in its place. */
+/** Below this size, reading bytes again is cheaper than combining their checksum. */
 const READ_AGAIN_BYTES_MAX = 1024;
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder('utf-8', { fatal: true });
 
-/** Content whose checksum is known, as it is among the pieces. */
+/** A range of pieces with a known checksum. */
 interface KnownContent {
   readonly firstPiece: number;
   readonly endPiece: number;
@@ -33,18 +33,17 @@ interface KnownContent {
 export class WireWriter {
   #block: Uint8Array;
   #at = 0;
-  /** Start of what was written into the block and is not yet a piece. */
+  /** The start of the block's bytes that are not yet a piece. */
   #from = 0;
   #pieces: Uint8Array[] = [];
   #piecesBytes = 0;
   readonly #known: KnownContent[] = [];
 
   constructor(firstBlockBytes = 1024) {
-    // From Node's pool: most messages are small, and memory of their own would cost more than their bytes do.
+    // Uses Node's pool: most messages are too small to be worth their own allocation.
     this.#block = Buffer.allocUnsafe(firstBlockBytes);
   }
 
-  /** Bytes written so far. */
   get sizeBytes(): number {
     return this.#piecesBytes + this.#at - this.#from;
   }
@@ -90,7 +89,7 @@ export class WireWriter {
     return this.bytes([textEncoder.encode(value)]);
   }
 
-  /** Length and content; the content may be given in pieces, which are shared, not copied, when large. `checksum`: its CRC-32C, if that is known. */
+  /** Writes the length and the content. Large pieces are shared, not copied. `checksum` is the content's CRC-32C. */
   bytes(content: readonly Uint8Array[], checksum?: number): this {
     let length = 0;
     for (const piece of content) length += piece.length;
@@ -113,7 +112,7 @@ export class WireWriter {
     return this.#pieces;
   }
 
-  /** The message with its checksum, for which no content is read whose own is known. The writer cannot be used afterwards. */
+  /** Like {@link finish}, but adds the checksum, without reading content whose checksum is known. */
   seal(): MessagePieces {
     const pieces = this.finish();
     let checksum = 0;
@@ -161,7 +160,6 @@ export class WireWriter {
 export class WireReader {
   readonly #bytes: Uint8Array;
   #at = 0;
-  /** CRC-32C of everything before `#checksummed`. */
   #checksum = 0;
   #checksummed = 0;
 
@@ -198,7 +196,7 @@ export class WireReader {
     return value;
   }
 
-  /** How many of something follow; `bytesEach` is the least that one of them takes, so a lie about it cannot make anybody allocate. */
+  /** Reads an item count. `bytesEach` is the minimum item size, so a false count cannot cause a large allocation. */
   count(bytesEach: number): number {
     const count = this.number();
     if (count * bytesEach > this.remainingBytes) throw new WireError(`A message is too short for ${count} items`);
@@ -240,13 +238,12 @@ export class WireReader {
     this.#checksummed = this.#at;
   }
 
-  /** Throws unless the CRC-32C of the whole message is `expected`. Reads only what {@link checksumOfLast} was not told of. */
+  /** Throws unless the message's CRC-32C is `expected`. Skips the bytes that {@link checksumOfLast} covered. */
   checkAll(expected: number): void {
     if (crc32c(this.#bytes.subarray(this.#checksummed), this.#checksum) === expected) return;
     throw new WireError('A message was changed on its way');
   }
 
-  /** Asserts that everything was read. */
   end(): void {
     if (this.remainingBytes > 0) throw new WireError(`${this.remainingBytes} bytes follow the end of a message`);
   }

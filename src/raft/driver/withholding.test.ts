@@ -14,7 +14,7 @@ async function oneGroup(seed: number) {
   const leader = brokers.find((broker) => broker.driver?.get(GROUP)?.role === 'leader')!;
   const followers = brokers.filter((broker) => broker !== leader) as [SimulatedBroker, SimulatedBroker];
   let nextId = 1;
-  /** How it ended, after a while. */
+  /** Waits a while and returns the outcome. */
   const propose = async (options = {}): Promise<string> => {
     let outcome: ProposalOutcome | undefined;
     const done = (ended: ProposalOutcome): void => {

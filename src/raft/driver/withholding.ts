@@ -1,8 +1,9 @@
 /**
- * What a full disk of a follower's broker means for the group that this replica leads: while a quorum has space, the follower counts as a dead one and gets no entries, so that its disk does not
- * fill up and nobody waits for it. Metadata is small and has what makes room (topics that are deleted, replicas that move), so it always goes on.
+ * Withholds entries from a follower whose disk is full, as long as a quorum has space. The follower is treated as dead,
+ * so its disk fills no further and no write waits for it. The metadata is exempt: it is small, and carries the topic
+ * deletions and reassignments that free space.
  *
- * Where no quorum has space, clients may write nothing more, and everybody gets the entries that make room: what retention and deletions of records say.
+ * If no quorum has space, client writes are rejected, and all followers get the entries of retention and deletions.
  */
 import { type BrokerId, type LogIndex, METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
 import type { DriverContext } from './driver-context.ts';
@@ -11,9 +12,9 @@ import { hasQuorumWithSpace, inSyncBrokers } from './in-sync.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 
 interface Withheld {
-  /** Of the state that this leader stored, when the follower got its last entry. */
+  /** The size of the leader's state when the follower got its last entry. */
   readonly storedBytes: number;
-  /** The state has shrunk since: whoever takes it over gains space, so it gets the entries up to here. */
+  /** Set if the state has shrunk since. Catching up then frees space, so the follower gets entries up to here. */
   readonly untilIndex: LogIndex | undefined;
 }
 
@@ -51,7 +52,7 @@ export class Withholding {
     for (const broker of this.#followers.keys()) if (!members.has(broker)) this.#followers.delete(broker);
   }
 
-  /** The follower could not take over the state: its disk has no room for that, whatever it would gain. */
+  /** The follower has no room for the catch-up, however much it would free in the end. */
   catchUpFailed(broker: BrokerId): void {
     if (this.#followers.has(broker)) this.#followers.set(broker, this.#fromNow());
   }
@@ -83,7 +84,7 @@ export class Withholding {
   }
 }
 
-/** The own disk is full: whoever has space leads better. Within a pass; what does not move now is offered again. */
+/** Hands leaderships to brokers with space while this disk is full. Within a pass; the next review retries. */
 export function giveLeadershipsAway(context: DriverContext): void {
   for (const replica of context.replicas.values()) {
     if (replica.role !== 'leader' || replica.transfer !== undefined) continue;

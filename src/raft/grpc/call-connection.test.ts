@@ -8,7 +8,6 @@ import { GrpcCall, LEAN_OPENING } from './http2/grpc-call.ts';
 import { PeerEndpoint } from './peer-endpoint.ts';
 import { LINK_PATH } from './peer-service.ts';
 
-/** Time that passes when it is told to. */
 class ManualTimers implements Timers {
   #nowMs = 0;
   readonly #waiting = new Set<{ readonly atMs: number; readonly callback: () => void }>();
@@ -85,7 +84,7 @@ describe('CallConnection', () => {
     await heard();
     const reasons: string[] = [];
     for (let minute = 0; minute < 5; minute++) {
-      // Its answer says that everything before was read, too.
+      // The ping's response shows that all earlier bytes were read too.
       peer.ping();
       await heard();
       accepted[0]!.onEnd = (reason) => reasons.push(reason);

@@ -12,7 +12,7 @@ import { KEEPALIVE_MS, PARTING_MS, type PeerCall, STRANGER_MESSAGE_BYTES_MAX } f
 import { certificateOf, problemOf } from './peer-security.ts';
 
 const READ_BYTES = 64 * 1024;
-/** Smaller pieces are written as one: each costs more than its copy. */
+/** Smaller pieces are joined, because a write costs more than a copy. */
 const PIECE_BYTES_MIN = 2048;
 
 export class CallConnection implements PeerCall {
@@ -25,14 +25,13 @@ export class CallConnection implements PeerCall {
   #heard = false;
   #paused = false;
   #problem = 'The connection ended';
-  /** An accepted connection carries a call from now on. */
+  /** Called when an accepted connection receives its call. */
   onOpened: (path: string) => void = () => {};
-  /** Called for each message until the end. */
   onMessage: (message: Buffer) => void = () => {};
   /** Nothing more will come. Called once, unless {@link destroy} came first. */
   onEnd: (status: CallStatus) => void = () => this.destroy();
 
-  /** `connect` gives the socket, which uses the option if it can. */
+  /** `connect` returns the socket, and uses `onread` if it can. */
   constructor(connect: (onread: OnReadOpts) => Socket, timers: Timers) {
     this.#timers = timers;
     this.#call = new GrpcCall(
@@ -68,7 +67,7 @@ export class CallConnection implements PeerCall {
     socket.on('error', (error) => {
       this.#problem = problemOf(error);
     });
-    // Whoever closed its side of the connection takes nothing either.
+    // A peer that half-closes the connection no longer reads either.
     socket.on('end', () => socket.destroy());
     socket.on('close', () => {
       this.#timer.cancel();
@@ -77,52 +76,48 @@ export class CallConnection implements PeerCall {
     this.#timer = timers.after(KEEPALIVE_MS, () => this.#keepalive());
   }
 
-  /** Takes bytes of the peer, such as those that were read to route the connection. */
+  /** Consumes bytes from the peer, such as those read to route the connection. */
   read(bytes: Buffer): void {
     this.#heard = true;
     this.#call.read(bytes);
   }
 
-  /** Makes the call, on a connection that was made from here. */
+  /** Starts the call on an outgoing connection. */
   call(target: CallTarget): void {
     this.#opened = true;
     this.#call.call(target);
   }
 
-  /** What TLS knows of the other end; undefined without. */
   get certificate(): X509Certificate | undefined {
     return certificateOf(this.#socket);
   }
 
-  /** For a peer that proved who it is. */
+  /** Raised once the peer is authenticated. */
   set messageBytesMax(bytes: number) {
     this.#call.messageBytesMax = bytes;
   }
 
-  /** `written` is called when the bytes were handed to the network; until then the pieces must not change. */
   send(message: readonly Uint8Array[], written?: () => void): void {
     this.#call.send(message, written);
   }
 
-  /** Sends nothing more, a server says why, and ends the connection when the peer has heard it or had time enough. */
+  /** Stops sending, and closes the connection when the peer does or after a timeout. A server sends `status`. */
   part(status?: CallStatus): void {
     this.#call.end(status);
     this.onMessage = () => {};
     this.onEnd = ({ code }) => {
-      // A client that has nothing more to say still listens.
+      // A client that has finished sending still reads.
       if (code !== STATUS.ok) this.destroy();
     };
     this.#timer.cancel();
     this.#timer = this.#timers.after(PARTING_MS, () => this.destroy());
   }
 
-  /** Holds messages back; they stay in order for {@link resume}. */
   pause(): void {
     this.#paused = true;
     this.#call.pause();
   }
 
-  /** Never calls back from within. */
   resume(): void {
     this.#paused = false;
     this.#timers.soon(() => {
@@ -130,7 +125,6 @@ export class CallConnection implements PeerCall {
     });
   }
 
-  /** Ends it now, without {@link onEnd}; what is queued is lost. */
   destroy(): void {
     this.onEnd = () => {};
     this.#socket.destroy();
@@ -167,7 +161,7 @@ export class CallConnection implements PeerCall {
   }
 }
 
-/** The same bytes, with small neighbours in one piece. */
+/** Merges adjacent small pieces. */
 function joinSmall(pieces: readonly Uint8Array[]): Uint8Array[] {
   const joined: Uint8Array[] = [];
   let small: Uint8Array[] = [];

@@ -1,7 +1,4 @@
-/**
- * Owns one gRPC stream of a link, seen alike from the side that dialed and the side that accepted: frames in, frames out,
- * one end.
- */
+/** One gRPC stream of a link, with the same interface on the dialing and the accepting side. */
 import type { X509Certificate } from 'node:crypto';
 import { assert } from '../../std/assert.ts';
 import { MESSAGE_BYTES_MAX } from '../transport.ts';
@@ -20,9 +17,9 @@ import type { PeerCall } from './peer-call.ts';
 export class ChannelStream {
   readonly #call: PeerCall;
   #ended = false;
-  /** Called for each frame until the end. Set by whoever owns the stream at the moment. */
+  /** Set by the stream's current owner. */
   onFrame: (frame: IncomingFrame) => void = () => {};
-  /** If set, called for payloads in place of {@link onFrame}, before anybody read them: their CRC-32C must be `checksum`. */
+  /** If set, receives payloads instead of {@link onFrame}, and must verify their CRC-32C against `checksum`. */
   onUncheckedPayload: ((bytes: Uint8Array, checksum: number) => void) | undefined;
   /** Called once, unless {@link destroy} came first. */
   onEnd: (reason: string) => void = () => {};
@@ -37,12 +34,12 @@ export class ChannelStream {
     return this.#ended;
   }
 
-  /** What TLS knows of the peer; undefined without. */
+  /** The peer's certificate; undefined without TLS. */
   get certificate(): X509Certificate | undefined {
     return this.#call.certificate;
   }
 
-  /** The peer proved who it is. Before that it can send nothing longer than a handshake. */
+  /** Raises the message size limit once the peer's handshake is accepted. */
   trust(): void {
     this.#call.messageBytesMax = MESSAGE_BYTES_MAX + FRAME_OVERHEAD_BYTES_MAX;
   }
@@ -71,7 +68,7 @@ export class ChannelStream {
     this.#call.destroy();
   }
 
-  /** Says `frame` and ends; for the frame that tells why. */
+  /** Sends a final frame with the reason, and ends the stream. */
   part(frame: OutgoingFrame): void {
     if (this.#ended) return;
     this.write(frame);

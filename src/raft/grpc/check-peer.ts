@@ -1,5 +1,5 @@
 /**
- * Finds out whether a broker is behind a port that listens. A proxy keeps listening when its broker is dead: it then
+ * Checks whether a live broker serves a listening port. A proxy keeps listening when its broker is dead: it then
  * responds with 502, 503 or UNAVAILABLE, or closes the connection if it forwards plain TCP.
  */
 import { create, toBinary } from '@bufbuild/protobuf';

@@ -1,7 +1,6 @@
 /**
- * Owns the bytes of one message on a peer stream: the protobuf `Frame` of peer.proto. A payload, which is nearly every
- * frame, is written as field header, the pieces as they are, and checksum, and read as a view of the received buffer; only the frames
- * of the handshake become protobuf objects.
+ * Encodes the protobuf `Frame` of peer.proto. Nearly every frame is a payload, which is written as field header,
+ * uncopied pieces and checksum, and read as a view. Only handshake frames become protobuf objects.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { crc32c } from '../../std/crc32c.ts';
@@ -10,16 +9,13 @@ import type { MessagePieces } from '../transport.ts';
 import { CHECKSUM_BYTES, readChecksum, seal, unseal, writeChecksum } from './message-checksum.ts';
 import { type Frame, FrameSchema } from './peer_pb.ts';
 
-/** Pieces of a payload, or a frame of the handshake. */
 export type OutgoingFrame = MessagePieces | Frame;
-/** A payload, or a frame of the handshake. */
 export type IncomingFrame = Uint8Array | Frame;
 
 /** Field 1 (`payload`), length-delimited. */
 const PAYLOAD_TAG = 0x0a;
 /** Tag and a length of up to 2^31. */
 const PAYLOAD_HEADER_BYTES_MAX = 6;
-/** What a frame has around its payload. */
 export const FRAME_OVERHEAD_BYTES_MAX = PAYLOAD_HEADER_BYTES_MAX + CHECKSUM_BYTES;
 
 export function isPayload(frame: IncomingFrame): frame is Uint8Array {
@@ -30,17 +26,15 @@ export function isPieces(frame: OutgoingFrame): frame is MessagePieces {
   return Array.isArray(frame);
 }
 
-/** A frame of the handshake. */
 export function handshakeFrame(content: Exclude<Frame['content'], { case: 'payload' }>): Frame {
   return create(FrameSchema, { content });
 }
 
-/** The frame's bytes in one buffer. */
 export function encodeFrame(frame: OutgoingFrame): Buffer {
   return isPieces(frame) ? Buffer.concat(encodePayload(frame)) : seal(toBinary(FrameSchema, frame));
 }
 
-/** The same for a payload, around the pieces that it is given in. */
+/** Frames a payload without copying its pieces. */
 export function encodePayload(payload: MessagePieces): Uint8Array[] {
   const around = Buffer.allocUnsafe(FRAME_OVERHEAD_BYTES_MAX);
   let length = 0;
@@ -58,10 +52,7 @@ export function encodePayload(payload: MessagePieces): Uint8Array[] {
   return [header, ...payload, writeChecksum(around, end, checksum)];
 }
 
-/**
- * The payload of a frame that has nothing else, as a view nobody looked at, and the CRC-32C that it must have if the whole frame is the one that was sent. Undefined for anything else, which
- * {@link decodeFrame} has to look at.
- */
+/** An unverified view of the payload, and its expected CRC-32C. Undefined if the frame needs {@link decodeFrame}. */
 export function openPayload(received: Buffer): { readonly bytes: Uint8Array; readonly checksum: number } | undefined {
   const end = received.length - CHECKSUM_BYTES;
   const start = payloadStart(received, end);
@@ -71,7 +62,7 @@ export function openPayload(received: Buffer): { readonly bytes: Uint8Array; rea
   return { bytes: received.subarray(start, end), checksum: (crc32cShifted(ofHeader, end - start) ^ ofFrame) >>> 0 };
 }
 
-/** Throws on bytes that are no frame, or not the one that was sent. */
+/** Throws if the frame is malformed or fails its checksum. */
 export function decodeFrame(received: Buffer): IncomingFrame {
   const bytes = unseal(received);
   const start = payloadStart(bytes, bytes.length);
@@ -80,7 +71,7 @@ export function decodeFrame(received: Buffer): IncomingFrame {
   return frame.content.case === 'payload' ? frame.content.value : frame;
 }
 
-/** Where the payload begins, if it reaches up to `end` and is all that there is. */
+/** The payload's offset, if it is the only field and ends at `end`. */
 function payloadStart(bytes: Uint8Array, end: number): number | undefined {
   if (bytes[0] !== PAYLOAD_TAG) return undefined;
   let length = 0;

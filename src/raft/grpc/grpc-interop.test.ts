@@ -60,7 +60,7 @@ const SERVICE = {
 const SIZES = [0, 1, 100, 16_384, 65_535, 70_000, 1_000_000, MESSAGE_BYTES_MAX, 5];
 const payload = (length: number): Uint8Array => Buffer.alloc(length, `${length}.`);
 
-/** Resolves with as many payloads as there are sizes; each has to be what was sent. */
+/** Resolves after one payload per size. Each must match the one that was sent. */
 function echoes(onFrame: (take: (frame: IncomingFrame) => void) => void): Promise<void> {
   let received = 0;
   return new Promise((resolve, reject) => {

@@ -5,14 +5,14 @@ import { type PeerCall, STRANGER_MESSAGE_BYTES_MAX } from './peer-call.ts';
 
 const ABORTED: CallStatus = { code: STATUS.aborted, details: 'The peer ended the call' };
 
-/** What the streams of a client and of a server have in common. */
+/** The interface that client and server streams share. */
 export interface MessageStream extends NodeJS.EventEmitter {
   write(message: Buffer, done: (error?: Error | null) => void): unknown;
   pause(): unknown;
   resume(): unknown;
 }
 
-/** What differs between a client and a server. */
+/** The operations that differ between a client and a server. */
 export interface CallSide {
   certificate(): X509Certificate | undefined;
   /** Ends the call after the queued messages. */

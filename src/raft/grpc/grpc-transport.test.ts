@@ -51,7 +51,7 @@ class MemorySessions implements PeerSessions {
   }
 }
 
-/** What a broker was told of its newest link. */
+/** The newest link that was reported to a broker. */
 function lastLink({ events }: ContractBroker): LinkInfo | undefined {
   const event = events.findLast(({ kind }) => kind === 'up');
   return event?.kind === 'up' ? event.peer : undefined;
@@ -395,7 +395,7 @@ describe('GrpcTransport', () => {
     it('and goes on with an attempt when it hears of another place', async () => {
       const b = await world.start(2);
       const a = await world.start(1);
-      // Faster than a handshake, from somebody who wants to keep them apart.
+      // Faster than a handshake, as an attacker would do to keep them apart.
       for (let round = 0; !a.transport.isUp(b.id); round++) {
         a.transport.setPeers([
           { brokerId: b.id, ...place(world.portOf(2)), others: [place(30_000 + (round % 1_000))] },
@@ -411,7 +411,7 @@ describe('GrpcTransport', () => {
     a.transport.setPeers([{ brokerId: brokerId(2), host: '127.0.0.1', port: world.portOf(3) }]);
     const b = await world.start(2);
     await until(() => bothUp(a, b));
-    // Connections of an attempt that came too early may take a moment to end; one more that stays would never let this pass.
+    // A premature attempt's connections may take a moment to close. A leaked one would make this time out.
     await until(() => proxy.carrying().length === 8);
     proxy.close();
   });
@@ -638,7 +638,7 @@ describe('GrpcTransport', () => {
   });
 
   it('leaves no socket behind when a peer is frozen, however often it is tried', async () => {
-    // What the kernel of a stopped process does: it takes connections, and nobody reads.
+    // Like a stopped process: the kernel accepts connections, but they are never read.
     const sockets: Socket[] = [];
     const frozen = createServer({ pauseOnConnect: true }, (socket) => {
       socket.on('error', () => {});
@@ -657,7 +657,7 @@ describe('GrpcTransport', () => {
   });
 
   describe('against a dialer that breaks the rules', () => {
-    /** A peer made by hand: opens streams at broker 2 as broker 1. */
+    /** A minimal peer that opens streams to broker 2 as broker 1. */
     class RawDialer {
       readonly endpoint = new PeerEndpoint({}, timers);
       readonly local: LocalPeer = {
@@ -835,19 +835,19 @@ describe('GrpcTransport', () => {
   });
 });
 
-/** HTTP/2's type of frame, in its header of nine bytes, and behind that gRPC's header: a flag and the length of the message. */
+/** HTTP/2's nine-byte header has the frame type. gRPC's header follows, with a flag and the message length. */
 const FRAME_TYPE_AT = 3;
 const DATA_FRAME = 0;
 /** A bit there stands for a mebibyte. */
 const LENGTH_AT = 9 + 1 + 1;
 
-/** Forwards connections; counts those that carry bytes (a probe carries none), can hide their ends from the other side, and can make a message longer than it is. */
+/** A proxy that counts connections with data (probes have none), can hide their closing, and can corrupt a length. */
 class LossyProxy {
   readonly #server: Server;
   readonly #clients = new Set<Socket>();
   readonly #all: Socket[] = [];
   hideEnds = false;
-  /** Of the next message to the server. */
+  /** Applies to the next message to the server. */
   changeLength = false;
 
   private constructor(server: Server) {

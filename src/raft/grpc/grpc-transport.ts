@@ -1,10 +1,10 @@
 /**
- * Owns the links to all peers over gRPC: who dials, when to try again, what is reported (see transport.ts for the promises).
+ * Maintains the gRPC links to all peers: dialing, retries and reporting. transport.ts has the guarantees.
  *
- * Of each pair the broker with the lower id dials; the other accepts. While a link is down both ask the peer's port whether
- * anybody listens, so that both know at once when its process is dead, and the dialer dials when somebody does.
- * A proxy listens for a dead peer too, so after a link broke the first attempts also make a health check.
- * A peer may have several places, of which one is tried after the other: who is there is decided by the handshake.
+ * The broker with the lower id dials. While a link is down, both sides probe the other's port, so they notice a dead
+ * process immediately, and the dialer dials as soon as the port listens. A proxy listens even for a dead peer, so the
+ * first attempts after a broken link also make a health check. A peer's addresses ("places") are tried in turn, and the
+ * handshake identifies it.
  */
 import type { X509Certificate } from 'node:crypto';
 import { assert } from '../../std/assert.ts';
@@ -43,7 +43,7 @@ export interface GrpcTransportOptions extends PeerTransportOptions {
 
 const MIB = 2 ** 20;
 const BUDGETS: ChannelBudgets = [8 * MIB, 16 * MIB, 8 * MIB, 16 * MIB];
-/** A refused connection costs next to nothing, and what passes until a restarted peer is dialed is time without it. */
+/** Refused connections are cheap, and any delay keeps a restarted peer out for longer. */
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 100;
 const REJECTED_RETRY_MS = 2_000;
@@ -52,16 +52,16 @@ const PROBE_TIMEOUT_MS = 1_000;
 /** They span about a second of retries, for a peer that closes its links before it exits. */
 const CHECKS_AFTER_BREAK = 12;
 
-/** What the handlers were told last about a peer. */
+/** The peer's state as last reported to the handlers. */
 type Reported = 'nothing' | 'up' | LinkDownReason;
 
 interface Peer {
   readonly brokerId: BrokerId;
-  /** Where it may be; the best first, at least one. */
+  /** Candidate addresses, best first. Never empty. */
   places: readonly HostPort[];
   /** Index of the one that is tried, or had the last link. */
   place: number;
-  /** Places in a row, up to this moment, at which nobody listened. */
+  /** Consecutive addresses that refused the connection. */
   refusals: number;
   /** Health checks that may still be made for the last broken link. */
   checksLeft: number;
@@ -69,7 +69,7 @@ interface Peer {
   reported: Reported;
   /** Delay before the next attempt but one; grows until a link comes up. */
   retryMs: number;
-  /** What goes on while the link is down: a waiting time, a probe or a dialer. */
+  /** The pending timer, probe or dialer while the link is down. */
   activity: TimerHandle | undefined;
   loggedReason: string | undefined;
 }
@@ -199,7 +199,7 @@ export class GrpcTransport implements Transport {
     if (this.#started) this.#connect(peer);
   }
 
-  /** An attempt at a place that is still one of them goes on; whoever tells of further places must not be able to keep a link from coming up. */
+  /** An attempt at an address that is still listed continues, so a stream of new addresses cannot block the link. */
   #move(peer: Peer, places: readonly HostPort[]): void {
     const current = placeOf(peer);
     const index = places.findIndex((place) => isSamePlace(place, current));
@@ -250,7 +250,7 @@ export class GrpcTransport implements Transport {
     return undefined;
   }
 
-  /** One attempt, now; it arranges for the next one. */
+  /** Makes one attempt, which schedules the next. */
   #connect(peer: Peer): void {
     this.#setActivity(
       peer,
@@ -308,7 +308,7 @@ export class GrpcTransport implements Transport {
       case 'refused':
         this.#refused(peer, outcome.by, outcome.refusal);
         if (this.#closed) return;
-        // It may be somewhere else, and somebody else here.
+        // Another broker may have this address, so try the remaining ones before the long pause.
         if (REFUSAL_CODES[outcome.refusal.code] === 'rejected' && peer.place + 1 === peer.places.length) {
           this.#nextPlace(peer);
           this.#wait(peer, this.#options.rejectedRetryMs ?? REJECTED_RETRY_MS);
@@ -329,7 +329,7 @@ export class GrpcTransport implements Transport {
     const delayMs = peer.retryMs;
     const maxMs = this.#options.retryMsMax ?? RETRY_MS_MAX;
     peer.retryMs = Math.min(maxMs, Math.max(RETRY_MS_MIN, peer.retryMs * 2));
-    // Spread, so that the survivors of a dead broker do not all knock in the same millisecond.
+    // Jitter keeps the survivors of a dead broker from retrying in step.
     this.#wait(peer, delayMs * (0.75 + this.#options.random.next() / 2));
   }
 
@@ -350,7 +350,7 @@ export class GrpcTransport implements Transport {
       destroyAll(pairs);
       return;
     }
-    // The peer began anew, so its end of the old link is gone, seen here or not.
+    // The peer dialed again, so its end of the old link is gone, even if we have not noticed.
     if (peer.link !== undefined) this.#down(peer, peer.link, 'The peer made a new link');
     // A handler may have removed the peer.
     if (this.#peers.get(identity.brokerId) === peer) this.#up(peer, identity, pairs);
@@ -429,7 +429,7 @@ export class GrpcTransport implements Transport {
       const who = by === 'self' ? 'This broker refuses the peer' : 'The peer refuses this broker';
       this.#options.log.warn(fields, `${who}: ${refusal.reason}`);
     }
-    // Somebody else under the id of a peer whose own link is up says nothing about that peer.
+    // If the peer's link is up, the rejected process was another one with the same id.
     if (peer.link === undefined) this.#report(peer, 'rejected');
     if (by === 'peer' && refusal.code === 'staleStore') this.#options.ownStoreIsStale(refusal.reason);
   }

@@ -1,6 +1,6 @@
 /**
- * Owns what two brokers must prove to each other before a link carries anything: protocol version,
- * cluster, broker, store, start of the store. Pure but for the durable note of the peer's start.
+ * The checks that two brokers must pass before a link carries data: protocol version, cluster, broker, store (data
+ * directory) and start counter. Pure, except that the peer's start is recorded durably.
  */
 import type { X509Certificate } from 'node:crypto';
 import { create } from '@bufbuild/protobuf';
@@ -21,7 +21,7 @@ export const NONCE_BYTES = 16;
 const CLIENT_ADDRESSES_MAX = 16;
 const NAME_MAX = 255;
 
-/** This broker, as its peers are to know it. */
+/** The identity that this broker presents. */
 export interface LocalPeer extends StoreStart {
   readonly brokerId: BrokerId;
   /** Hex of 16 bytes. */
@@ -34,7 +34,7 @@ export interface LocalPeer extends StoreStart {
   readonly openedLsn?: number;
 }
 
-/** A peer, as it introduced itself. */
+/** The identity that a peer presented. */
 export interface PeerIdentity extends StoreStart {
   readonly brokerId: BrokerId;
   readonly storeId: string;
@@ -44,7 +44,7 @@ export interface PeerIdentity extends StoreStart {
   readonly openedLsn?: number | undefined;
 }
 
-/** `passing` ones end by themselves while brokers start; the others need a person. */
+/** `passing` refusals are temporary, during startup. The others need an operator. */
 export const REFUSAL_CODES = {
   /** The broker is not ready for links. */
   notReady: 'passing',
@@ -55,7 +55,7 @@ export const REFUSAL_CODES = {
   wrongTarget: 'rejected',
   wrongCluster: 'rejected',
   wrongStore: 'rejected',
-  /** TLS vouches for somebody, but not for this broker. */
+  /** The certificate is trusted, but not issued for this broker. */
   wrongCertificate: 'rejected',
   staleStore: 'rejected',
 } as const;
@@ -69,11 +69,11 @@ export interface Refusal {
 export interface HandshakePolicy {
   readonly local: LocalPeer;
   readonly sessions: PeerSessions;
-  /** Why this broker has no link with that one now; undefined if it may have. */
+  /** Why this broker wants no link with `peer` now; undefined if it does. */
   refuseUnexpected(peer: BrokerId): Refusal | undefined;
-  /** Why a certificate does not speak for a broker; undefined if it does, or there is none and none is needed. */
+  /** Why the certificate is not valid for `peer`; undefined if it is, or if none is needed. */
   refuseCertificate(peer: BrokerId, certificate: X509Certificate | undefined): Refusal | undefined;
-  /** Why a peer of the right cluster must still be refused, e.g. a store that no configuration has under this broker id. */
+  /** Why a peer of the right cluster is rejected, e.g. because its broker id belongs to another store. */
   acceptPeer(peer: PeerIdentity): string | undefined;
   /** Why the peer's store is known to have lost what it flushed. */
   refuseRollback(peer: PeerIdentity): string | undefined;
@@ -102,12 +102,11 @@ export function encodeRefusal(refusal: Refusal): Frame {
   return handshakeFrame({ case: 'refusal', value: create(RefusalSchema, refusal) });
 }
 
-/** An unknown code (of a later version) counts as one that needs a person. */
+/** An unknown code from a later version counts as `rejected`. */
 export function refusalCode(text: string): RefusalCode {
   return text in REFUSAL_CODES ? (text as RefusalCode) : 'malformed';
 }
 
-/** Whether two handshakes are of the same start of the same store. */
 export function isSameStart(a: PeerIdentity, b: PeerIdentity): boolean {
   return (
     a.brokerId === b.brokerId && a.storeId === b.storeId && a.session === b.session && a.incarnation === b.incarnation
@@ -130,12 +129,12 @@ export function peerIdentity(handshake: Handshake): PeerIdentity {
   };
 }
 
-/** What both sides speak, once the handshake was accepted. */
+/** The protocol version of an accepted handshake. */
 export function linkVersion(handshake: Handshake): number {
   return Math.min(handshake.versionMax, PROTOCOL_VERSION.max);
 }
 
-/** Why a peer's handshake is not to be believed. `expected`: whom this broker dialed, with the nonce and stream that the answer must repeat. */
+/** `expected` has the broker that was dialed, and the nonce and stream that its response must repeat. */
 export function refuseHandshake(
   policy: HandshakePolicy,
   handshake: Handshake,
@@ -149,9 +148,7 @@ export function refuseHandshake(
   );
 }
 
-/**
- * Notes the start of a peer's store durably, so that an older one is refused from then on: nothing that the peer says counts before. Resolves with a refusal if a later start was noted meanwhile.
- */
+/** Durably records the peer's start, so that older ones are rejected. No message of the peer may count before that. */
 export async function noteStart(policy: HandshakePolicy, peer: PeerIdentity): Promise<Refusal | undefined> {
   await policy.sessions.record(peer.storeId, { session: peer.session, incarnation: peer.incarnation });
   // Another start of the store may have been noted meanwhile.

@@ -1,4 +1,4 @@
-/** Owns formation's questions and answers as gRPC calls: presence ↔ protobuf, wrong addresses, unknown versions. */
+/** Carries formation's requests over gRPC. Converts presences, and rejects wrong addresses and unknown versions. */
 import { create } from '@bufbuild/protobuf';
 import { type BrokerId, brokerId } from '../../std/brands.ts';
 import { fromHex, toHex } from '../../std/hex.ts';
@@ -29,7 +29,7 @@ const HOST_LENGTH_MAX = 255;
 export function formationNetwork(endpoint: PeerEndpoint): FormationNetwork {
   return {
     async ask(voter: VoterAddress, presence: Presence): Promise<Presence> {
-      // Costs a hundredth of what gRPC needs to find out the same, at a time when every broker is busy starting.
+      // A probe costs a hundredth of a failed gRPC call, which matters while every broker is starting.
       const result = await new Promise<ProbeResult>((resolve) => endpoint.probe(voter, ASK_TIMEOUT_MS, resolve));
       if (result !== 'listening') throw new Error(`The port of voter ${voter.brokerId} is ${result}`);
       const request = create(HelloRequestSchema, {
@@ -47,7 +47,7 @@ export function formationNetwork(endpoint: PeerEndpoint): FormationNetwork {
   };
 }
 
-/** Lets the Raft port answer for `formation`, for as long as the broker lives. `onHello` hears of everybody that asks and may be who it says. */
+/** Serves Hello for the broker's lifetime. `onHello` gets each caller whose broker id is not in dispute. */
 export function answerHello(
   endpoint: PeerEndpoint,
   own: BrokerId,
@@ -108,7 +108,7 @@ function decodeClaim({ verdict, owner }: Claim): StoreClaim {
   };
 }
 
-/** Throws a {@link HelloRefusedError} on what no broker of a known version says. */
+/** Throws a {@link HelloRefusedError} for a malformed presence or an unknown version. */
 function decodePresence(message: PresenceMessage | undefined): Presence {
   if (message === undefined) throw new HelloRefusedError('The peer does not say who it is');
   if (message.versionMin > PROTOCOL_VERSION.max || message.versionMax < PROTOCOL_VERSION.min) {

@@ -1,4 +1,4 @@
-/** What a failing Hello handler throws to tell the caller why. */
+/** Thrown by a Hello handler. The caller receives the message. */
 export class HelloRefusedError extends Error {
   override name = 'HelloRefusedError';
 }

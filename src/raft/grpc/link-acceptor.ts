@@ -1,6 +1,6 @@
 /**
- * Owns the streams that peers open until they are links: examines each handshake, collects the streams that carry one
- * nonce, waits for their confirmations. Bounded: a few streams that have not introduced themselves, one link in the making a peer.
+ * Turns incoming streams into links: checks each handshake, groups the streams by nonce, and waits for their
+ * confirmations. Streams without a handshake are limited, and each peer has at most one pending link.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
@@ -23,7 +23,7 @@ import {
 import { pairStreams, type StreamPair, streamsOf } from './link-streams.ts';
 import type { Handshake } from './peer_pb.ts';
 
-/** Streams that have said nothing acceptable yet; more are dropped. */
+/** Limits the streams without an accepted handshake. Further ones are dropped. */
 const GREETING_STREAMS_MAX = 256;
 
 export interface AcceptContext {
@@ -32,20 +32,19 @@ export interface AcceptContext {
   readonly handshakeTimeoutMs: number;
   /** Confirmed streams, by channel, paused; the callee owns them. */
   established(peer: PeerIdentity, pairs: readonly StreamPair[]): void;
-  /** A peer was refused by us (`self`) or, having dialed, refused us (`peer`). `peer` is only what the other side claims. */
+  /** `by` is the side that rejected the link. `peer` is only the id that the other side claims. */
   refused(peer: BrokerId, by: 'peer' | 'self', refusal: Refusal): void;
   /** The disk failed while a peer's start was noted. */
   fatal(error: unknown): void;
 }
 
-/** A link in the making. */
 interface PendingLink {
   readonly peer: PeerIdentity;
   readonly nonce: string;
   readonly streams: (ChannelStream | undefined)[];
   readonly confirmed: Set<number>;
   readonly timer: TimerHandle;
-  /** The start of the peer's store is durable here: before, nothing counts that it says. */
+  /** The peer's start is recorded durably. None of its messages may count before that. */
   isNoted: boolean;
 }
 
@@ -70,7 +69,7 @@ export class LinkAcceptor {
     stream.onFrame = (frame) => this.#greeted(stream, frame);
   }
 
-  /** Drops whatever is in the making with a peer. */
+  /** Drops the peer's pending link. */
   forget(peer: BrokerId): void {
     const pending = this.#pending.get(peer);
     if (pending !== undefined) this.#abandon(pending);
@@ -123,7 +122,7 @@ export class LinkAcceptor {
     stream.write(encodeHandshake(this.#context.policy.local, peer.brokerId, handshake.linkNonce, number));
   }
 
-  /** The newest nonce wins: a dialer has one attempt at a time, so an older one is dead even if its end was not seen yet. */
+  /** The newest nonce wins. A dialer makes one attempt at a time, so an older one is dead. */
   #pendingFor(peer: PeerIdentity, nonce: string, streams: number): PendingLink {
     const existing = this.#pending.get(peer.brokerId);
     if (existing?.nonce === nonce) return existing;
@@ -138,7 +137,7 @@ export class LinkAcceptor {
       isNoted: false,
     };
     this.#pending.set(peer.brokerId, pending);
-    // While the dialer hears the answer, and notes the start of this broker's store.
+    // Runs in parallel with the dialer recording this broker's start.
     noteStart(this.#context.policy, peer).then(
       (refusal) => this.#noted(pending, refusal),
       (error: unknown) => this.#context.fatal(error),
@@ -169,7 +168,7 @@ export class LinkAcceptor {
       this.#abandon(pending);
       return;
     }
-    // The dialer may send at once, but the other confirmations travel on other connections: nothing is read until the link is up.
+    // The dialer may send before its other connections' confirmations arrive, so pause until the link is up.
     pending.streams[number]?.pause();
     pending.confirmed.add(number);
     this.#establishIfDone(pending);

@@ -1,6 +1,6 @@
 /**
- * Owns one attempt to make a link: opens the streams, introduces this broker on each, examines the answers, confirms. How
- * many a link needs follows from the answers to the first. It succeeds with all streams or leaves nothing open.
+ * One attempt to dial a link: opens the streams, exchanges handshakes on each, and confirms. The first responses
+ * determine the number of streams. It either succeeds with all of them or leaves none open.
  */
 
 import { create } from '@bufbuild/protobuf';
@@ -101,7 +101,7 @@ export class LinkDialer {
     const examined = (refusal: Refusal | undefined): void => {
       if (this.#finished) return;
       if (refusal !== undefined) {
-        // On each: the peer may see the end of any of them first.
+        // Send it on every stream, because the peer may see any of them end first.
         for (const each of this.#streams) each.part(encodeRefusal(refusal));
         this.#finish({ kind: 'refused', by: 'self', refusal });
         return;

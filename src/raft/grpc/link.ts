@@ -1,14 +1,11 @@
-/**
- * Owns one life of a link: streams whose handshakes are done. Messages out with a budget of queued bytes a channel,
- * messages in, one end when any of the streams ends.
- */
+/** An established link. Each channel has a budget of queued bytes, and the link ends when any stream does. */
 import { assert } from '../../std/assert.ts';
 import { CHANNEL, type Channel, type LinkInfo, MESSAGE_BYTES_MAX, type MessagePieces } from '../transport.ts';
 import type { ChannelStream } from './channel-stream.ts';
 import { isPayload } from './frame-codec.ts';
 import type { StreamPair } from './link-streams.ts';
 
-/** Bytes of a channel that may wait for the network, by channel. One message fits into an empty queue whatever its size. */
+/** The queue limit of each channel, in bytes. An empty queue accepts one message of any size. */
 export type ChannelBudgets = readonly [control: number, append: number, bulk: number, forward: number];
 
 export interface LinkEvents {
@@ -48,7 +45,7 @@ export class Link {
         stream.onEnd = (reason) => this.#end(reason);
       }
       outgoing.onFrame = () => this.#end('The peer sent something on a stream that carries only the other direction');
-      // Second: with a peer of version 1 both are the same stream.
+      // Must be set last: in version 1, both are the same stream.
       incoming.onFrame = (frame) => {
         if (!this.#open) return;
         if (isPayload(frame)) events.message(channel, frame);
@@ -66,7 +63,6 @@ export class Link {
     return this.#open;
   }
 
-  /** Begins to read. */
   start(): void {
     for (const stream of this.#streams()) stream.resume();
   }
@@ -84,7 +80,7 @@ export class Link {
     state.queuedBytes += length;
     state.outgoing.write(pieces, () => {
       state.queuedBytes -= length;
-      // Half empty, not merely below the budget: else a refused sender is woken for one message at a time.
+      // Wait until half empty. Otherwise the sender would be woken for one message at a time.
       if (state.refused && state.queuedBytes <= state.budgetBytes / 2) {
         state.refused = false;
         this.#events.writable(channel);

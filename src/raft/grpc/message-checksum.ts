@@ -1,6 +1,6 @@
 /**
- * Owns the checksum at the end of each message between brokers: protobuf field 5, fixed32, CRC-32C of everything before it. A network that flips a bit behind TCP's back costs a connection
- * and never an identity, a vote or a match index.
+ * The checksum that ends each message between brokers: protobuf field 5, fixed32, CRC-32C of all preceding bytes. A bit
+ * flip that TCP misses thus costs a connection, and never corrupts an identity, a vote or a match index.
  */
 import { crc32c } from '../../std/crc32c.ts';
 
@@ -16,7 +16,6 @@ export function writeChecksum(bytes: Buffer, start: number, checksum: number): B
   return bytes.subarray(start, start + CHECKSUM_BYTES);
 }
 
-/** A message's bytes with their checksum behind them. */
 export function seal(message: Uint8Array): Buffer {
   const sealed = Buffer.allocUnsafe(message.length + CHECKSUM_BYTES);
   sealed.set(message);
@@ -24,13 +23,13 @@ export function seal(message: Uint8Array): Buffer {
   return sealed;
 }
 
-/** The checksum behind a message's bytes; undefined if there is none. */
+/** Undefined if the message does not end with a checksum. */
 export function readChecksum(sealed: Buffer): number | undefined {
   const end = sealed.length - CHECKSUM_BYTES;
   return end >= 0 && sealed[end] === CHECKSUM_TAG ? sealed.readUInt32LE(end + 1) : undefined;
 }
 
-/** The bytes in front of the checksum, as a view. Throws if they are not what was sent. */
+/** Verifies the checksum and returns a view of the bytes before it. Throws on a mismatch. */
 export function unseal(sealed: Buffer): Buffer {
   const checksum = readChecksum(sealed);
   if (checksum === undefined) throw new Error('A message of a peer has no checksum');

@@ -126,7 +126,7 @@ async function isServedLean({ host, port }: HostPort, chunks: readonly Uint8Arra
 }
 
 describe('routing by the first bytes', () => {
-  /** What every released broker sends first. */
+  /** The first bytes that every released broker sends. */
   const RELEASED = Buffer.concat([
     Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
     Buffer.from('000012040000000000' + '000200000000' + '000401000000' + '000500ffffff', 'hex'),

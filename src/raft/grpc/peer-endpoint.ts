@@ -48,7 +48,7 @@ export class PeerEndpoint {
   readonly #sockets = new PeerSockets();
   readonly #grpcJs = new GrpcJsServer((path, call) => this.#serve(path, call));
   readonly #clients: ClientContext;
-  /** Answers formation's question; a {@link HelloRefusedError} reaches the caller with its text. */
+  /** Handles formation's request. The message of a {@link HelloRefusedError} reaches the caller. */
   onHello: (request: HelloRequest) => HelloResponse = () => {
     throw new HelloRefusedError('The broker is starting');
   };
@@ -56,7 +56,7 @@ export class PeerEndpoint {
   peerHosts: () => Iterable<string> = () => [];
   /** Takes a stream that a peer opened. */
   onLink: (stream: ChannelStream) => void = (stream) => stream.destroy();
-  /** What the health service reports. */
+  /** The readiness that the health service reports. */
   isReady: () => boolean = () => false;
 
   constructor(security: PeerSecurity, timers: Timers, names = new PeerNames(timers)) {
@@ -70,7 +70,7 @@ export class PeerEndpoint {
     security.watchTrust?.((trusts) => this.#sockets.closeDistrusted(trusts));
   }
 
-  /** Listens; `port` 0 takes a free one. Resolves with the port. Rejects where {@link refuseListenHost} has a reason, or the port is taken. */
+  /** Resolves with the port; 0 picks a free one. Rejects if it is taken or {@link refuseListenHost} objects. */
   listen(address: HostPort): Promise<number> {
     const refusal = refuseListenHost(address.host, this.security);
     if (refusal !== undefined) return Promise.reject(new Error(refusal));
@@ -95,7 +95,7 @@ export class PeerEndpoint {
     return new ChannelStream(connection);
   }
 
-  /** Asks a peer who it is. Rejects when it cannot be reached within `timeoutMs`, or with a {@link HelloRefusedError}. */
+  /** Requests a peer's identity. Rejects after `timeoutMs`, if unreachable, or with a {@link HelloRefusedError}. */
   async hello(address: HostPort, request: HelloRequest, timeoutMs: number): Promise<HelloResponse> {
     const call = { path: HELLO_PATH, message: encodeHelloRequest(request), timeoutMs };
     const { code, details, response } = await new Promise<UnaryResult>((resolve) =>

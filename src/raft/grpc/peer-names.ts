@@ -12,7 +12,7 @@ import type { HostPort } from '../transport.ts';
 /** How long a lookup is awaited when there are earlier addresses. It delays the detection of a dead peer. */
 const PATIENCE_MS = 20;
 const SLOW_MS = 1_000;
-/** Strangers can name hosts, too. */
+/** Bounded, because unauthenticated callers can name hosts too. */
 const NAMES_MAX = 4_096;
 
 export type LookUp = (host: string) => Promise<readonly LookupAddress[]>;
@@ -58,7 +58,7 @@ export class PeerNames {
     this.#names.get(host)?.reached.set(port, address);
   }
 
-  /** What to connect to without another lookup: the address that a probe reached, else the host itself. */
+  /** The address that a probe reached, which needs no further lookup. Otherwise the host itself. */
   addressOf({ host, port }: HostPort): string {
     return this.#names.get(host)?.reached.get(port) ?? host;
   }

@@ -7,7 +7,7 @@ import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { nodeTimers } from '../../node/node-time.ts';
 import { createPeerServer, type PeerSecurity } from './peer-security.ts';
 
-/** A Raft port that echoes what brokers say. */
+/** A Raft port that echoes messages. */
 async function listen(security: PeerSecurity = {}) {
   const time = new SimulatedTime();
   const server = createPeerServer({ tls: BROKER_TLS, ...security }, time, (_, take) => {

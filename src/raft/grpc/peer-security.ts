@@ -1,7 +1,6 @@
 /**
- * Owns who may listen and dial how: peers are spoken to on loopback, over mutual TLS, or on a network that the
- * operator has explicitly called trusted. A running cluster moves to TLS in steps: first every broker takes both, then every
- * broker dials TLS, then nothing else is taken.
+ * Peers communicate over loopback, over mutual TLS, or on a network that the operator has declared trusted. A running
+ * cluster moves to TLS in three steps: all brokers accept it, then all dial with it, then all require it.
  */
 import type { X509Certificate } from 'node:crypto';
 import { connect, createServer, isIP, type OnReadOpts, type Server, type Socket } from 'node:net';
@@ -20,19 +19,18 @@ import { isLoopback } from '../../std/is-loopback.ts';
 import type { HostPort } from '../transport.ts';
 import { Strangers } from './strangers.ts';
 
-/** What both sides of a TLS connection say that they will speak. */
 const ALPN_PROTOCOLS = ['h2'];
 /** The first byte of a TLS connection; that of HTTP/2 is a letter. */
 const TLS_HANDSHAKE_RECORD = 0x16;
-/** In front of why a peer's certificate, or ours, was not accepted: nothing that ends by itself. */
+/** Prefixes errors about either side's certificate, which a retry will not fix. */
 export const NOT_PROVED = 'TLS: ';
 
-/** PEM texts, as they are at the moment: files may be replaced while the broker runs. Both sides present `cert` and demand one signed by `ca`. */
+/** PEM contents, which may change at run time. Both sides present `cert` and require one signed by `ca`. */
 export interface PeerTls {
   readonly ca: Buffer;
   readonly cert: Buffer;
   readonly key: Buffer;
-  /** One list each: Node reads only the first of a text. */
+  /** One list per buffer, because Node reads only the first in each. */
   readonly crl?: Buffer[] | undefined;
 }
 
@@ -42,19 +40,19 @@ export type Trusts = (chain: readonly ShownCertificate[]) => boolean;
 
 export interface PeerSecurity {
   readonly tls?: PeerTls;
-  /** accept: takes both, dials without TLS; dial: takes both, dials with TLS; required, if not set: TLS only. */
+  /** `accept` and `dial` accept both plaintext and TLS, but only `dial` dials with TLS. The default is TLS only. */
   readonly tlsMode?: 'accept' | 'dial' | 'required';
   /** Versions and cipher suites. */
   readonly tlsOptions?: SecureContextOptions;
-  /** Hosts of brokers that may ask before they are known by their registration. */
+  /** Hosts of brokers that may call Hello before they are registered. */
   readonly brokerHosts?: readonly string[];
-  /** Certificates for one of these may speak for any broker. */
+  /** A certificate for one of these names is valid for any broker. */
   readonly allowedNames?: readonly string[];
-  /** The operator's word that nobody else is on the network of the Raft ports. */
+  /** The operator declares the network of the Raft ports trusted. */
   readonly allowInsecurePeers?: boolean;
-  /** Calls back when the trust store or the revocation lists have changed, with who is trusted from then on. */
+  /** Calls back with a new trust check when the trust store or the revocation lists change. */
   readonly watchTrust?: (onChange: (trusts: Trusts) => void) => void;
-  /** Told why somebody at `address` was not let in. */
+  /** Reports why a connection from `address` was rejected. */
   readonly onStranger?: (address: string, reason: string) => void;
 }
 
@@ -71,20 +69,20 @@ export function dialsTls({ tls, tlsMode }: PeerSecurity): boolean {
   return tls !== undefined && tlsMode !== 'accept';
 }
 
-/** Whether a certificate that the CA vouches for is that of a broker at one of `hosts`. The same CA may have signed those of clients. */
+/** Whether a trusted certificate belongs to a broker at one of `hosts`. The same CA may sign for clients too. */
 export function isForBroker(certificate: X509Certificate, hosts: Iterable<string>, security: PeerSecurity): boolean {
   return [...hosts, ...(security.allowedNames ?? [])].some(
     (name) => (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) !== undefined,
   );
 }
 
-/** Gives the socket of a connection, once. Only where no TLS is configured does it use `onread`. */
+/** Returns the connection's socket, once. Uses `onread` only if TLS is not configured. */
 export type TakeSocket = (onread: OnReadOpts) => Socket;
 
-/** `socket` is for a look at the first bytes. After `take`, only the socket that it returns may be used. */
+/** `socket` is for peeking at the first bytes. After `take`, use only the socket that it returns. */
 export type AcceptSocket = (socket: Socket, take: TakeSocket) => void;
 
-/** Calls `accept` for each connection; with TLS, once the peer showed a certificate that the CA vouches for. */
+/** Calls `accept` for each connection; with TLS, after the peer presents a certificate that the CA signed. */
 export function createPeerServer(security: PeerSecurity, timers: Timers, accept: AcceptSocket): Server {
   const { tls, tlsMode = 'required', tlsOptions, onStranger = () => {} } = security;
   if (tls === undefined) {
@@ -97,9 +95,9 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
     strangers.forget(socket);
     accept(socket, () => socket);
   };
-  // It never listens. Node verifies certificates only for sockets that a server of its own has taken.
+  // Never listens. Node verifies certificates only on sockets that pass through a TLS server.
   const secured = createTlsServer({ noDelay: true, ...options, ...keysOf(tls) }, letIn);
-  // Node refuses a certificate by closing the connection, and says so when its address is gone.
+  // Node reports a rejected certificate after closing the socket, when its address is gone.
   let lastClosed = 'unknown';
   secured.on('tlsClientError', (error, { remoteAddress = lastClosed, authorizationError }) => {
     const refusal = `${NOT_PROVED}Its certificate is not accepted: ${authorizationError}`;
@@ -116,7 +114,7 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
     strangers.add(socket);
     socket.once('readable', () => {
       const first = socket.read() as Buffer | null;
-      // Whoever only looked whether anybody listens has left.
+      // A port probe, which closes without sending anything.
       if (first === null) {
         socket.destroy();
         return;
@@ -137,7 +135,7 @@ export function createPeerServer(security: PeerSecurity, timers: Timers, accept:
   });
 }
 
-/** A socket that connects, and takes what is written to it already. With TLS it does not use `onread`. */
+/** The socket buffers writes while it connects. With TLS it does not use `onread`. */
 export function connectToPeer({ host, port }: HostPort, security: PeerSecurity, onread: OnReadOpts, ip = host): Socket {
   if (!dialsTls(security)) return connect({ host: ip, port, noDelay: true, onread });
   return tlsConnect({ port, ...clientOptions(host, security), host: ip }).setNoDelay(true);
@@ -154,7 +152,7 @@ function clientOptions(host: string, security: PeerSecurity): ConnectionOptions 
   return { host, ...security.tlsOptions, ...keysOf(security.tls!), ...servername, ...identity };
 }
 
-/** Takes a certificate for the host that was dialed, or for one of the allowed names. */
+/** Accepts a certificate for the dialed host or for an allowed name. */
 export function serverCheck({
   allowedNames = [],
 }: PeerSecurity): (host: string, certificate: PeerCertificate) => Error | undefined {
@@ -165,12 +163,12 @@ export function serverCheck({
   };
 }
 
-/** That of the other end of a connection; undefined without TLS. */
+/** The peer's certificate; undefined without TLS. */
 export function certificateOf(socket: Socket): X509Certificate | undefined {
   return 'getPeerX509Certificate' in socket ? (socket as TLSSocket).getPeerX509Certificate() : undefined;
 }
 
-/** Why a connection ended, in words that {@link NOT_PROVED} begins if a certificate was the reason. */
+/** Why a connection ended, prefixed with {@link NOT_PROVED} for a TLS error. */
 export function problemOf(error: NodeJS.ErrnoException): string {
   const { code = '', message } = error;
   const isAboutTls = /^(ERR_SSL_|ERR_TLS_|CERT_|CRL_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|HOSTNAME_MISMATCH)/.test(code);

@@ -1,4 +1,4 @@
-/** Owns the glue between the generated description of the peer service and its calls: paths and codecs. */
+/** The paths and codecs of the generated peer service. */
 import { isIPv6 } from 'node:net';
 import { type DescMethod, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { HostPort } from '../transport.ts';

@@ -1,4 +1,4 @@
-/** The open connections to and from a Raft port, with the certificates by which their other ends got in. */
+/** The open connections to and from a Raft port, with their peers' certificate chains. */
 import type { Socket } from 'node:net';
 import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { ShownCertificate, Trusts } from './peer-security.ts';
@@ -7,9 +7,9 @@ export class PeerSockets {
   /** Undefined: without TLS, or not through its handshake yet. */
   readonly #chains = new Map<Socket, readonly ShownCertificate[] | undefined>();
 
-  /** Until it closes. */
+  /** Tracks the socket until it closes. */
   add(socket: Socket): Socket {
-    // One whose connection has moved to another socket never says that it closed.
+    // A socket whose connection has moved to another one never emits `close`.
     if (socket.destroyed || this.#chains.has(socket)) return socket;
     this.#chains.set(socket, undefined);
     socket.on('close', () => this.#chains.delete(socket));
@@ -22,7 +22,7 @@ export class PeerSockets {
     return socket;
   }
 
-  /** The others stay: a link that ends costs elections. */
+  /** Trusted connections stay open, because a broken link costs elections. */
   closeDistrusted(trusts: Trusts): void {
     for (const [socket, chain] of this.#chains) if (chain !== undefined && !trusts(chain)) socket.destroy();
   }
@@ -32,7 +32,7 @@ export class PeerSockets {
   }
 }
 
-/** From the peer's own certificate up to the authority that vouched for it, which is its own issuer. */
+/** From the peer's certificate up to the self-signed root. */
 function chainOf(socket: TLSSocket): ShownCertificate[] {
   const chain = new Set<DetailedPeerCertificate>();
   let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);

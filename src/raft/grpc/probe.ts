@@ -1,7 +1,4 @@
-/**
- * Owns the question "does anybody listen there?". A plain connection attempt answers it in well under a millisecond when the
- * peer's process is dead, which is what makes a dead broker known as dead at once.
- */
+/** Checks whether a port listens. A dead broker's port refuses the connection in well under a millisecond. */
 import { connect, type LookupFunction, type Socket } from 'node:net';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { HostPort } from '../transport.ts';
@@ -10,10 +7,7 @@ import type { PeerNames } from './peer-names.ts';
 /** unreachable: no answer in time, or an error that says nothing about the process. */
 export type ProbeResult = 'listening' | 'refused' | 'unreachable';
 
-/**
- * Calls back once, never synchronously. The handle stops it: then it never calls back. `timeoutMs` counts from when the
- * name is resolved.
- */
+/** Calls back once, never synchronously, and not after cancellation. `timeoutMs` starts once the name is resolved. */
 export function probePort(
   place: HostPort,
   { names, timers }: { readonly names: PeerNames; readonly timers: Timers },

@@ -1,6 +1,6 @@
 /**
- * Decides from its first bytes who serves a connection to the Raft port. The lean client of every release starts with
- * the same 51 bytes, and gets the lean server. Everything else goes to grpc-js: control streams, proxies and tools.
+ * Routes a connection to the Raft port by its first bytes. The lean client of every release starts with the same 51
+ * bytes, and gets the lean server. Everything else goes to grpc-js: control streams, proxies and tools.
  */
 import type { Socket } from 'node:net';
 import type { Timers } from '../../std/environment.ts';

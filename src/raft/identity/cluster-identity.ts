@@ -1,6 +1,6 @@
 /**
- * Owns what makes a cluster one: its id and the stores that formed it. The id is a digest of those stores, so
- * every voter computes the same one alone, and a claim to a cluster id can be checked.
+ * A cluster's id and the stores (data directories) that formed it. The id is a digest of those stores, so every voter
+ * computes it independently, and a claimed id can be verified.
  */
 import { createHash } from 'node:crypto';
 import { type BrokerId, brokerId } from '../../std/brands.ts';
@@ -11,7 +11,7 @@ import { IdentityError } from './identity-error.ts';
 export interface VoterAddress {
   readonly brokerId: BrokerId;
   readonly host: string;
-  /** Of its Raft listener. */
+  /** The Raft listener's port. */
   readonly port: number;
 }
 
@@ -47,10 +47,7 @@ export function votersDigest(voters: readonly VoterAddress[]): Uint8Array {
   return createHash('sha256').update(text.join(',')).digest().subarray(0, 16);
 }
 
-/**
- * What to say where the configuration lists other voters than those that formed the cluster; undefined if it does not. Only
- * ids count: brokers may move.
- */
+/** A warning if the configured voters are not the initial ones. Compares only ids, because brokers may move. */
 export function voterListProblem(
   configured: readonly VoterAddress[],
   initial: readonly VoterAddress[],

@@ -12,7 +12,7 @@ import { type ClaimVerdict, type StoreClaim, StoreRefusedError } from './store-c
 const address = (id: number, port = 9191 + id): VoterAddress => ({ brokerId: brokerId(id), host: '127.0.0.1', port });
 const VOTERS = [address(1), address(2), address(3)];
 
-/** Longest way of a question or an answer; a wiped broker is back later than that. */
+/** The longest message delay. A wiped broker takes longer than this to come back. */
 const NETWORK_MS_MAX = 20;
 
 class Broker {
@@ -41,7 +41,7 @@ class World {
   readonly random: SeededRandom;
   readonly brokers = new Map<number, Broker>();
   lossChance = 0;
-  /** What members say to everybody that asks. */
+  /** The members' verdict for every caller. */
   judge: (asker: Presence) => StoreClaim | undefined = () => undefined;
 
   constructor(seed = 1) {
@@ -54,7 +54,7 @@ class World {
     return broker;
   }
 
-  /** Another machine with the same properties, but for its address; nobody has that. */
+  /** Another machine with the same properties, except for its address, which no other broker knows. */
   copyOf(id: number, place: VoterAddress): Broker {
     const copy = new Broker(id, VOTERS, new SimulatedDisk(this.time, { seed: this.random.uint32() }));
     copy.place = place;

@@ -1,15 +1,14 @@
 /**
- * Owns how a store becomes part of a cluster.
+ * Binds a store (data directory) to a cluster.
  *
- * A cluster forms once: when every listed voter says that its store is empty, that it lists the same voters, and that it has
- * seen the same stores (its candidate cluster id). Then each voter binds itself, alone, to the id that follows from those
- * stores. A voter that bound itself told its candidate before and never another one after, so two voters never bind to
- * different clusters. One that crashed before it bound finds its own store among the initial voters of those that did.
- * A broker whose store is not among them joins; a voter whose store is another than the one that formed is `replaced`, and
- * never acts as its old self. A store that is bound already needs nobody.
+ * A cluster forms once, when every listed voter reports an empty store, the same voter list and the same candidate
+ * cluster id, which is derived from the stores that it has seen. Each voter then binds itself to that id. It announces
+ * its candidate before binding and never changes it afterwards, so two voters never bind to different clusters. A voter
+ * that crashed before binding finds its store among the others' initial voters. Any other broker joins. A voter with a
+ * different store is `replaced`, and never acts as its old self. A bound store starts without its peers.
  *
- * A broker id belongs to one store. A store that finds another one under its id binds only after members of the cluster saw
- * that it stands in the other one's place, or when somebody said that the other one is lost; otherwise it stays out.
+ * A broker id belongs to one store. A new store can take over an id only after cluster members have found it at the old
+ * store's address, or after an operator has declared the old store lost.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
@@ -26,35 +25,37 @@ import {
 import { IdentityError } from './identity-error.ts';
 import { claimProblem, type StoreClaim, StoreRefusedError, StoreRetiredError } from './store-claim.ts';
 
-/** What a broker says of itself before links exist. */
+/** A broker's description of itself, exchanged before links exist. */
 export interface Presence {
   readonly brokerId: BrokerId;
   /** Hex. */
   readonly storeId: string;
   readonly cluster: ClusterIdentity | undefined;
-  /** Of the listed voters; empty if the broker is not one of them. */
+  /** Empty if the broker is not a listed voter. */
   readonly votersDigest: Uint8Array;
-  /** The cluster id that follows from the stores of all voters, as seen now; empty while some are missing, or a cluster may exist. */
+  /** Derived from the stores of all voters. Empty while some are missing or a cluster may already exist. */
   readonly candidateClusterId: string;
   /** Where other brokers reach it; undefined if it does not say. */
   readonly address?: HostPort;
-  /** A lost store whose place this one takes, because somebody said so. Hex. */
+  /** The lost store that an operator told this one to replace. Hex. */
   readonly replaces?: string;
-  /** In an answer: another store has the broker id of the one that asked, and what follows. */
+  /** Set in a response if the caller's broker id belongs to another store. */
   readonly claim?: StoreClaim;
 }
 
 export interface FormationNetwork {
-  /** Tells `voter` the own presence and gets its. Rejects when it can not be reached or says why it does not answer; must end by itself, a second or so after its name is resolved. */
+  /** Exchanges presences. Rejects if unreachable or refused. Must time out about a second after name resolution. */
   ask(voter: VoterAddress, presence: Presence): Promise<Presence>;
 }
 
-/** formed: the store is one of the initial voters. joined: it never was a voter. replaced: its broker id was, with a store that is gone; it may come back only as a learner. */
+/**
+ * formed: the store is an initial voter. joined: its broker id is not. replaced: its broker id was an initial voter
+ * with another store, so it may return only as a learner.
+ */
 export interface Formation extends ClusterIdentity {
   readonly kind: 'formed' | 'joined' | 'replaced';
 }
 
-/** The part of a {@link Store} that formation works on. */
 export interface FormationStore {
   readonly brokerId: BrokerId;
   /** Hex. */
@@ -67,21 +68,21 @@ export interface ClusterFormationOptions {
   readonly store: FormationStore;
   /** controller.quorum.voters. */
   readonly voters: readonly VoterAddress[];
-  /** Own Raft port as others reach it, told to whoever asks. */
+  /** This broker's advertised Raft address. */
   readonly address?: HostPort;
   readonly network: FormationNetwork;
   /** See {@link Presence.replaces}. */
   readonly replaces?: string | undefined;
-  /** What this broker, once it is a member, says to one that asks under the id of another store. */
+  /** As a member, gives the verdict on a caller whose broker id belongs to another store. */
   judge?(asker: Presence): StoreClaim | undefined;
   readonly timers: Timers;
   readonly log: Log;
-  /** Pause between the first two questions to the same voter. */
+  /** The pause between the first two requests to a voter. */
   readonly retryMs?: number;
 }
 
 const RETRY_MS = 25;
-/** The pause grows up to this: a voter that comes late asks the others itself, so nobody needs to look for it often. */
+/** Caps the pause. A late voter contacts the others itself, so they need not poll often. */
 const RETRY_MS_MAX = 250;
 const RETRY_GROWTH = 1.1;
 /**
@@ -89,13 +90,13 @@ const RETRY_GROWTH = 1.1;
  * interval, so an empty voter listens for two intervals before it agrees to form a cluster.
  */
 export const INTRODUCTION_INTERVAL_MS = 250;
-/** Questions without an answer after which a member of a cluster is gone. */
+/** A cluster member counts as gone after this many failed requests in a row. */
 const FAILURES_MAX = 4;
-/** Answers without a decision after which somebody has to know. */
+/** A warning is logged after this many responses without a verdict. */
 const UNDECIDED_MAX = 20;
 const UNDECIDED =
   'There is a cluster that this broker belongs to, but it cannot decide now: most of the brokers that vote on its metadata have to run, with their data. If that is lost for good: flotilla recover';
-/** Members of clusters that are asked although no list has them. */
+/** Limits the polled cluster members that are not listed voters. */
 const FOLLOWED_MAX = 8;
 
 export class ClusterFormation {
@@ -103,15 +104,15 @@ export class ClusterFormation {
   readonly #others: readonly VoterAddress[];
   readonly #isVoter: boolean;
   readonly #digest: Uint8Array;
-  /** The latest word of each unbound voter. */
+  /** The latest presence of each unbound voter. */
   readonly #seen = new Map<BrokerId, Presence>();
   readonly #warned = new Set<string>();
   #candidate = '';
   #binding = false;
   #stopped = false;
-  /** A member of a cluster has looked for this broker. It may be restarting if it falls silent, so none is formed. */
+  /** A cluster member has contacted this broker. No new cluster forms even if it falls silent: it may be restarting. */
   #knowsOfCluster = false;
-  /** Another broker may run at the listed address: then this one's properties are a copy of its. */
+  /** Another broker may run at the listed address, in which case this one's properties are a copy. */
   #mayBeCopy = false;
   #hasListened = false;
   readonly #followed = new Set<BrokerId>();
@@ -128,7 +129,6 @@ export class ClusterFormation {
     this.#digest = this.#isVoter ? votersDigest(voters) : new Uint8Array(0);
   }
 
-  /** What this broker says of itself, before, during and after formation. */
   presence(): Presence {
     const { store, address, replaces } = this.#options;
     return {
@@ -142,18 +142,18 @@ export class ClusterFormation {
     };
   }
 
-  /** Takes the presence of a broker that asks, and gives the answer. */
+  /** Handles a caller's presence and returns the response. */
   answer(asker: Presence): Presence {
     this.heard(asker);
     const { cluster } = this.#options.store;
     const claim = cluster === undefined ? undefined : this.#options.judge?.(asker);
-    // Nothing can be decided before the stores that form the cluster are together.
+    // No verdict is possible until the initial voters are connected.
     const isNeeded = cluster?.initialVoters.some(({ storeId }) => storeId === asker.storeId) === true;
     if (claim === undefined || (claim.verdict === 'examining' && isNeeded)) return this.presence();
     return { ...this.presence(), claim };
   }
 
-  /** Why the store is not bound yet, for people; undefined once it is. */
+  /** Tells the operator why the store is not bound yet; undefined once it is. */
   get obstacle(): string | undefined {
     if (this.#options.store.cluster !== undefined) return undefined;
     if (this.#obstacle !== undefined) return this.#obstacle;
@@ -163,7 +163,6 @@ export class ClusterFormation {
     return `It waits for the other voters of its cluster (controller.quorum.voters): ${places}`;
   }
 
-  /** Takes the presence of a broker that asked. */
   heard(presence: Presence): void {
     const { store } = this.#options;
     if (store.cluster !== undefined && presence.cluster !== undefined)
@@ -174,11 +173,11 @@ export class ClusterFormation {
     if (presence.cluster !== undefined) {
       if (!this.#isGenuine(presence.brokerId, presence.cluster)) return;
       if (address === undefined) this.#join(presence.cluster);
-      // Only an answer says whether this store may take its broker id there.
+      // Only a response says whether this store may use its broker id in that cluster.
       else if (listed === undefined) void this.#follow({ brokerId: presence.brokerId, ...address });
       else this.#wake();
     } else if (listed !== undefined) {
-      // A second broker under the id of a voter asks, too, but only the right one answers where the list has it.
+      // A duplicate of a voter's id can send requests too, but only the real voter responds at the listed address.
       if (address === undefined || isSamePlace(address, listed)) this.#heardVoter(presence);
       else this.#wake();
     }
@@ -206,7 +205,7 @@ export class ClusterFormation {
     return done;
   }
 
-  /** Asks nobody any more; {@link run} then never settles. */
+  /** Stops all requests. {@link run} then never settles. */
   stop(): void {
     this.#stopped = true;
     this.#wake();
@@ -222,7 +221,7 @@ export class ClusterFormation {
     this.#mayBeCopy = address !== undefined && !isSamePlace(address, listed);
     this.#updateCandidate();
     for (let i = 0; i < 2 && this.#isOpen; i++) {
-      // Asking itself takes as long as another broker's request does, also on an overloaded machine.
+      // A request to itself takes as long as another broker's would, even on an overloaded machine.
       await this.#ask(listed);
       this.#mayBeCopy = false;
       await this.#pause(INTRODUCTION_INTERVAL_MS);
@@ -232,7 +231,7 @@ export class ClusterFormation {
     this.#formIfAgreed();
   }
 
-  /** Asks a member of a cluster that came by itself, until this store is bound or that one is gone. */
+  /** Polls a cluster member that contacted us, until this store is bound or the member is gone. */
   async #follow(member: VoterAddress): Promise<void> {
     if (this.#followed.has(member.brokerId) || this.#followed.size >= FOLLOWED_MAX) return;
     this.#followed.add(member.brokerId);
@@ -256,13 +255,13 @@ export class ClusterFormation {
     while (this.#isOpen) {
       const told = this.#candidate;
       await this.#ask(voter);
-      // What it does not know yet it shall hear at once.
+      // Send a changed candidate without a pause.
       if (told === this.#candidate && this.#isOpen) await this.#pause(pauseMs);
       pauseMs = Math.min(RETRY_MS_MAX, pauseMs * RETRY_GROWTH);
     }
   }
 
-  /** False if nobody answered. */
+  /** False if the request failed. */
   async #ask(voter: VoterAddress): Promise<boolean> {
     try {
       const presence = await this.#options.network.ask(voter, this.presence());
@@ -273,7 +272,7 @@ export class ClusterFormation {
         this.stop();
         this.#settle?.reject(error);
       } else if (error instanceof IdentityError) {
-        // Not up yet, most often; a voter that is up and refuses says why in words worth showing.
+        // Most errors mean that the voter is not up yet. An explicit rejection is worth logging.
         this.#warnOnce(error.message);
       }
       return false;
@@ -295,7 +294,7 @@ export class ClusterFormation {
     }
   }
 
-  /** Goes on waiting, or throws if there is nothing to wait for. */
+  /** Keeps waiting, or throws if the verdict is final. */
   #obey(claim: StoreClaim): void {
     const problem = claimProblem(this.#options.store.brokerId, claim);
     if (problem === undefined) {
@@ -368,7 +367,7 @@ export class ClusterFormation {
     this.#bind({ clusterId: this.#candidate, initialVoters });
   }
 
-  /** Too late to join it, when this store has a cluster of its own; but somebody has to know. */
+  /** Warns if another cluster expects this broker, although its store is already bound. */
   #compare(from: BrokerId, { clusterId, initialVoters }: ClusterIdentity): void {
     const { store } = this.#options;
     if (clusterId === store.cluster?.clusterId || !initialVoters.some((each) => each.brokerId === store.brokerId))
@@ -408,7 +407,7 @@ export class ClusterFormation {
   }
 }
 
-/** What a store bound to `cluster` is in it. */
+/** The role of a bound store in `cluster`. */
 export function formationOf(
   store: { readonly brokerId: BrokerId; readonly storeId: string },
   cluster: ClusterIdentity,

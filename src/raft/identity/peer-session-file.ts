@@ -1,7 +1,4 @@
-/**
- * Owns `peer-sessions.properties`: the latest start of each peer's store that this broker ever accepted ({@link PeerSessions}).
- * Grows by one line for each store that was ever admitted to the cluster.
- */
+/** `peer-sessions.properties` has the latest accepted start of each peer's store, one line per store ever admitted. */
 import { assert } from '../../std/assert.ts';
 import type { Disk } from '../../std/disk.ts';
 import { type PeerSessions, refuseStart, type StoreStart } from '../peer-sessions.ts';
@@ -10,14 +7,14 @@ import { readProperties, writeProperties } from './properties-file.ts';
 
 export const PEER_SESSION_FILE = 'peer-sessions.properties';
 
-/** A later start than a peer ever had would make this broker refuse, and condemn, a healthy store. */
+/** A corrupt, too high counter would make this broker reject and condemn a healthy store. */
 const REMEDY =
   'Delete it: links note the starts of all peers again. Until a peer has linked once, an old copy of its store would not be told from it, so do it only if no data directory of the cluster was restored from a copy';
 
 export class PeerSessionFile implements PeerSessions {
   readonly #disk: Disk;
   readonly #starts: Map<string, StoreStart>;
-  /** Starts noted in memory; those below {@link #written} are durable. */
+  /** Counts the starts recorded in memory. The first {@link #written} are durable. */
   #noted = 0;
   #written = 0;
   #writing: Promise<void> | undefined;
@@ -41,7 +38,7 @@ export class PeerSessionFile implements PeerSessions {
     return this.#starts.get(storeId);
   }
 
-  /** Starts noted while a write runs share the next one. A start that was overtaken by a later one resolves with it. */
+  /** Starts recorded during a write share the next one. A superseded start resolves with the later one. */
   async record(storeId: string, start: StoreStart): Promise<void> {
     const highest = this.#starts.get(storeId);
     if (highest?.session !== start.session && refuseStart(start, highest) === undefined) {

@@ -1,6 +1,6 @@
 /**
- * Owns small files of properties that are replaced as a whole: a reader finds the old or the new content, never a mixture,
- * also after power loss. A checksum tells what a disk changed: such a line must not pass for what somebody configured.
+ * Small properties files that are replaced atomically, even across a power loss. A checksum keeps a corrupt line from
+ * passing for a configured value.
  */
 import { parse, stringify } from 'dot-properties';
 import { assert } from '../../std/assert.ts';
@@ -11,10 +11,10 @@ import { IdentityError } from './identity-error.ts';
 const CHECKSUM = 'checksum';
 const BLOCK_BYTES = 4096;
 
-/** No such file of ours comes near it; a larger one is not ours. */
+/** Far above the size of any file that a broker writes. */
 const FILE_BYTES_MAX = 4 * 2 ** 20;
 
-/** Undefined if there is no such file. Throws an {@link IdentityError} with the `remedy`, a sentence, if it is not as it was written. */
+/** Undefined if the file is missing. If it is corrupt, throws an {@link IdentityError} that ends with `remedy`. */
 export async function readProperties(
   disk: Disk,
   path: string,
@@ -59,9 +59,8 @@ export function checksumOf(properties: ReadonlyMap<string, string>): string {
 }
 
 /**
- * Resolves when the new content is durable under its name. `path` lies in the data directory itself. Calls for one path must not overlap.
- *
- * The temporary file for the next call is made right away, so that a broker can start and link to its peers on a disk without a free byte.
+ * Resolves when the content is durable. `path` must be directly in the data directory, and calls for it must not
+ * overlap. Preallocates the next call's temporary file, so that a broker can start and link up on a full disk.
  */
 export async function writeProperties(
   disk: Disk,

@@ -1,14 +1,14 @@
 /**
- * What members of a cluster say to a broker whose id another store has there. A broker with a new disk and a second broker
- * with a copied `node.id` look the same until somebody asks who answers where the owner was: the place decides.
+ * The cluster's verdict on a broker whose id belongs to another store. A broker with a new disk and a second broker
+ * with a copied `node.id` look the same, so members check which store responds at the owner's last address.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { fromHex } from '../../std/hex.ts';
 import { IdentityError } from './identity-error.ts';
 
 /**
- * examining: not known yet, ask again. taken: another store answers at the owner's address. absent: nobody does, so the
- * owner may come back. retired: the store that asks was replaced by another one, for good.
+ * examining: unknown, ask again. taken: another store responds at the owner's address. absent: nothing responds there,
+ * so the owner may return. retired: the caller's store was permanently replaced.
  */
 export const CLAIM_VERDICTS = ['examining', 'taken', 'absent', 'retired'] as const;
 export type ClaimVerdict = (typeof CLAIM_VERDICTS)[number];
@@ -17,11 +17,10 @@ export interface StoreClaim {
   readonly verdict: ClaimVerdict;
   /** The store that has the broker id. Hex. */
   readonly ownerStoreId: string;
-  /** Where it was last. */
+  /** The owner's last address. */
   readonly address: { readonly host: string; readonly port: number };
 }
 
-/** The answer to a store of which nothing is known yet. */
 export function examining(storeId: string): StoreClaim {
   return { verdict: 'examining', ownerStoreId: storeId, address: { host: '', port: 0 } };
 }
@@ -31,17 +30,17 @@ export class StoreRefusedError extends IdentityError {
   override name = 'StoreRefusedError';
 }
 
-/** The cluster has gone on without this store, which must never take part again. */
+/** The cluster has continued without this store, which must never take part again. */
 export class StoreRetiredError extends StoreRefusedError {
   override name = 'StoreRetiredError';
 }
 
-/** The store's id as meta.properties and people have it. */
+/** The store id as it appears in meta.properties and in messages. */
 export function directoryId(storeId: string): string {
   return Buffer.from(fromHex(storeId)).toString('base64url');
 }
 
-/** Why the broker `own` cannot be part of the cluster as it is, and what helps. Undefined while that is not known. */
+/** Why broker `own` cannot join, and the remedy. Undefined while there is no verdict. */
 export function claimProblem(own: BrokerId, { verdict, ownerStoreId, address }: StoreClaim): string | undefined {
   const place = `${address.host}:${address.port}`;
   const directory = directoryId(ownerStoreId);

@@ -19,7 +19,7 @@ const machine = () => {
     platter,
     random,
     disk: platter.mount(),
-    /** What the file says, without comments. */
+    /** The file's content, without comments. */
     text: (path: string) => new TextDecoder().decode(platter.readBytes(path)),
   };
 };
@@ -32,7 +32,7 @@ const put = async (m: Machine, path: string, text: string): Promise<void> => {
   await m.time.settle(file.write(0, [new TextEncoder().encode(text)]));
   await m.time.settle(file.close());
 };
-/** The same with a checksum that fits. */
+/** The same with a valid checksum. */
 const sealed = (text: string): string => {
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('checksum'));
   const properties = new Map(lines.map((line) => line.split(/ ?= ?/, 2) as [string, string]));
@@ -132,7 +132,7 @@ describe('Store', () => {
         await m.time.settle(file.close());
         try {
           const opened = await open(m);
-          // A tab for a blank, say: what was read is what was written.
+          // A harmless change, such as a tab for a space, leaves the values intact.
           expect([opened.storeId, opened.cluster]).toEqual([store.storeId, store.cluster]);
         } catch (error) {
           expect(`${error}`).toMatch(

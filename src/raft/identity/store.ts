@@ -1,9 +1,9 @@
 /**
- * Owns `meta.properties` in the data directory: whose the store is, which cluster it belongs to, how often it was started.
- * Names are Kafka's where Kafka has one; `directory.id` is the store id.
+ * A store is a data directory. Its `meta.properties` has its broker id, its cluster and its start counter. Keys have
+ * Kafka's names where those exist, and `directory.id` is the store id.
  *
- * Promises: the store id is made once, at format; each start has a session number of its own, durable before the store is
- * given out, so nothing is ever sent under a number that could be given again.
+ * The store id is generated once, at formatting. Each start gets a new session number, which is durable before `open`
+ * resolves, so no message is ever sent under a number that could be reused.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import type { Disk } from '../../std/disk.ts';
@@ -20,7 +20,7 @@ import { IdentityError } from './identity-error.ts';
 import { readProperties, writeProperties } from './properties-file.ts';
 
 export const META_FILE = 'meta.properties';
-/** No copy from before the last start helps: peers refuse a store whose start counter went back. */
+/** An older copy of the file would not help: peers reject a store whose start counter went back. */
 const REMEDY =
   'Correct that line if it can be told (node.id is that of the configuration). Otherwise give an empty directory; the broker then gets its data from its peers';
 const FORMAT_VERSION = '1';
@@ -72,7 +72,7 @@ export class Store {
     await readOwn(disk, brokerId);
   }
 
-  /** Opens the store of the data directory, or formats an empty one, and begins a session. Throws an {@link IdentityError} if this broker must not use the directory. */
+  /** Opens or formats the directory and starts a session. Throws an {@link IdentityError} if it must not be used. */
   static async open(disk: Disk, random: Random, brokerId: BrokerId): Promise<Store> {
     const properties = await readOwn(disk, brokerId);
     const identity = {
@@ -103,7 +103,7 @@ export class Store {
     await this.#write();
   }
 
-  /** Marks the store as one that must never be used again, because a peer knows a later life of it. Later starts are refused with the reason. */
+  /** Makes all later starts fail with `reason`, because a peer has seen a newer state of this store. */
   async condemn(reason: string): Promise<void> {
     await this.#write(reason);
   }
@@ -144,7 +144,7 @@ async function refuseForeignData(disk: Disk): Promise<void> {
   );
 }
 
-/** A volume that is mounted inside the data directory, with nothing on it but what its file system made. */
+/** True for a mounted volume that contains at most `lost+found`. */
 async function isEmptyVolume(disk: Disk, name: string): Promise<boolean> {
   return MOUNT_POINTS.has(name) && (await disk.list(name)).every((inner) => inner === 'lost+found');
 }

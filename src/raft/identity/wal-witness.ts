@@ -1,8 +1,8 @@
 /**
- * Owns `wal-position.properties`, which records outside a WAL how far it was flushed: this broker's own WAL, and that of
- * each peer as its heartbeats said. A WAL that ends earlier has lost votes or acknowledged entries, and nothing inside
- * it can show that. The own position reveals a replaced WAL volume. Only peers can reveal a snapshot of the whole data
- * directory, because it rolls this file back too.
+ * `wal-position.properties` records outside the WAL how far it was flushed, for this broker and, from heartbeats, for
+ * each peer. A WAL that ends earlier has lost votes or acknowledged entries, and nothing inside it can show that. The
+ * local position reveals a replaced WAL volume. Only peers can reveal a restored snapshot of the whole data directory,
+ * because that rolls this file back too.
  */
 import { type Disk, DiskError } from '../../std/disk.ts';
 import type { LinkInfo } from '../transport.ts';
@@ -53,7 +53,7 @@ export class WalWitness {
     return witness;
   }
 
-  /** Throws an {@link IdentityError} if this broker's WAL, which ends at `lastLsn`, lacks something that was flushed. */
+  /** Throws an {@link IdentityError} if this broker's WAL, which ends at `lastLsn`, has lost flushed frames. */
   check(lastLsn: number): void {
     this.openedLsn = lastLsn;
     if (lastLsn >= this.#flushedLsn) return;
@@ -81,7 +81,7 @@ export class WalWitness {
     return `its write-ahead log ended at frame ${openedLsn} when it started, but had reached frame ${known.flushedLsn} before: the store was restored from a snapshot, or its disk lost writes that were synced`;
   }
 
-  /** Stores this broker's position, together with what was heard of its peers. */
+  /** Stores this broker's position and the known positions of its peers. */
   record(flushedLsn: number): Promise<void> {
     this.#writes = this.#writes.then(() => this.#write(flushedLsn));
     return this.#writes;

@@ -1,4 +1,4 @@
-/** Cuts the bytes of a connection into frames, however they are divided. What DATA frames carry is handed on as it comes; of all others, which are small, the payload is put together first. */
+/** Splits a byte stream into frames. DATA payloads are streamed, and the other frames, all small, are buffered. */
 import { decodeFrameHeader, FLAG, FRAME, FRAME_HEADER_BYTES, type FrameHeader } from './frame.ts';
 import { ERROR_CODE, Http2Error } from './http2-error.ts';
 
@@ -13,10 +13,10 @@ const FIXED_BYTES: ReadonlyMap<number, number> = new Map([
 const EMPTY = new Uint8Array(0);
 
 export interface FrameEvents {
-  /** Any frame but DATA. The payload is the receiver's to keep. */
+  /** Any frame but DATA. The receiver owns the payload. */
   frame(header: FrameHeader, payload: Uint8Array): void;
   dataStarts(header: FrameHeader): void;
-  /** The next bytes of that frame; they are gone after the call. */
+  /** The next bytes of that frame, valid only during the call. */
   data(bytes: Uint8Array): void;
   dataEnds(header: FrameHeader): void;
 }
@@ -24,9 +24,9 @@ export interface FrameEvents {
 export class FrameReader {
   readonly #events: FrameEvents;
   readonly #headerBytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
-  /** Of the frame whose payload comes next. */
+  /** The header of the payload that comes next. */
   #header: FrameHeader | undefined;
-  /** What is being put together: a header or a payload. */
+  /** The header or payload being assembled. */
   #whole: Uint8Array = this.#headerBytes;
   #wholeBytes = 0;
   #dataBytes = 0;
@@ -35,7 +35,7 @@ export class FrameReader {
     this.#events = events;
   }
 
-  /** So many of the next bytes are those of a DATA frame. */
+  /** The remaining bytes of the current DATA frame. */
   get dataBytes(): number {
     return this.#dataBytes;
   }
@@ -57,7 +57,7 @@ export class FrameReader {
     }
   }
 
-  /** Goes on behind the next `length` of {@link dataBytes}: they were received without coming by here. */
+  /** Skips `length` of {@link dataBytes}, which were received directly into their destination. */
   skipData(length: number): void {
     this.#dataBytes -= length;
     if (this.#dataBytes === 0) this.#endData();

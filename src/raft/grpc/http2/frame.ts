@@ -12,26 +12,26 @@ export const FRAME = {
   continuation: 9,
 } as const;
 
-/** `ack` of SETTINGS and PING, the others of DATA and HEADERS. */
+/** `ack` applies to SETTINGS and PING, the others to DATA and HEADERS. */
 export const FLAG = { ack: 0x1, endStream: 0x1, endHeaders: 0x4, padded: 0x8, priority: 0x20 } as const;
 
 export const SETTING = { enablePush: 2, concurrentStreamsMax: 3, initialWindow: 4, frameBytesMax: 5 } as const;
 
 export const FRAME_HEADER_BYTES = 9;
-/** The largest that a length of 24 bits can say. */
+/** The length field has 24 bits. */
 export const FRAME_BYTES_MAX = 2 ** 24 - 1;
-/** What a side may send before the other says more. */
+/** The limits until the peer raises them. */
 export const DEFAULT_FRAME_BYTES_MAX = 16_384;
 export const DEFAULT_WINDOW_BYTES = 65_535;
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
 /** The receive window of a stream and of a connection. With the default, a sender stalls after every 64 KiB. */
 export const WINDOW_BYTES = 16 * 2 ** 20;
 
-/** What a client says first. */
+/** A client's first bytes. */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 export interface FrameHeader {
-  /** Of the payload. */
+  /** Excludes the header. */
   readonly length: number;
   readonly type: number;
   readonly flags: number;

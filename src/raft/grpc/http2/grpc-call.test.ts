@@ -18,7 +18,7 @@ import { encodeHeaderFields } from './hpack.ts';
 const TARGET = { path: '/service/method', scheme: 'http', authority: 'peer:1' } as const;
 const MESSAGE_BYTES_MAX = 2 ** 20;
 
-/** One end of a call, with all that it said and that was not taken yet. */
+/** One end of a call, with its undelivered output. */
 class End {
   readonly messages: Buffer[] = [];
   readonly ends: CallStatus[] = [];
@@ -57,7 +57,7 @@ class End {
   }
 }
 
-/** As a socket does: straight to where they belong, where that is offered. */
+/** Like a socket, writes directly into the destination when one is offered. */
 function receive(end: End, bytes: Buffer): void {
   while (bytes.length > 0) {
     const space = end.call.space;
@@ -77,7 +77,7 @@ function connected(): { client: End; server: End } {
   return { client, server };
 }
 
-/** Carries everything that there is to say, in chunks of the given lengths, which repeat. */
+/** Delivers all output in chunks, cycling through `lengths`. */
 function exchange(a: End, b: End, lengths: readonly number[] = [2 ** 30]): void {
   for (let turn = 0; a.outputBytes + b.outputBytes > 0; turn++) {
     const length = lengths[turn % lengths.length]!;

@@ -1,11 +1,11 @@
 /**
- * One gRPC call on an HTTP/2 connection that carries no other, seen from either end: bytes of the peer in, messages and bytes for the peer out. It knows neither sockets nor time, and the same input
- * has the same output.
+ * Either end of one gRPC call on a dedicated HTTP/2 connection. Deterministic, with no sockets or timers: it takes the
+ * peer's bytes and produces messages and bytes to send.
  *
  * As a client it can call any gRPC server or proxy. As a server it only gets connections that start with
  * {@link LEAN_OPENING}, so it has no use for a second call, deadlines or other content types.
  *
- * What makes it cheap for large messages: pieces leave as they are ({@link MessageWriter}), and bytes may be received where they belong ({@link space}).
+ * Large messages are sent without copying ({@link MessageWriter}) and can be received in place ({@link space}).
  */
 import {
   DEFAULT_FRAME_BYTES_MAX,
@@ -30,12 +30,12 @@ import { ERROR_CODE, Http2Error } from './http2-error.ts';
 import { MessageError, MessageReader } from './message-reader.ts';
 import { MessageWriter, type Output } from './message-writer.ts';
 
-/** The peer is told of room in pieces of this size. */
+/** A window update is sent after this many bytes. */
 const WINDOW_UPDATE_BYTES = WINDOW_BYTES / 4;
 const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 /** Messages that are held back; small ones cost more than their bytes. */
 const HELD_MAX = 64 * 1024;
-/** Answers to frames that wait to be written: behind large messages, or because the peer does not read. */
+/** Limits the acknowledgements that wait for large messages, or for a peer that does not read. */
 const ANSWERS_MAX = 1000;
 /** Clients number their streams 1, 3, 5, … */
 const CLIENT_STREAM = 1;
@@ -51,17 +51,15 @@ const OPEN_CONNECTION_WINDOW = encodeWindowUpdate(0, WINDOW_BYTES - DEFAULT_WIND
 export const LEAN_OPENING = Buffer.concat([PREFACE, firstSettings([SETTING.enablePush, 0])]);
 
 export interface CallEvents {
-  /** Bytes for the peer. */
   readonly output: Output;
-  /** Of a server: a client calls. */
+  /** Server only: a client started a call. */
   opened(path: string): void;
-  /** The message is the receiver's to keep. */
+  /** The receiver owns the message. */
   message(message: Buffer): void;
   /** Nothing more will be received: the peer ended its side, or did not speak the protocol. Called once. */
   ended(status: CallStatus): void;
 }
 
-/** What a client calls. */
 export interface CallTarget {
   readonly path: string;
   readonly scheme: 'http' | 'https';
@@ -82,19 +80,19 @@ export class GrpcCall {
   /** Parts of the header block that is being received, with the header of its first frame. */
   #headerBlock: { readonly header: FrameHeader; readonly parts: Uint8Array[]; bytes: number } | undefined;
   #sentHeaders = false;
-  /** Received, and the peer does not know yet that there is room again. */
+  /** Bytes received but not yet returned in a window update. */
   #owedBytes = 0;
   #answers = 0;
   #paused = false;
   /** Messages that arrived during a pause. */
   #held: Buffer[] = [];
-  /** The end that comes behind them. */
+  /** The status to report after them. */
   #heldEnd: CallStatus | undefined;
   #ended = false;
-  /** Whatever else the peer says is not read. */
+  /** Further input is ignored. */
   #broken = false;
 
-  /** A server, unless {@link call} comes first. Longer messages of the peer than `messageBytesMax` end the call. */
+  /** Acts as a server unless {@link call} comes first. A message above `messageBytesMax` ends the call. */
   constructor(events: CallEvents, messageBytesMax: number) {
     this.#events = events;
     this.#writer = new MessageWriter(events.output);
@@ -128,12 +126,12 @@ export class GrpcCall {
     this.#sendHeaders(fields);
   }
 
-  /** Takes bytes of the peer, however they are cut. */
+  /** Accepts the peer's bytes in chunks of any size. */
   read(bytes: Uint8Array): void {
     this.#guard(() => this.#frames.read(this.#prefaceBytes < PREFACE.length ? this.#readPreface(bytes) : bytes));
   }
 
-  /** Where the peer's next bytes belong, if that is worth while: who puts them there says so with {@link filled} and does not {@link read} them. */
+  /** A buffer to receive the next bytes into, if worthwhile. Report them with {@link filled}, not {@link read}. */
   get space(): Buffer | undefined {
     if (this.#broken || this.#frames.dataBytes < DIRECT_BYTES_MIN) return undefined;
     const space = this.#messages.space?.subarray(0, this.#frames.dataBytes);
@@ -153,7 +151,7 @@ export class GrpcCall {
     this.#writer.sendMessage(message, written);
   }
 
-  /** Nothing more will be sent. A server says how it went. */
+  /** Ends sending. Only a server sends the status. */
   end(status: CallStatus = { code: STATUS.ok, details: '' }): void {
     if (this.#isClient) {
       this.#writer.sendFrame(
@@ -167,12 +165,11 @@ export class GrpcCall {
     this.#writer.sendFrame(encodeFrame(FRAME.goAway, Buffer.concat([uint32(this.#streamId), uint32(ERROR_CODE.none)])));
   }
 
-  /** Asks for a sign of life. */
   ping(): void {
     this.#events.output([encodeFrame(FRAME.ping, new Uint8Array(8))]);
   }
 
-  /** Holds messages back. The peer can go on until the window is full. */
+  /** Holds messages back. The peer can keep sending until the window is full. */
   pause(): void {
     this.#paused = true;
   }
@@ -207,7 +204,7 @@ export class GrpcCall {
     );
   }
 
-  /** Runs what the peer's bytes lead to. What they break ends the call; what our own code throws is thrown. */
+  /** A protocol error ends the call. Any other error is rethrown. */
   #guard(take: () => void): void {
     if (this.#broken) return;
     try {
@@ -234,7 +231,7 @@ export class GrpcCall {
     this.#break(status);
   }
 
-  /** Returns what follows it. */
+  /** Returns the bytes after the preface. */
   #readPreface(bytes: Uint8Array): Uint8Array {
     const length = Math.min(bytes.length, PREFACE.length - this.#prefaceBytes);
     const expected = PREFACE.subarray(this.#prefaceBytes, this.#prefaceBytes + length);
@@ -282,7 +279,7 @@ export class GrpcCall {
         return;
       case FRAME.pushPromise:
         throw new Http2Error('The peer promises what nobody asked for');
-      // Others have no meaning here, or none yet.
+      // Other frame types are ignored.
     }
   }
 
@@ -321,7 +318,7 @@ export class GrpcCall {
   #goAway(view: DataView): void {
     if (view.byteLength < 8) throw new Http2Error('The peer sent a frame that is too short', ERROR_CODE.frameSize);
     const code = view.getUint32(4);
-    // Often it only takes no further calls. Of a client, the stream that it names is none of its own.
+    // Often this only rules out further calls. A client's GOAWAY does not refer to its own streams.
     if (code === ERROR_CODE.none && (!this.#isClient || (view.getUint32(0) & WITHOUT_RESERVED_BIT) >= this.#streamId))
       return;
     const reason = Buffer.from(view.buffer, view.byteOffset + 8, view.byteLength - 8).toString('latin1');
@@ -389,7 +386,7 @@ export class GrpcCall {
     }
   }
 
-  /** Ends it at once, whatever is held. */
+  /** Ends the call immediately and drops held messages. */
   #break(status: CallStatus): void {
     this.#broken = true;
     this.#held = [];

@@ -1,8 +1,7 @@
-/** How a gRPC call ended, as the fields that say so. */
 import type { HeaderFields } from './hpack.ts';
 import { ERROR_CODE } from './http2-error.ts';
 
-/** Codes that we give or act on. */
+/** The codes that we send or handle. */
 export const STATUS = {
   ok: 0,
   cancelled: 1,

@@ -59,7 +59,7 @@ describe('header fields', () => {
 
   it('are read whatever characters they have, and whatever name is one that everybody knows', async () => {
     const characters = [9, ...Array.from({ length: 224 }, (_, i) => i + 32).filter((code) => code !== 127)];
-    // Among many that are short when compressed, so that the whole is.
+    // Padded with characters that have short codes, so that the value gets compressed.
     const values = characters.map((code) => `eeeeeeeeeeeeeeeeeeeeeeeeeeee${String.fromCharCode(code)}e`);
     const names = 'accept age etag link server user-agent vary via www-authenticate'.split(' ');
     const requests = values.map((text, index) => ({ [names[index % names.length]!]: text }));

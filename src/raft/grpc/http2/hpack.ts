@@ -1,7 +1,4 @@
-/**
- * Header fields in the form of RFC 7541. Reads whatever a peer may send, also what refers to fields of earlier blocks; writes only the plainest form, because a connection has one call
- * and two or three blocks.
- */
+/** HPACK (RFC 7541). Decodes every form. Encodes only literals, because a connection has two or three blocks. */
 import { ERROR_CODE, Http2Error } from './http2-error.ts';
 import { decodeHuffman } from './huffman.ts';
 
@@ -10,7 +7,7 @@ export type HeaderFields = ReadonlyMap<string, string>;
 
 type Field = readonly [name: string, value: string];
 
-/** Appendix A: fields that are known from the start, by number from 1 on. */
+/** The static table of appendix A, indexed from 1. */
 const STATIC_FIELDS: readonly Field[] = [
   [':authority', ''],
   [':method', 'GET'],
@@ -30,11 +27,11 @@ const STATIC_FIELDS: readonly Field[] = [
     .split(' ')
     .map((name): Field => [name, '']),
 ];
-/** Unless we say another, which we do not. */
+/** The default, which we never change. */
 const TABLE_BYTES_MAX = 4096;
-/** What a field counts beside its text. */
+/** The overhead of a field in the table. */
 const FIELD_BYTES = 32;
-/** All fields of a block; references make much of few bytes. */
+/** Limits a decoded block, which references can make much larger than its encoding. */
 const FIELDS_BYTES_MAX = 64 * 1024;
 
 export class HpackDecoder {
@@ -59,7 +56,7 @@ export class HpackDecoder {
     return fields;
   }
 
-  /** Undefined: something that is no field. */
+  /** Undefined for a table size update. */
   #next(reader: BlockReader): Field | undefined {
     const byte = reader.peek();
     if (byte >= 0x80) return this.#field(reader.number(7));
@@ -131,7 +128,7 @@ class BlockReader {
     return byte;
   }
 
-  /** Begins in the last `prefixBits` of a byte, and goes on in bytes of seven bits if it does not fit. */
+  /** Starts in the low `prefixBits` of a byte, and continues with seven bits per byte. */
   number(prefixBits: number): number {
     const prefixMax = 2 ** prefixBits - 1;
     let value = this.#byte() & prefixMax;

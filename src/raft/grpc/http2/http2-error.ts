@@ -12,7 +12,7 @@ export const ERROR_CODE = {
 } as const;
 export type ErrorCode = (typeof ERROR_CODE)[keyof typeof ERROR_CODE];
 
-/** Bytes of a peer that are not the HTTP/2 that we speak. They end the connection. */
+/** A protocol violation by the peer. It closes the connection. */
 export class Http2Error extends Error {
   override name = 'Http2Error';
   readonly code: ErrorCode;

@@ -1,9 +1,9 @@
-/** Text in header fields as RFC 7541, appendix B, compresses it. We only read it. */
+/** Decodes the Huffman code of RFC 7541, appendix B. */
 import { ERROR_CODE, Http2Error } from './http2-error.ts';
 
 /**
- * Bits of the code of each byte, in base 36. The codes follow from them: shorter ones come first, those of one length in the order of the bytes. The longest code, of 30 bits, is followed by one
- * that stands for no byte and must not be used.
+ * Each byte's code length, in base 36. The code is canonical: ordered by length, then by byte. The last 30-bit code
+ * (EOS) stands for no byte and must not appear.
  */
 const CODE_BITS =
   'dnsssssssoussussssssssusssssssss6aacd68baa8b8666555666666678f6ca' +

@@ -1,4 +1,4 @@
-/** Puts the messages of a gRPC stream together, each in memory of its own: `compressed:u8 length:u32 bytes`. */
+/** Assembles the messages of a gRPC stream, each in its own buffer: `compressed:u8 length:u32 bytes`. */
 import { type CallStatus, STATUS, tooLarge } from './grpc-status.ts';
 
 export const MESSAGE_PREFIX_BYTES = 5;
@@ -17,10 +17,9 @@ export class MessageError extends Error {
 export class MessageReader {
   readonly #received: (message: Buffer) => void;
   readonly #prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
-  /** What is being filled: the prefix of a message or its bytes. */
+  /** The buffer being filled: a message's prefix or its body. */
   #target: Buffer = this.#prefix;
   #filled = 0;
-  /** No message may be longer. */
   bytesMax: number;
 
   constructor(bytesMax: number, received: (message: Buffer) => void) {
@@ -43,7 +42,7 @@ export class MessageReader {
     }
   }
 
-  /** The next `length` bytes are where they belong. */
+  /** Reports that `length` bytes were written into the target. */
   filled(length: number): void {
     this.#filled += length;
     if (this.#filled < this.#target.length) return;

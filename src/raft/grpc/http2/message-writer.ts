@@ -1,19 +1,17 @@
-/**
- * Sends messages and frames in order: a message in as few DATA frames as the peer's limits allow, made of the very pieces that it was given in. What the peer has no room for waits here.
- */
+/** Sends messages and frames in order, uncopied and in as few DATA frames as possible. Queues for flow control. */
 import { DEFAULT_FRAME_BYTES_MAX, DEFAULT_WINDOW_BYTES, encodeFrameHeader, FRAME, WINDOW_BYTES_MAX } from './frame.ts';
 import { ERROR_CODE, Http2Error } from './http2-error.ts';
 import { MESSAGE_PREFIX_BYTES } from './message-reader.ts';
 
-/** Takes bytes for the connection, to be written in order and together; `written` is to be called once they were. */
+/** Must write the pieces together and in order, then call `written`. */
 export type Output = (pieces: readonly Uint8Array[], written?: () => void) => void;
 
 interface Waiting {
-  /** What is left to send, its first piece from `offset` on. */
+  /** The unsent bytes start at `offset` in piece `next`. */
   readonly pieces: readonly Uint8Array[];
   next: number;
   offset: number;
-  /** In DATA frames; 0 for what is a frame already. */
+  /** Bytes still to send in DATA frames; 0 for a ready-made frame. */
   dataBytes: number;
   readonly written: (() => void) | undefined;
 }
@@ -21,7 +19,7 @@ interface Waiting {
 export class MessageWriter {
   readonly #output: Output;
   readonly #waiting: Waiting[] = [];
-  /** May be below zero: a peer may take back what it said. */
+  /** Can become negative when the peer lowers the initial window. */
   #streamWindow = DEFAULT_WINDOW_BYTES;
   #connectionWindow = DEFAULT_WINDOW_BYTES;
   #initialWindow = DEFAULT_WINDOW_BYTES;
@@ -42,7 +40,7 @@ export class MessageWriter {
     this.#send([prefix, ...message], length + MESSAGE_PREFIX_BYTES, written);
   }
 
-  /** A frame that takes no room, behind all messages. */
+  /** Queues a frame after all messages. It is exempt from flow control. */
   sendFrame(frame: Uint8Array): void {
     this.#send([frame], 0);
   }
@@ -57,7 +55,7 @@ export class MessageWriter {
     this.#flush();
   }
 
-  /** The peer says what the stream had room for from the beginning. */
+  /** Applies retroactively to the open stream. */
   setInitialWindow(bytes: number): void {
     const more = bytes - this.#initialWindow;
     this.#initialWindow = bytes;
