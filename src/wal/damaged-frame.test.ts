@@ -1,4 +1,4 @@
-/** One frame whose header holds and whose content does not, and everything that was written behind it. */
+/** Recovery of a frame with a valid header and a corrupt body, and of the frames after it. */
 import { describe, expect, it } from 'vitest';
 import { makeEntries, plain, R1, R2, readAll, WalFixture } from '../../test/simulation/wal-fixture.ts';
 import { type LogIndex, logIndex, type ReplicaId, replicaId, term } from '../std/brands.ts';
@@ -14,7 +14,7 @@ const SEEDS = Number.parseInt(process.env.WAL_SEEDS ?? '15', 10);
 const FIRST_SEED = Number.parseInt(process.env.WAL_FIRST_SEED ?? '1', 10);
 const FIRST_SEGMENT = 'wal/00000001.wal';
 
-/** One replica with a vote and five entries; then comes what `write` writes, each in a flush of its own. */
+/** One replica with a vote and five entries, followed by the frames of `write`, each in its own flush. */
 async function life(
   ...write: ((wal: Wal) => void)[]
 ): Promise<{ fixture: WalFixture; flushAt: (n: number) => number }> {
@@ -41,7 +41,7 @@ async function life(
   return { fixture, flushAt: (n) => flushes[n]! };
 }
 
-/** In the body of the only frame of a flush. */
+/** Corrupts the body of a flush's only frame. */
 function damageBody(fixture: WalFixture, flushPosition: number): void {
   fixture.platter.flipBit(FIRST_SEGMENT, flushPosition + SECTOR_BYTES + 42, 3);
 }
@@ -140,7 +140,7 @@ describe('A damaged frame in the WAL', () => {
       for (let flips = 0; flips < 20; flips++) {
         const damaged = fixture.fork();
         for (let left = random.pick([1, 1, 1, 3]); left > 0; left--) {
-          // What stands before the last table is repeated by it.
+          // Prefer the last segment, because its table repeats the earlier state.
           const { path, usedBytes } = random.chance(0.8) ? used.at(-1)! : random.pick(used);
           damaged.platter.flipBit(path, random.between(SEGMENT_DATA_POSITION, usedBytes - 1), random.below(8));
         }
@@ -179,7 +179,7 @@ function usedBytesOf(bytes: Uint8Array): number {
   return used;
 }
 
-/** What the writer of a random life knows of a replica. */
+/** The random workload's view of a replica. */
 interface Writer {
   readonly id: ReplicaId;
   currentTerm: number;
@@ -231,7 +231,7 @@ function change(wal: Wal, writer: Writer, random: SeededRandom): void {
   } else wal.repaired(id);
 }
 
-/** What is found of a replica agrees with what it was, or says that it may not. */
+/** A recovered replica must match its earlier state or be marked as damaged. */
 async function compare(
   fixture: WalFixture,
   wal: Wal,

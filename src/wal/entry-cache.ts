@@ -1,21 +1,20 @@
 /**
- * Owns the recent tail of every replica's log in memory, under one budget for the broker. It holds the very entries that
- * were appended (bytes are immutable from propose on), so it copies nothing, except small payloads that
- * would pin a much larger buffer. What is not flushed yet is never evicted: no other place can answer for it.
+ * Caches the recent tail of every replica's log, under one budget per broker. Payloads are immutable, so it copies only
+ * small ones that would pin a much larger buffer. Unflushed entries cannot be read elsewhere and are never evicted.
  *
- * The budget is for followers that lag. Otherwise entries leave as soon as they have served: V8 frees a buffer that
- * dies young in passing, and one that grew old only by marking the whole heap.
+ * The budget is for lagging followers. Other entries are evicted as soon as they are applied and replicated, because V8
+ * frees a young buffer cheaply, but an old one only by marking the whole heap.
  */
 import type { LogIndex, Term } from '../std/brands.ts';
 import { ENTRY_KIND, type Entry } from './replica-storage.ts';
 
-/** A piece smaller than its buffer by this factor is copied rather than pin it; a pinned buffer costs its whole length. */
+/** A piece this many times smaller than its buffer is copied, because a pinned buffer costs its whole length. */
 const PIN_FACTOR = 64;
 /** Copies share buffers of this size. */
 const SLAB_BYTES = 64 * 1024;
-/** Rough cost of an entry object beside its bytes. */
+/** The approximate overhead of an entry object. */
 const ENTRY_BYTES = 250;
-/** So many notes of appends whose entries are gone are not worth a sweep. */
+/** This many batches whose entries are gone are not worth a sweep. */
 const STALE_BATCHES_MAX = 1024;
 
 const EVICTED: Entry = { index: 0 as LogIndex, term: 0 as Term, kind: ENTRY_KIND.noop, payload: [], checksum: 0 };
@@ -23,7 +22,7 @@ const EVICTED: Entry = { index: 0 as LogIndex, term: 0 as Term, kind: ENTRY_KIND
 interface Tail {
   /** Index of the first entry held. */
   first: number;
-  /** Entries from `skip` on are held; the places before are those of evicted ones, removed in one go when that is cheap. */
+  /** The slots before `skip` are evicted. They are removed in bulk when that is cheap. */
   entries: Entry[];
   /** LSN of each entry's frame. */
   lsns: number[];
@@ -62,7 +61,7 @@ export class EntryCache {
     return this.#bytes;
   }
 
-  /** Adds entries that follow the last one held of this replica; others replace what is held. */
+  /** If the entries do not continue the replica's cached tail, they replace it. */
   append(replicaId: number, entries: readonly Entry[], lsn: number): void {
     const first = entries[0]!.index;
     let tail = this.#tails.get(replicaId);
@@ -125,7 +124,7 @@ export class EntryCache {
     if (tail !== undefined) this.#dropFront(tail, index + 1 - tail.first, flushedLsn);
   }
 
-  /** Evicts the oldest flushed entries until the budget holds. */
+  /** Evicts the oldest flushed entries until the cache is within its budget. */
   trim(flushedLsn: number): void {
     while (this.#bytes > this.budgetBytes && this.#oldest < this.#batches.length) {
       const batch = this.#batches[this.#oldest]!;
@@ -139,12 +138,12 @@ export class EntryCache {
     this.#sweepAt = 2 * this.#batches.length + STALE_BATCHES_MAX;
   }
 
-  /** Drops the first `count` entries, up to one that is not flushed: behind a truncation, newer entries have the indexes of older ones. */
+  /** Stops at an unflushed entry: after a truncation, new entries reuse the indexes of flushed ones. */
   #dropFront(tail: Tail, count: number, flushedLsn = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < count; i++) {
       const entry = tail.entries[tail.skip];
       if (entry === undefined || tail.lsns[tail.skip]! > flushedLsn) break;
-      // The place stays for a while, but must not keep the bytes: there are thousands of tails.
+      // The slot stays for a while, but must not pin the bytes: there are thousands of tails.
       tail.entries[tail.skip] = EVICTED;
       tail.skip++;
       tail.first++;
@@ -199,7 +198,6 @@ function mayHoldEntries({ tail, lastIndex }: Batch): boolean {
   return lastIndex >= tail.first && tail.skip < tail.entries.length;
 }
 
-/** Bytes of an entry's payload. */
 export function payloadBytes(entry: Entry): number {
   let bytes = 0;
   for (const piece of entry.payload) bytes += piece.length;

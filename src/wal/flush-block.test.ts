@@ -17,7 +17,7 @@ import { SECTOR_STATE, Stamps } from './stamp.ts';
 
 const STORE = new Uint8Array(16).fill(7);
 
-/** A flush of `payload`, written up to each of `cuts` and then on; the bytes before every other cut are vouched for. */
+/** Writes `payload` in pieces that end at `cuts`, and calls `vouch` for every other piece. */
 function seal(payload: Uint8Array, position: number, segmentBytes: number, cuts: readonly number[] = []) {
   const stamps = new Stamps(STORE);
   const buffer = new FlushBuffer(new Uint8Array(Math.max(BLOCK_BYTES, flushExtent(payload.length))), stamps);
@@ -72,7 +72,7 @@ describe('FlushBuffer', () => {
   it('is the same, whoever checksummed its parts', () => {
     const payload = new SeededRandom(1).bytes(70_000);
     const { segment } = seal(payload, BLOCK_BYTES, 128 * 1024);
-    // In a stamp's place, on a sector's edge, twice at the same place.
+    // Inside a stamp, on a sector boundary, and twice at one position.
     for (const cuts of [
       [1, 60_001],
       [508, 1020],

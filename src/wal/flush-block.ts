@@ -1,13 +1,13 @@
 /**
- * Owns the bytes of one flush: what one write and one sync carry to disk.
+ * The layout of a flush, which is one write and one sync.
  *
  *     sector 0            header (64 bytes), the first 55 originals, stamp
  *     sectors 1 … d       frames, back to back, each sector's last 8 bytes replaced by the stamp
  *     sectors d+1 …       the other originals, 63 a sector, stamp
  *     up to a block       zeros, stamped
  *
- * An original is the 8 bytes that a stamp replaced in a frame sector. Frames are copied once, to where they are written
- * from; stamping touches 8 bytes a sector, and frames with a known checksum are not read at all.
+ * An original is the 8 bytes of frame data that a stamp displaces. Frames are copied once, into the write buffer.
+ * Stamping touches 8 bytes per sector, and frames with a known checksum are not read at all.
  */
 import { assert } from '../std/assert.ts';
 import { crc32c } from '../std/crc32c.ts';
@@ -33,7 +33,7 @@ const HEADER_BYTES = 64;
 const HEADER_ORIGINALS = (STAMP_OFFSET - HEADER_BYTES) / 8;
 const SECTOR_ORIGINALS = STAMP_OFFSET / 8;
 
-/** Past 512, 8 and 4 bytes. */
+/** CRC shifts by 512, 8 and 4 bytes. */
 const PAST_SECTOR = crc32cShift(9);
 const PAST_TWO_WORDS = crc32cShift(3);
 const PAST_WORD = crc32cShift(2);
@@ -42,7 +42,7 @@ const PAST_WORD = crc32cShift(2);
 export const FLUSH_PAYLOAD_OFFSET = SECTOR_BYTES;
 
 export const FLUSH_FLAG = {
-  /** The table that opens this segment is complete with this flush. */
+  /** This flush completes the segment's replica table. */
   completesTable: 1,
 } as const;
 
@@ -78,19 +78,17 @@ export function flushPayloadMax(extentBytes: number): number {
   return Math.max(0, dataSectors * SECTOR_BYTES);
 }
 
-/** Where a flush goes. */
 export interface FlushPlace {
   readonly segment: Pick<Segment, 'sequence' | 'originals'>;
   /** Where in the segment it begins. */
   readonly position: number;
-  /** Most bytes that it may take there. */
+  /** The space available there, in bytes. */
   readonly extentMax: number;
 }
 
 /**
- * A flush being filled. The owner writes frames at `length` and seals it once.
- *
- * Its checksum is put together from that of the frames as they were written and from what the stamps change of it: a CRC is linear, so that follows from the changed bits alone.
+ * A flush being filled. The owner writes frames at `length` and seals it once. A CRC is linear, so the flush's checksum
+ * is combined from that of the unstamped frames and that of the bits that the stamps change.
  */
 export class FlushBuffer {
   readonly bytes: Uint8Array;
@@ -107,13 +105,13 @@ export class FlushBuffer {
   /** Bytes that may be used, header sector included; less than the memory when the segment ends before it. */
   limit = 0;
   flags = 0;
-  /** The segment's: the bytes that stamps replaced, by sector. */
+  /** The segment's originals, by sector. */
   #originals: Uint32Array = new Uint32Array(0);
   #secondWord = 0;
   /** Up to here the frames are in `#framesChecksum`. */
   #checksummed = FLUSH_PAYLOAD_OFFSET;
   #framesChecksum = 0;
-  /** Up to here the sectors have their stamps; `#stampsChecksum` is what these change. */
+  /** Sectors are stamped up to here. `#stampsChecksum` is the stamps' effect on the CRC. */
   #stamped = FLUSH_PAYLOAD_OFFSET;
   #stampsChecksum = 0;
 
@@ -126,7 +124,7 @@ export class FlushBuffer {
     this.#stamps = stamps;
   }
 
-  /** Begins a flush. What its stamps replace is also kept in the segment's `originals`, for reads that do not want the whole flush. */
+  /** Starts a flush. Its originals are also kept in the segment's `originals`, so that one frame can be read alone. */
   open({ segment, position, extentMax }: FlushPlace, firstLsn: number): void {
     this.sequence = segment.sequence;
     this.position = position;
@@ -151,16 +149,16 @@ export class FlushBuffer {
     return this.firstLsn + this.frameCount - 1;
   }
 
-  /** The last `length` bytes of what was written have the CRC-32C `checksum` and need not be read again. They and everything before them are final. */
+  /** Supplies the CRC-32C of the last `length` bytes, so they are not read again. All bytes so far must be final. */
   vouch(length: number, checksum: number): void {
     this.#checksumTo(this.length - length);
     this.#framesChecksum = (crc32cShifted(this.#framesChecksum, length) ^ checksum) >>> 0;
     this.#checksummed = this.length;
-    // At once, because the processor still has them in its cache.
+    // Stamp now, while the bytes are in the CPU cache.
     this.#stampTo(this.length - (this.length % SECTOR_BYTES));
   }
 
-  /** Stamps and checksums what was filled and returns the extent to write. */
+  /** Finishes the stamps and checksums, and returns the extent to write. */
   seal(facts: { knownFlushedLsn: number; oldestSequence: number }): Uint8Array {
     const { bytes, view } = this;
     const framesEnd = roundUp(this.length, SECTOR_BYTES);
@@ -242,7 +240,7 @@ export class FlushBuffer {
   }
 }
 
-/** Reads the header of the flush at `position` of a segment life; undefined if its checksum does not hold there. `segment` is the whole segment. */
+/** `segment` is the whole segment. Returns undefined if it has no valid header for this position and sequence. */
 export function decodeFlushHeader(
   segment: Uint8Array,
   position: number,
@@ -273,14 +271,14 @@ export function decodeFlushHeader(
   return header;
 }
 
-/** Do the bytes behind the header match its checksum? */
+/** Verifies the checksum of everything after the header sector. */
 export function flushPayloadHolds(segment: Uint8Array, header: FlushHeader, stamps: Stamps): boolean {
   const end = header.position + flushExtent(header.payloadLength);
   const seed = stamps.seed(header.sequence, header.position);
   return crc32c(segment.subarray(header.position + SECTOR_BYTES, end), seed) === header.payloadChecksum;
 }
 
-/** Puts the originals back in place of the stamps, in place, and into `originals` (see {@link FlushBuffer.open}). */
+/** Replaces the stamps with their originals, and also stores those in `originals` ({@link FlushBuffer.open}). */
 export function restoreOriginals(segment: Uint8Array, header: FlushHeader, originals: Uint32Array): void {
   const words = wordsOf(segment);
   const start = header.position / 4;
@@ -297,7 +295,7 @@ export function restoreOriginals(segment: Uint8Array, header: FlushHeader, origi
   }
 }
 
-/** Puts originals kept in memory back into `bytes`, which begin at the sector-aligned `position` of the segment. Sectors outside any flush's frames must not be used afterwards. */
+/** Restores the originals in `bytes`, read from the sector-aligned `position`. Only frame sectors stay valid. */
 export function restoreFromMemory(bytes: Uint8Array, position: number, originals: Uint32Array): void {
   const view = viewOf(bytes);
   for (let at = STAMP_OFFSET; at + 8 <= bytes.length; at += SECTOR_BYTES) {
@@ -307,7 +305,7 @@ export function restoreFromMemory(bytes: Uint8Array, position: number, originals
   }
 }
 
-/** Word, from the start of the flush, of the original of frame sector `i` of `dataSectors`. */
+/** The word offset, within the flush, of the original of frame sector `i`. */
 function originalWord(i: number, dataSectors: number): number {
   if (i < HEADER_ORIGINALS) return HEADER_BYTES / 4 + 2 * i;
   const rest = i - HEADER_ORIGINALS;

@@ -1,7 +1,7 @@
 /**
- * Owns group commit: frames are copied into an open flush, one flush is on its way to disk at a time (one write, one
- * sync), and everything that arrives meanwhile goes with the next. Positions are given out when a flush is opened, so an
- * entry's place is known when it is appended. A failed write or sync is final.
+ * Group commit. Frames are copied into an open flush. Only one flush (one write and one sync) is in flight, and frames
+ * that arrive meanwhile join the next. A flush gets its position when it is opened, so an entry's location is known on
+ * append. A failed write or sync is final.
  */
 import { assert, InvariantError } from '../std/assert.ts';
 import { type Lsn, lsn } from '../std/brands.ts';
@@ -15,11 +15,11 @@ import type { WalStats } from './replica-storage.ts';
 import type { Segment } from './segment.ts';
 import type { Stamps } from './stamp.ts';
 
-/** Smaller bodies of frames are read again for the checksum of their flush, which is faster than to put it together. */
+/** For smaller frame bodies, reading them again for the flush's checksum is faster than combining checksums. */
 const VOUCHED_BYTES_MIN = 4096;
 /** Buffers kept for reuse; a stalled disk may need more for a while. */
 const IDLE_BUFFERS_MAX = 3;
-/** A larger buffer than so many times the usual size is not kept. */
+/** A buffer above this multiple of the usual size is not kept. */
 const IDLE_BUFFER_SIZES_MAX = 2;
 
 export interface FlusherOptions {
@@ -27,18 +27,18 @@ export interface FlusherOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly stamps: Stamps;
-  /** Usual size of a flush at most. */
+  /** The maximum size of a flush, unless one frame is larger. */
   readonly bufferBytes: number;
   /** An idle log's last flush is followed by an empty one after this long. */
   readonly idleMs: number;
   readonly stats: WalStats;
   readonly firstLsn: number;
   readonly segment: Segment;
-  /** Gives the segment that follows, with room for its table and a flush of so many bytes. */
+  /** Returns the next segment, with room for its table and a flush of `extentBytes`. */
   readonly roll: (extentBytes: number) => Segment;
   /** Called when a new segment was begun, to append its table first. */
   readonly onRolled: (segment: Segment) => void;
-  /** First segment that is needed, as every flush states it. */
+  /** The oldest needed segment, which every flush header records. */
   readonly oldestSequence: () => number;
   readonly onFlushed: () => void;
   readonly onFailure: (error: Error) => void;
@@ -54,7 +54,7 @@ export class Flusher {
   #openedMs = 0;
   readonly #closed: { buffer: FlushBuffer; segment: Segment; openedMs: number }[] = [];
   readonly #idle: FlushBuffer[] = [];
-  /** The frame being written: where it begins in the open flush, −1 if there is none, and the length of its body. */
+  /** The current frame's offset in the open flush (−1 if there is none), and its body length. */
   #frameAt = -1;
   #bodyLength = 0;
   #rolling = false;
@@ -63,7 +63,7 @@ export class Flusher {
   #flushedLsn: number;
   #flushedOldestSequence = 0;
   #requestedLsn: number;
-  /** When the oldest request was made that waits for a flush to begin, and for the running one to end. */
+  /** The time of the oldest request that waits for a later flush, and of the oldest in the running one. */
   #waitingSinceMs: number | undefined;
   #runningSinceMs: number | undefined;
   #emptyWanted = false;
@@ -87,17 +87,16 @@ export class Flusher {
     return lsn(this.#flushedLsn);
   }
 
-  /** The first needed segment that a durable flush states; segments before it may be reused. */
+  /** The oldest needed segment according to a durable flush. Earlier segments may be reused. */
   get flushedOldestSequence(): number {
     return this.#flushedOldestSequence;
   }
 
-  /** The segment that appends go to. */
   get segment(): Segment {
     return this.#segment;
   }
 
-  /** What that segment still takes. */
+  /** The free space in the current segment. */
   get roomBytes(): number {
     return this.#segment.sizeBytes - this.#position - (this.#open?.length ?? 0);
   }
@@ -124,7 +123,7 @@ export class Flusher {
     return at + FRAME_HEADER_BYTES;
   }
 
-  /** Ends the frame that was begun; its body is in place, and `bodyChecksum` its CRC-32C if that is known. Returns where the frame begins in its segment. */
+  /** Call once the body is written. `bodyChecksum` is its CRC-32C. Returns the frame's position in the segment. */
   end(kind: FrameKind, replicaId: number, index: number, count: number, flags = 0, bodyChecksum?: number): number {
     const buffer = this.#open;
     const at = this.#frameAt;
@@ -158,7 +157,7 @@ export class Flusher {
     if (this.#running === undefined) this.#start();
   }
 
-  /** Writes a flush soon even if there is nothing to write, so that what the last one made durable is stated on disk. */
+  /** Writes a flush even without frames, to record on disk that the previous one was synced. */
   flushEmpty(): void {
     if (this.#failed) return;
     this.#emptyWanted = true;
@@ -227,7 +226,7 @@ export class Flusher {
   #takeBuffer(extent: number): FlushBuffer {
     const fitting = this.#idle.findIndex((buffer) => buffer.bytes.length >= extent);
     if (fitting >= 0) return this.#idle.splice(fitting, 1)[0]!;
-    // Frames above the usual size are rare; the memory stays with the idle buffers, unless it is a lot.
+    // Oversized frames are rare. Their buffer is kept for reuse unless it is very large.
     const bytes =
       extent <= this.#options.bufferBytes ? this.#options.bufferBytes : roundUp(extent, this.#options.bufferBytes);
     return new FlushBuffer(this.#options.disk.allocateAligned(bytes), this.#options.stamps);
@@ -257,7 +256,7 @@ export class Flusher {
     if (next === undefined) return;
     this.#emptyWanted = false;
     this.#runningSinceMs = this.#waitingSinceMs ?? this.#options.clock.monotonicMs();
-    // What was requested beyond this flush is no older than the next one: a disk that is always behind does not stall.
+    // Remaining requests count from when the next flush was opened, so a constantly busy disk does not look stalled.
     const restSinceMs = Math.max(this.#runningSinceMs, this.#closed[0]?.openedMs ?? this.#openedMs);
     this.#waitingSinceMs = next.buffer.lastLsn < this.#requestedLsn ? restSinceMs : undefined;
     this.#running = this.#run(next.buffer, next.segment);
@@ -284,7 +283,7 @@ export class Flusher {
       this.#options.onFailure(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    // Another part of the disk failed meanwhile: the broker stops, and says nothing more.
+    // Another disk operation failed meanwhile, so nothing more may be reported as flushed.
     if (this.#failed) return;
     this.#flushedLsn = buffer.lastLsn;
     this.#flushedOldestSequence = oldestSequence;
@@ -292,7 +291,7 @@ export class Flusher {
     this.#giveBack(buffer);
     this.#running = undefined;
     this.#runningSinceMs = undefined;
-    // The disk goes on while the driver looks at what was flushed.
+    // Start the next flush first, so that the disk works while the driver handles this one.
     if (this.#flushedLsn < this.#requestedLsn || this.#closed.length > 0 || this.#emptyWanted) this.#start();
     if (this.#running === undefined && !this.#lastWasEmpty) this.#armIdleTimer();
     this.#options.onFlushed();

@@ -1,7 +1,4 @@
-/**
- * Owns reading entries back from segments: neighboring frames in one read, each checked against its checksums before
- * anybody sees it.
- */
+/** Reads entries from segments. Nearby frames share one read, and each frame's checksums are verified. */
 
 import { restoreFromMemory } from './flush-block.ts';
 import {
@@ -29,7 +26,7 @@ interface WantedFrame {
   readonly position: number;
   readonly firstWanted: number;
   lastWanted: number;
-  /** From the entries that are known of it; the frame may be longer. */
+  /** Estimated from the wanted entries. The frame may be longer. */
   bytes: number;
 }
 
@@ -39,7 +36,7 @@ export class FrameReader {
   readonly #onIdle: () => void;
   readonly #settled: () => Promise<void> | undefined;
 
-  /** `onIdle` is called when the last reader of a segment ends. `settled` resolves when everything moved so far is on the disk; undefined if it is. */
+  /** `onIdle` fires when a segment's last read ends. `settled` waits for moved entries to be flushed, if needed. */
   constructor(chain: SegmentChain, stamps: Stamps, onIdle: () => void, settled: () => Promise<void> | undefined) {
     this.#chain = chain;
     this.#stamps = stamps;
@@ -47,13 +44,13 @@ export class FrameReader {
     this.#settled = settled;
   }
 
-  /** Entries `from` to `to` of one replica, which are flushed and have known places; cut at `maxBytes` of payload, at least one. */
+  /** The entries must be flushed and have known locations. Returns at least one, and up to `maxBytes` of payload. */
   async read(log: ReplicaLog, from: number, to: number, maxBytes: number): Promise<Entry[]> {
     const frames = this.#plan(log, from, to, maxBytes);
     const segments = new Set(frames.map((frame) => frame.segment));
     for (const segment of segments) segment.readers++;
     try {
-      // An entry that was moved has its new place at once, its bytes are there after the next flush.
+      // A moved entry has its new location immediately, but its bytes arrive only with the next flush.
       await this.#settled();
       const entries: Entry[] = [];
       for (let i = 0; i < frames.length; ) {
@@ -109,7 +106,7 @@ export class FrameReader {
     return frames;
   }
 
-  /** Bytes of a segment from `position`, stamps replaced by what they replaced. */
+  /** Reads from `position` and restores the originals. */
   async #fetch(segment: Segment, position: number, end: number): Promise<Uint8Array> {
     const start = position - (position % BLOCK_BYTES);
     const stop = Math.min(segment.sizeBytes, roundUp(Math.max(end, position + FRAME_HEADER_BYTES), BLOCK_BYTES));
@@ -119,7 +116,7 @@ export class FrameReader {
     return bytes.subarray(position - start);
   }
 
-  /** The frame's length as its header states it, or what is known of it if the header does not hold. */
+  /** The length from the frame's header, or the estimate if the header is invalid. */
   #frameLength(bytes: Uint8Array, origin: number, frame: WantedFrame): number {
     const at = frame.position - origin;
     if (at + FRAME_HEADER_BYTES > bytes.length) return Math.max(frame.bytes, FRAME_HEADER_BYTES);

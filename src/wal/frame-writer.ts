@@ -1,6 +1,6 @@
 /**
- * Owns how changes become frames: every payload byte is copied once, into the flush it leaves with. Frames are bounded in
- * size, so that damage and reads have small units, and a segment's table is written here.
+ * Writes changes and replica tables as frames. Each payload byte is copied once, into its flush. Frame size is bounded,
+ * which limits the size of reads and the reach of corruption.
  */
 import { assert } from '../std/assert.ts';
 import { crc32c } from '../std/crc32c.ts';
@@ -16,7 +16,7 @@ import type { EncodedTable } from './table-row.ts';
 
 /** Entries of one call are split into frames of about this size. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
-/** Payloads that are smaller on average are read again rather than their checksums put together. */
+/** Below this average payload size, reading the bytes again is cheaper than combining their checksums. */
 const COMBINED_BYTES_MIN = 1024;
 const NO_BYTES = new Uint8Array(0);
 
@@ -35,7 +35,7 @@ export class FrameWriter {
     this.#flusher.end(kind, replicaId, index, count);
   }
 
-  /** Appends entries, new ones or ones that move, and tells the replica's log their places. */
+  /** Appends new or moved entries, and records their locations in the replica's log. */
   entries(kind: FrameKind, replica: ReplicaLog, entries: readonly Entry[], commitHint: number): void {
     let start = 0;
     while (start < entries.length) {
@@ -52,7 +52,7 @@ export class FrameWriter {
     replica.commitHint = Math.max(replica.commitHint, commitHint);
   }
 
-  /** The table that opens a segment; `moved` goes inside it, so that the table's end proves all of it. */
+  /** Writes a segment's table. `moved` writes inside it, so a complete table proves that those entries are there. */
   table(segment: Segment, { storeDamage, rows }: EncodedTable, moved?: () => void): void {
     this.frame(FRAME_KIND.tableBegin, 0, 0, storeDamage, rows.length);
     for (const { replicaId, bytes } of rows) this.frame(FRAME_KIND.tableRow, replicaId, 0, bytes);
@@ -108,7 +108,7 @@ export class FrameWriter {
   }
 }
 
-/** The checksum of what has `checksum` with the payloads of entries `start` … `end` − 1 behind it; undefined where one of theirs is unknown. */
+/** Extends `checksum` by the payloads of entries `start` … `end` − 1. Undefined if one has no known checksum. */
 function combinedChecksum(checksum: number, entries: readonly Entry[], start: number, end: number): number | undefined {
   let combined = checksum;
   for (let i = start; i < end; i++) {

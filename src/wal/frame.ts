@@ -1,11 +1,11 @@
 /**
- * Owns the bytes of a frame, the unit of meaning in the WAL:
+ * The layout of a frame, the WAL's unit of change:
  *
- *     u32 header checksum (of the 36 bytes behind it), u32 body CRC, u32 body length,
+ *     u32 header checksum (of the next 36 bytes), u32 body CRC, u32 body length,
  *     u8 kind, u8 flags, u16 zero, u64 replica id, u64 index, u32 count, u32 zero, body
  *
- * Both checksums are seeded with store, segment sequence and position, so a frame holds nowhere else.
- * The header says whose frame it is and which entries it carries even when the body is damaged.
+ * Both checksums are seeded with the store id, segment sequence and position, so a frame is valid nowhere else. The
+ * header identifies the replica and the entries even if the body is corrupt.
  */
 
 import { assert } from '../std/assert.ts';
@@ -31,11 +31,11 @@ export const FRAME_KIND = {
   tableEnd: 9,
   /** Entries appended again so that the segment they are in can be reused; they change no log. */
   movedEntries: 10,
-  /** The damage recovery found in a replica was repaired. */
+  /** Clears the replica's damage mark. */
   repaired: 11,
-  /** The replica's state was lost to damage: its log and checkpoint are void, and it counts as damaged from its first entry on. The body says why. */
+  /** The state is lost: discards the log and checkpoint, and marks damage from index 1. The body is the reason. */
   lost: 12,
-  /** Entries up to `index` are known committed, without an entry to say it with. */
+  /** Records a commit index when no entries frame carries it. */
   committed: 13,
 } as const;
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];
@@ -54,7 +54,7 @@ export interface FrameHeader {
   readonly bodyChecksum: number;
 }
 
-/** What a frame's header says beside the body's length and the checksums. Plain numbers, not an object: this is the path of every entry. */
+/** Writes a frame's header. Takes plain numbers instead of an object, because it runs for every entry. */
 export function sealFrame(
   bytes: Uint8Array,
   view: DataView,
@@ -84,8 +84,8 @@ export function sealFrame(
 }
 
 /**
- * Checksum of the nine words behind it. Each step is a bijection of the word and of what came before, so damage within
- * one word is always seen; the flush's CRC is over all of it anyway. No call into native code, no view.
+ * Mixes the header's other nine words, without a native call or a view. Each step is a bijection of both the word and
+ * the running hash, so corruption within one word is always detected. The flush's CRC covers the header too.
  */
 function headerChecksum(view: DataView, at: number, frameSeed: number): number {
   let hash = frameSeed | 0;
@@ -97,12 +97,11 @@ function headerChecksum(view: DataView, at: number, frameSeed: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** The seed of one frame's checksums. */
 export function frameSeedAt(seed: number, position: number): number {
   return (seed ^ position) >>> 0;
 }
 
-/** Reads the header at `at`; undefined if it does not hold or its body would pass `end`. */
+/** Undefined if the header's checksum fails or its body would extend past `end`. */
 export function decodeFrameHeader(
   view: DataView,
   at: number,
@@ -117,7 +116,7 @@ export function decodeFrameHeader(
   return readHeader(view, at, bodyLength);
 }
 
-/** Reads the header at `at` of a flush whose checksum held: no need to check it again. */
+/** Skips verification, for a flush whose own checksum is valid. */
 export function readTrustedHeader(view: DataView, at: number): FrameHeader {
   return readHeader(view, at, view.getUint32(at + 8, true));
 }
@@ -138,7 +137,8 @@ export function frameBodyHolds(body: Uint8Array, header: FrameHeader, seed: numb
   return crc32c(body, frameSeedAt(seed, position)) === header.bodyChecksum;
 }
 
-// Entries: u64 commit hint, then per entry 24 bytes (u64 term, u32 payload length, u32 checksum, u8 kind, 7 zeros), then the payloads.
+// Entries: u64 commit hint, 24 bytes per entry (u64 term, u32 payload length, u32 checksum, u8 kind, 7 zeros), then the
+// payloads.
 
 export const ENTRIES_PREFIX_BYTES = 8;
 export const ENTRY_HEADER_BYTES = 24;
@@ -151,12 +151,12 @@ export function readCommitHint(view: DataView, bodyAt: number): number {
   return readU53(view, bodyAt);
 }
 
-/** Of the first entry of a frame of entries; they have at least one. */
+/** An entries frame always has at least one entry. */
 export function readFirstTerm(view: DataView, bodyAt: number): number {
   return readU53(view, bodyAt + ENTRIES_PREFIX_BYTES);
 }
 
-/** What a frame of entries at `at` says of each, without an object for any: recovery looks at all of them. */
+/** Visits the entry headers without creating objects, because recovery scans all of them. */
 export function forEachEntry(
   view: DataView,
   frame: FrameHeader,

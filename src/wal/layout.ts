@@ -1,7 +1,4 @@
-/**
- * Owns the sizes and small integers of the WAL's bytes (see docs/wal-format.md). All numbers are little-endian; 64-bit
- * fields hold safe integers.
- */
+/** WAL layout (docs/internals/wal-format.md). Numbers are little-endian, and 64-bit fields hold safe integers. */
 import { assert } from '../std/assert.ts';
 
 /** The unit of atomic persistence that the format relies on: a sector is on disk in its old or its new form. */
@@ -18,7 +15,7 @@ export const STAMP_WORD = STAMP_OFFSET / 4;
 export const SEGMENT_DATA_POSITION = BLOCK_BYTES;
 /** Block numbers take 16 bits of a stamp. */
 export const SEGMENT_BYTES_MAX = BLOCK_BYTES * 2 ** 16;
-/** Written into segment and flush headers; another one is refused. */
+/** Written into segment and flush headers. Any other version is rejected. */
 export const FORMAT_VERSION = 1;
 
 const U32 = 2 ** 32;
@@ -37,12 +34,11 @@ export function roundUp(value: number, unit: number): number {
   return Math.ceil(value / unit) * unit;
 }
 
-/** A view for numbers over the same memory. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** The same memory as 32-bit words; `bytes` must be 4-byte aligned and a multiple of 4 long. The machine is little-endian, which is asserted at start. */
+/** `bytes` must be 4-byte aligned and a multiple of 4 long. Words are little-endian, as asserted below. */
 export function wordsOf(bytes: Uint8Array): Uint32Array {
   return new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
 }

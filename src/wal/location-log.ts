@@ -1,7 +1,6 @@
 /**
- * Owns where the entries of one replica's log are: a dense sequence of (segment sequence, frame position, payload bytes)
- * by log index, in chunks of typed memory so that neither growth nor garbage collection depends on its length.
- * A location with sequence 0 is a hole.
+ * The location (segment sequence, frame position, payload bytes) of each entry of a replica. Sequence 0 is a hole.
+ * Stored in typed-array chunks, so the cost of growth and garbage collection does not depend on the log's length.
  */
 import { assert } from '../std/assert.ts';
 
@@ -21,7 +20,7 @@ export class LocationLog {
     return this.#first;
   }
 
-  /** The index behind the last one held. */
+  /** The index after the last one held. */
   get next(): number {
     return this.#next;
   }
@@ -59,7 +58,6 @@ export class LocationLog {
     return this.#field(index, 2);
   }
 
-  /** Gives an entry that is held another place. */
   move(index: number, sequence: number, position: number, payloadBytes: number): void {
     assert(index >= this.#first && index < this.#next, 'Only an entry that is held can move');
     const slot = index - this.#origin;
@@ -70,14 +68,12 @@ export class LocationLog {
     chunk[at + 2] = payloadBytes;
   }
 
-  /** Drops all entries from `index` on. */
   truncate(index: number): void {
     assert(index >= this.#first && index <= this.#next, 'A log is cut inside itself');
     this.#next = index;
     this.#chunks.length = Math.ceil((index - this.#origin) / CHUNK_ENTRIES);
   }
 
-  /** Drops all entries before `index`. */
   dropBefore(index: number): void {
     if (index <= this.#first) return;
     assert(index <= this.#next, 'Only entries that are held can be dropped');
@@ -94,7 +90,7 @@ export class LocationLog {
     return this.#chunks[Math.floor(slot / CHUNK_ENTRIES)]![(slot % CHUNK_ENTRIES) * FIELDS + field]!;
   }
 
-  /** Small logs, of which there are thousands, begin with a small chunk that doubles until it is a whole one. */
+  /** There are thousands of small logs, so the first chunk starts small and doubles up to the full size. */
   #grow(chunkNumber: number, chunk: Uint32Array | undefined): Uint32Array {
     let grown: Uint32Array;
     if (chunk === undefined)

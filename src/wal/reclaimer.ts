@@ -1,11 +1,11 @@
 /**
- * Owns the reuse of segments, oldest first. A segment is given back only after
+ * Reuses segments, oldest first. A segment is released only after
  *
- *  1. the table of the segment behind it is flushed (votes, terms, truncations, removals stand again),
- *  2. its live entries were appended again and flushed, and
- *  3. a flush is durable that states that the log begins behind it.
+ *  1. the next segment's table, which repeats votes, terms, truncations and removals, is flushed,
+ *  2. its live entries are copied to the tail and flushed, and
+ *  3. a durable flush names a later segment as the oldest needed.
  *
- * One segment is released at a time, when the next one can come from nowhere else.
+ * One release runs at a time, when the allocator needs a segment or the WAL is above its limit.
  */
 import { assert } from '../std/assert.ts';
 import type { ReplicaId } from '../std/brands.ts';
@@ -21,7 +21,7 @@ const MOVE_BYTES = 256 * 1024;
 /** Above this share of the limit in use, the replicas that pin the oldest segment are reported. */
 const PRESSURE_SHARE = 0.5;
 
-/** Segments beyond the limit that are rather made than to copy a mostly live one. */
+/** The WAL may exceed its limit by this many segments to avoid copying a mostly live one. */
 const SEGMENTS_GRACE = 2;
 
 export interface ReclaimerOptions {
@@ -59,7 +59,7 @@ export class Reclaimer {
     return this.#running;
   }
 
-  /** The allocator wants a segment. With `mayGrow` it can also make one, which is the better choice while little can be won by copying. */
+  /** The allocator needs a segment. With `mayGrow`, it is told to create one if copying would free little. */
   need(mayGrow: boolean): 'wait' | 'grow' {
     if (mayGrow && this.#shouldGrow()) return 'grow';
     if (!this.#running && !this.#stopped && this.#releasable() !== undefined) {
@@ -75,7 +75,7 @@ export class Reclaimer {
     return 'wait';
   }
 
-  /** Brings a log that grew beyond its limit back to it, as far as that comes cheap. */
+  /** Shrinks the WAL back to its limit, as far as that is cheap. */
   async shrink(): Promise<void> {
     if (this.#options.files.total <= this.#options.segmentsMax) return;
     this.need(false);
@@ -90,13 +90,13 @@ export class Reclaimer {
     const { chain, files, segmentBytes, segmentsMax } = this.#options;
     const oldest = this.#releasable();
     if (oldest === undefined) return true;
-    // Most of it is live: copying would win little, again and again.
+    // Much of the WAL is live, so repeated copying would free little.
     if (chain.liveBytes > (segmentsMax * segmentBytes) / 2) return true;
-    // The checkpointer was told of the pressure: a little more time for it.
+    // Give the checkpointer, which knows of the pressure, a little more time.
     return oldest.liveBytes > segmentBytes / 2 && files.total < segmentsMax + SEGMENTS_GRACE;
   }
 
-  /** Is the log larger than its limit, and so little of it live that copying brings it back for certain, with room to spare? Anything less could copy the same entries forever. */
+  /** Only if copying is sure to reach the limit with room to spare. Otherwise it could copy entries forever. */
   #shouldShrink(): boolean {
     const { chain, files, segmentBytes, segmentsMax } = this.#options;
     return files.total > segmentsMax && chain.liveBytes <= ((segmentsMax - 2) * segmentBytes) / 2;
@@ -110,12 +110,11 @@ export class Reclaimer {
   /** Something changed that a release may wait for. */
   wake(): void {
     this.#wake?.();
-    // Grown beyond its limit, the log comes back without waiting until somebody needs a segment: callers that refuse entries
-    // because of its size would wait forever.
+    // Shrink without waiting for the allocator: callers that reject entries because of the size would wait forever.
     if (!this.#running && this.#shouldShrink()) this.need(false);
   }
 
-  /** A new segment was begun: time to look at what pins the oldest. */
+  /** Called for each new segment. Reports the replicas that pin the oldest one. */
   rolled(): void {
     const { chain, segmentsMax } = this.#options;
     if (chain.count < segmentsMax * PRESSURE_SHARE) return;
@@ -146,7 +145,7 @@ export class Reclaimer {
     return pinning.sort((a, b) => b.liveBytes - a.liveBytes).map((replica) => replica.replicaId);
   }
 
-  /** Releases one segment and the dead ones behind it, and more while the log is larger than its limit and copying wins something. */
+  /** Releases the oldest segment, then more while the WAL is above its limit and copying helps. */
   async #releaseSome(): Promise<void> {
     const { allocator, files, segmentsMax } = this.#options;
     const first = this.#releasable();
@@ -170,9 +169,8 @@ export class Reclaimer {
     for (;;) {
       if (!this.#canMove(segment)) await this.#until(() => this.#canMove(segment));
       if (segment.liveBytes > 0) await this.#moveLive(segment);
-      // Entries are dead only once the frames that say so are flushed: checkpoints, truncations, removals as well as moves.
-      // A hold may bring entries back to life meanwhile.
-      // Dead segments are kept for followers that lag a little, unless the log is too large.
+      // Entries are dead only once their checkpoint, truncation, removal or move is flushed, and a hold may revive them
+      // meanwhile. Further dead segments are kept for slightly lagging followers, unless the WAL is too large.
       const wereDead = this.#deadFrom(segment).slice(0, Math.max(1, files.total - segmentsMax));
       await this.#flushed(flusher.appendedLsn);
       run = wereDead.slice(
@@ -200,7 +198,7 @@ export class Reclaimer {
     return !allocator.isStarved || liveBytes <= flusher.roomBytes;
   }
 
-  /** `first` and the segments behind it in which nothing is live, as far as they follow each other; each has a successor, whose table is appended. */
+  /** The consecutive segments from `first` that have no live entries, and have a successor with a table. */
   #deadFrom(first: Segment): Segment[] {
     const { chain } = this.#options;
     const dead: Segment[] = [];
@@ -223,7 +221,7 @@ export class Reclaimer {
         while (last < range.last && isHere(replica, last + 1)) last++;
         const entries = await this.#readUndamaged(segment, replica, index, last);
         if (entries === undefined) continue;
-        // While it was read, a truncation or a checkpoint may have changed what is live here.
+        // A truncation or checkpoint during the read may have made some entries obsolete.
         const still = entries.filter(
           (entry) => isHere(replica, entry.index) && replica.termAt(entry.index) === entry.term,
         );
@@ -237,7 +235,7 @@ export class Reclaimer {
     }
   }
 
-  /** Undefined: the first entry is damaged, and not needed any more. */
+  /** If the first entry is corrupt, waits until it is no longer needed and returns undefined. */
   async #readUndamaged(
     segment: Segment,
     replica: ReplicaLog,
@@ -251,7 +249,7 @@ export class Reclaimer {
       } catch (error) {
         if (!(error instanceof DamageError)) throw error;
         segment.damaged = true;
-        // What lies before the damage is moved first.
+        // Move the entries before the corruption first.
         if (to > first) continue;
         onDamage(replica.replicaId, first, error);
         await this.#until(

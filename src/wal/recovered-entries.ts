@@ -1,6 +1,6 @@
 /**
- * Owns the entries that recovery read, until what they hold was applied: they are made from the content of their segments when they are asked for, by the places that the replicas' logs know. So recovery costs no
- * object per entry, and no more memory than the blocks that hold entries which are needed, however small the entries are.
+ * Keeps the segment bytes that recovery read until they are applied, and decodes entries from them on demand. Recovery
+ * thus creates no object per entry, and keeps only the blocks with needed entries, however small those are.
  */
 import { readTrustedHeader } from './frame.ts';
 import { BLOCK_BYTES, viewOf } from './layout.ts';
@@ -8,18 +8,18 @@ import { entriesAt } from './replay.ts';
 import type { ReplicaLog } from './replica-log.ts';
 import type { Entry } from './replica-storage.ts';
 
-/** Blocks of a segment, those in a row side by side. */
+/** The kept blocks of a segment, packed together. */
 interface KeptBlocks {
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  /** Of each block of the segment: how far before its place there it is here; −1 if it was let go. Undefined: all are in place. */
+  /** Per block: its offset in the segment minus its offset here, or −1 if dropped. Undefined if all are kept. */
   readonly shifts: Int32Array | undefined;
 }
 
 export class RecoveredEntries {
   readonly #segments = new Map<number, KeptBlocks>();
 
-  /** The whole content of a segment life, checked, with the originals in place of the stamps; it must not change any more. */
+  /** Keeps a whole verified segment with its originals restored. The bytes must not change. */
   add(sequence: number, bytes: Uint8Array): void {
     this.#segments.set(sequence, { bytes, view: viewOf(bytes), shifts: undefined });
   }
@@ -47,12 +47,12 @@ export class RecoveredEntries {
     this.#segments.set(sequence, { bytes: kept, view: viewOf(kept), shifts });
   }
 
-  /** Everything is forgotten but what views of it keep. */
+  /** Entries that were already returned stay valid. */
   clear(): void {
     this.#segments.clear();
   }
 
-  /** Entries of the log from `from` on, at least one, up to `to` and `maxBytes` of payload; undefined if `from` is not held. All of them are flushed. */
+  /** At least one entry, up to `to` and `maxBytes` of payload; undefined if `from` is not held. All are flushed. */
   read(log: ReplicaLog, from: number, to: number, maxBytes: number): Entry[] | undefined {
     if (this.#segments.size === 0) return undefined;
     const result: Entry[] = [];
@@ -68,7 +68,7 @@ export class RecoveredEntries {
       const at = position - shift;
       const header = readTrustedHeader(segment.view, at);
       const frame = entriesAt(segment.bytes, segment.view, header, at);
-      // Others of this frame may have been truncated, or moved.
+      // Other entries of this frame may have been truncated or moved.
       for (; index <= to && log.sequenceAt(index) === sequence && log.positionAt(index) === position; index++) {
         const entry = frame[index - header.index]!;
         bytes += entry.payload[0]!.length;

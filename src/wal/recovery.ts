@@ -1,6 +1,6 @@
 /**
- * Owns what is read when the WAL opens: which segment files form the log, in which order, where it ends, and what of it
- * cannot be believed. Changes nothing on disk except for the copy of a torn tail, so it may be interrupted and repeated.
+ * Reads the WAL at startup: finds its segments, their order, its end and any corruption. On disk, it only copies a torn
+ * flush and deletes unneeded files, so it can be interrupted and repeated.
  */
 import type { DiskFile } from '../std/disk.ts';
 import type { Log } from '../std/log.ts';
@@ -25,7 +25,7 @@ import { hasFreshSectors, type SegmentWalk, walkSegment } from './segment-walk.t
 import type { Stamps } from './stamp.ts';
 import { readCheckpointIndex } from './table-row.ts';
 
-/** A segment file with a life. */
+/** A segment file with a sequence number. */
 interface FoundSegment {
   readonly file: DiskFile;
   readonly sequence: number;
@@ -37,7 +37,7 @@ interface FoundSegment {
 
 interface UnusableFile {
   readonly file: DiskFile;
-  /** 0 if nothing in it says. */
+  /** 0 if unknown. */
   readonly sequence: number;
 }
 
@@ -47,14 +47,13 @@ export interface Recovered {
   readonly nextLsn: number;
   /** Above all sequence numbers ever seen. */
   readonly nextSequence: number;
-  /** Where the trusted part of the log ends; what lies behind must be appended again. Undefined if the WAL is empty. */
+  /** The end of the part known to be synced. Later entries must be appended again. Undefined if the WAL is empty. */
   readonly continues: { readonly sequence: number; readonly position: number } | undefined;
-  /** Content of the last segment, stamps replaced. */
+  /** The last segment, with its originals restored. */
   readonly lastBytes: Uint8Array;
   readonly storeDamage: string | undefined;
-  /** Damaged files outside the chain, to be put aside once the next table is durable. */
+  /** Corrupt files outside the chain, to be set aside once the next table is durable. */
   readonly unusable: readonly UnusableFile[];
-  /** All that was read of the segments in use. */
   readonly entries: RecoveredEntries;
 }
 
@@ -128,7 +127,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
       memory.giveBack(bytes);
     }
   }
-  // After all else: no table that was replayed knows of what lay behind it.
+  // This must come last: no replayed table can clear the doubt about frames written after it.
   if (lostEnd !== undefined) replay.lose(lostEnd);
   replay.finish();
   if (replay.storeDamage !== undefined)
@@ -149,7 +148,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
   };
 }
 
-/** A loss in the middle of the log shows as a gap. Behind its last flush, only the files can tell. */
+/** A loss in the middle of the WAL leaves a gap. A loss after the last flush shows only in the files. */
 function whyEndIsLost(last: FoundSegment | undefined, unusable: readonly UnusableFile[]): string | undefined {
   if (last?.cut === true) return `Segment ${last.sequence} is shorter than it was made`;
   const later = unusable.find(({ sequence }) => sequence > (last?.sequence ?? 0));
@@ -205,9 +204,9 @@ async function applyWalk(
 }
 
 interface FoundFiles {
-  /** Segments with a life, ascending. */
+  /** In ascending order of sequence. */
   readonly found: FoundSegment[];
-  /** They have or had content, and nothing that says where it begins. */
+  /** Files that have or had content, but neither a valid header nor a valid first flush. */
   readonly headless: UnusableFile[];
 }
 
@@ -220,7 +219,7 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
     const sizeBytes = await file.size();
     const header = sizeBytes < BLOCK_BYTES ? 'damaged' : decodeSegmentHeader(await file.read(0, BLOCK_BYTES));
     if (header === 'blank') {
-      // Either never used, or its header was damaged into zeros: only content can tell.
+      // Either never used, or corruption zeroed its header. Only the content can tell.
       unread.push({ file, sizeBytes });
     } else if (header === 'damaged') {
       log.error({ event: 'wal-header-damaged', path: file.path }, 'The header of a WAL segment is damaged');
@@ -263,7 +262,7 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
   return { found, headless };
 }
 
-/** Highest sequence that any sound stamp names, 0 if there is none. */
+/** The highest sequence in any valid stamp, 0 if there is none. */
 function newestStamp(bytes: Uint8Array, stamps: Stamps): number {
   const words = wordsOf(bytes.subarray(0, bytes.length - (bytes.length % SECTOR_BYTES)));
   let newest = 0;
@@ -281,10 +280,7 @@ interface LastSegment {
   readonly walk: SegmentWalk;
 }
 
-/**
- * The segment in which the log ends: the newest that holds anything. Newer ones are empty, or hold nothing but a flush
- * that was torn, or were begun by a recovery that did not finish.
- */
+/** The newest segment with a flush. Newer ones are empty, have only a torn flush, or are unfinished recoveries. */
 async function findLast(found: readonly FoundSegment[], options: RecoveryOptions): Promise<LastSegment | undefined> {
   const { stamps, memory } = options;
   let followed = false;
@@ -306,7 +302,7 @@ async function findLast(found: readonly FoundSegment[], options: RecoveryOptions
   return undefined;
 }
 
-/** Of each replica in the table of the last segment, up to where its checkpoint covers its log; undefined if that table is not whole. `originals` are those of the segment. */
+/** Each replica's checkpoint index in the last segment's table; undefined if that table is incomplete. */
 function coveredIndexes({ bytes, walk }: LastSegment, originals: Uint32Array): Map<number, number> | undefined {
   const view = viewOf(bytes);
   const covered = new Map<number, number>();
@@ -328,7 +324,7 @@ function coveredIndexes({ bytes, walk }: LastSegment, originals: Uint32Array): M
 
 interface ChainStep {
   readonly found: FoundSegment;
-  /** The segment counts up to here: what lies behind was unflushed and was appended again. */
+  /** The segment counts up to here. The rest may not have been synced, so the next segment repeats it. */
   readonly endPosition: number | undefined;
   readonly gapBefore: boolean;
 }

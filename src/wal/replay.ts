@@ -1,10 +1,9 @@
 /**
- * Owns what recovery makes of frames, in the order they were written: the state of every replica, and what damage may
- * have hidden of it. Doubt about the whole store begins with frames that cannot be read at all and ends
- * with the next complete table, which was written by a process that knew everything.
+ * Replays frames in order to rebuild each replica's state and mark its damage (corruption). Unreadable frames put the
+ * whole store in doubt until the next complete table, whose writer knew the full state.
  *
- * Of a frame whose header holds and whose body does not, everything is done that the header says. Frames that follow may then not fit what is known of their replica: that is damage of this replica, never a
- * reason to stop. Where nothing is damaged it is a broken invariant.
+ * If only a frame's body is corrupt, its header is still applied. Later frames may then contradict the replica's state,
+ * which marks the replica but never stops recovery. Without corruption, a contradiction is a broken invariant.
  */
 import { assert, InvariantError } from '../std/assert.ts';
 import { replicaId as asReplicaId, logIndex } from '../std/brands.ts';
@@ -39,26 +38,25 @@ export class Replay {
   readonly logs = new Map<number, ReplicaLog>();
   /** Set while frames are missing whose replicas are not known. */
   storeDoubt: string | undefined;
-  /** Damage of the whole store that an earlier recovery found; only a new store id ends it. */
+  /** Corruption of the whole store that an earlier recovery found. Only a new store id clears it. */
   storeDamage: string | undefined;
   /** LSN that the next flush must begin with; undefined if it may begin anywhere. */
   expectedLsn: number | undefined;
-  /** Highest LSN seen. */
   highestLsn = 0;
-  /** Of each replica that is not removed later, up to where a checkpoint covers its log, as far as that is known before: entries up to there are hardly ever asked for. */
+  /** Each replica's checkpoint index in the last segment's table, if known. Covered entries are rarely read. */
   covered: ReadonlyMap<number, number> | undefined;
-  /** The blocks of this segment with entries that are not covered, as 1. */
+  /** 1 for each block of this segment that has uncovered entries. */
   wanted: Uint8Array = new Uint8Array(0);
   readonly #chain: SegmentChain;
   readonly #stamps: Stamps;
-  /** What this replay found damaged of replicas, until a row of a table says how they really were. */
+  /** Damage found by this replay, kept until a table row gives the replica's true state. */
   readonly #doubts = new Map<number, ReplicaDamage>();
   #tableIds: Set<number> | undefined;
   #tableRowLost = false;
   /** Nothing that was replayed so far was lost or damaged. */
   #isWhole = true;
   #isRestart = false;
-  /** The table of this segment says what is known already. */
+  /** This segment's table only repeats known state. */
   #isTableRepeated = false;
   #bytes: Uint8Array = new Uint8Array(0);
   #view = viewOf(this.#bytes);
@@ -70,8 +68,8 @@ export class Replay {
   }
 
   /**
-   * What follows is in this segment, whose whole content is `bytes`; stamps are replaced in place. `isRestart`: a recovery began it, and what it appended again does not count where it stood before.
-   * `isBetween`: others were replayed before it and follow.
+   * `bytes` is the whole segment, whose originals are restored in place. `isRestart`: a recovery started it, so it
+   * supersedes the previous segment's last flush. `isBetween`: it is neither the first nor the last segment.
    */
   beginSegment(
     segment: Segment,
@@ -87,7 +85,7 @@ export class Replay {
     this.#chain.push(segment);
   }
 
-  /** Frames are missing, and nobody knows whose. */
+  /** Frames of unknown replicas are missing. */
   lose(reason: string): void {
     this.storeDoubt ??= reason;
     this.#doubt();
@@ -101,7 +99,7 @@ export class Replay {
     this.#isTableRepeated = false;
   }
 
-  /** A flush whose checksums hold. */
+  /** Replays a flush with valid checksums. */
   applyFlush(header: FlushHeader): void {
     this.#checkLsn(header);
     restoreOriginals(this.#bytes, header, this.#segment!.originals);
@@ -117,7 +115,7 @@ export class Replay {
     assert(at === end, 'Frames fill their flush');
   }
 
-  /** A flush whose header holds and whose content does not: each frame is taken or counted as damaged by itself. */
+  /** Replays a flush with a valid header and a corrupt payload, verifying each frame separately. */
   applyDamagedFlush(header: FlushHeader): void {
     this.#checkLsn(header);
     const segment = this.#segment!;
@@ -142,7 +140,7 @@ export class Replay {
     this.expectedLsn = header.firstLsn + header.frameCount;
   }
 
-  /** Ends the replay: decides what is damaged of each replica and cuts its log before the first hole. */
+  /** Marks each replica's damage, and truncates its log at the first hole. */
   finish(): void {
     if (this.storeDoubt !== undefined) this.storeDamage ??= this.storeDoubt;
     for (const log of this.logs.values()) {
@@ -167,7 +165,7 @@ export class Replay {
     this.#doubts.set(log.replicaId, worse(this.#doubts.get(log.replicaId), damage));
   }
 
-  /** May frames not fit what is known of this replica? */
+  /** True if frames may legitimately contradict this replica's state. */
   #isDoubtful(log: ReplicaLog): boolean {
     return (
       this.storeDoubt !== undefined || log.damage !== undefined || log.lacksBeginning || this.#doubts.has(log.replicaId)
@@ -234,7 +232,7 @@ export class Replay {
         this.#applyCheckpoint(log, frame, body);
         return;
       case FRAME_KIND.repaired:
-        // Of what was known then. What is found damaged only now is not repaired.
+        // Clears only the damage known at that time, not the doubts of this replay.
         log.damage = undefined;
         return;
       case FRAME_KIND.lost:
@@ -246,7 +244,7 @@ export class Replay {
     }
   }
 
-  /** The header holds, the body does not. */
+  /** Handles a frame with a valid header and a corrupt body. */
   #applyDamagedFrame(frame: FrameHeader, at: number): void {
     const reason = `A frame of kind ${frame.kind} at ${at} of segment ${this.#segment!.sequence} is damaged`;
     const log = this.logs.get(frame.replicaId);
@@ -256,7 +254,7 @@ export class Replay {
           this.#fillUpTo(log, frame.index + frame.count - 1);
         return;
       case FRAME_KIND.movedEntries:
-        // Their first place may be gone: the hole, if there is one, shows at the end.
+        // If their earlier location is gone too, `finish` finds the hole.
         return;
       case FRAME_KIND.hardState:
         if (log !== undefined) this.#doubtReplica(log, identityDamage(reason));
@@ -264,15 +262,16 @@ export class Replay {
       case FRAME_KIND.checkpoint:
         if (log === undefined) return;
         log.commitHint = Math.max(log.commitHint, frame.index);
-        // The one before it still holds, with the entries behind it, unless this one voided them: then there is nothing to begin with until the next one.
+        // The previous checkpoint and its entries stay valid, unless this one discarded the log. The replica then has
+        // no base until its next checkpoint.
         if ((frame.flags & CHECKPOINT_FLAG.resetLog) !== 0) log.beginAt(frame.index + 1);
         return;
       case FRAME_KIND.lost:
-        // The body only says why.
+        // The body has only the reason.
         log?.lose(reason);
         return;
       case FRAME_KIND.tableRow:
-        // A row repeats what the frames before it said, if these are there; that of a restart alone has what the last flush before it held, votes included.
+        // A row normally repeats earlier frames. After a restart, it is the only copy of the last flush's votes.
         this.#tableIds?.add(frame.replicaId);
         if (log === undefined) this.#tableRowLost = true;
         else if (this.#isRestart || this.storeDoubt !== undefined) this.#doubtReplica(log, identityDamage(reason));
@@ -362,7 +361,7 @@ export class Replay {
   }
 
   #truncate(log: ReplicaLog, index: number): void {
-    // Outside of what is known only behind lost frames.
+    // An index outside the log is possible only after lost frames.
     if (index > log.lastIndex + 1 || index <= log.checkpointIndex || index < log.firstIndex) {
       assert(this.#isDoubtful(log), 'A log is truncated inside itself');
       return;
@@ -370,15 +369,15 @@ export class Replay {
     log.truncate(index);
   }
 
-  /** Makes a doubtful log end right before `index`, where entries of this term and higher ones follow. False if too much is missing: then they are left out. */
+  /** Makes a doubtful log end at `index` − 1, so entries of `term` can follow. False if too many are missing. */
   #makeFollow(log: ReplicaLog, index: number, term: number): boolean {
     if (index <= log.checkpointIndex || index < log.firstIndex) {
-      // It was begun anew, which a damaged frame said.
+      // A corrupt frame must have reset the log.
       log.beginAt(index);
       return true;
     }
     let end = Math.min(index - 1, log.lastIndex);
-    // What has a higher term made way for something else, which is missing.
+    // Entries with a higher term were replaced by entries that are missing.
     while (end > log.checkpointIndex && end >= log.firstIndex && log.termAt(end)! > term) end--;
     if (end === log.checkpointIndex && (log.checkpoint?.term ?? 0) > term) {
       log.beginAt(index);
@@ -403,7 +402,7 @@ export class Replay {
   }
 }
 
-/** Votes or terms may be lost, or more, but no entry that is there. */
+/** Votes, terms or more may be lost, but the entries that are present are valid. */
 function identityDamage(reason: string): ReplicaDamage {
   return { kind: 'identity', fromIndex: logIndex(Number.MAX_SAFE_INTEGER), reason };
 }
@@ -418,7 +417,7 @@ function worse(before: ReplicaDamage | undefined, damage: ReplicaDamage): Replic
   return before?.kind === 'identity' ? { ...before, fromIndex } : { ...damage, fromIndex };
 }
 
-/** The entries of a frame that holds. */
+/** The entries of a verified frame. */
 export function entriesAt(bytes: Uint8Array, view: DataView, frame: FrameHeader, at: number): Entry[] {
   const entries = decodeEntries(bytes, view, frame, at);
   assert(entries !== undefined, 'The entries of a frame fill its body');

@@ -1,7 +1,6 @@
 /**
- * Owns what the WAL knows of one replica: hard state, checkpoint, terms and places of its entries, and which of them are
- * live, that is, must survive the reuse of their segment. Both the running WAL and recovery change it by the same
- * methods, so what is replayed is what was done.
+ * The WAL's state of one replica: hard state, checkpoint, and the terms and locations of its entries. Live entries must
+ * survive the reuse of their segment. The running WAL and recovery use the same methods, so replay is faithful.
  */
 import { assert } from '../std/assert.ts';
 import { type LogIndex, logIndex, type ReplicaId, type Term, term } from '../std/brands.ts';
@@ -9,13 +8,13 @@ import { LocationLog } from './location-log.ts';
 import { type Checkpoint, ENTRY_KIND, type HardState, type ReplicaDamage, type TermRun } from './replica-storage.ts';
 import type { TableRow } from './table-row.ts';
 
-/** Told which segments hold live entries, so that the oldest one's worth is known at any time. */
+/** Tracks the live bytes per segment, so that the cost of reusing the oldest is always known. */
 export interface LiveBytes {
   add(sequence: number, log: ReplicaLog, index: number, bytes: number): void;
   removeBytes(sequence: number, bytes: number): void;
 }
 
-/** What a live entry costs: payload, its share of the frame, rounded. */
+/** An entry's share of its frame, counted on top of its payload. */
 const ENTRY_OVERHEAD_BYTES = 72;
 
 export class ReplicaLog {
@@ -49,12 +48,12 @@ export class ReplicaLog {
     return logIndex(this.#locations.next - 1);
   }
 
-  /** Neither a checkpoint nor the first entry is there: what the log goes on from was lost. */
+  /** True if the checkpoint that the log continues from was lost. */
   get lacksBeginning(): boolean {
     return this.#locations.first > this.checkpointIndex + 1;
   }
 
-  /** First entry with a known place. */
+  /** The first entry with a known location. */
   get firstIndex(): LogIndex {
     return logIndex(this.#locations.first);
   }
@@ -86,7 +85,7 @@ export class ReplicaLog {
     return term(this.#runAt(index)?.term ?? 0);
   }
 
-  /** Terms of the entries behind the checkpoint. */
+  /** Terms of the entries after the checkpoint. */
   termRuns(): TermRun[] {
     const from = this.checkpointIndex + 1;
     const runs: TermRun[] = [];
@@ -107,7 +106,6 @@ export class ReplicaLog {
     if (index >= this.#liveFrom && sequence !== 0) this.#addLive(index);
   }
 
-  /** Voids the entries from `index` on. */
   truncate(index: number): void {
     assert(index > this.checkpointIndex, 'A checkpoint cannot be truncated away');
     assert(index >= this.#locations.first, 'Only known entries can be truncated');
@@ -117,7 +115,7 @@ export class ReplicaLog {
     while ((this.#configurationIndexes.at(-1) ?? 0) >= index) this.#configurationIndexes.pop();
   }
 
-  /** Is this the last entry that a checkpoint covers which may become current now? */
+  /** True if the checkpoint matches an entry of the log and is not older than the current one. */
   takes(checkpoint: Checkpoint): boolean {
     const { index, term } = checkpoint;
     return index >= this.checkpointIndex && index <= this.lastIndex && this.termAt(index) === term;
@@ -135,12 +133,12 @@ export class ReplicaLog {
     this.#updateLiveFrom();
   }
 
-  /** The entry is now (also) at another place: it was appended again. */
+  /** Records the new location of an entry that was appended again. */
   move(index: number, sequence: number, position: number, payloadBytes: number, kind: number): void {
     if (index >= this.#liveFrom) this.#removeLive(index);
     this.#locations.move(index, sequence, position, payloadBytes);
     if (index >= this.#liveFrom) this.#addLive(index);
-    // Not live, but it must be known to be there when the segment goes: a hold that moved it may be forgotten by now.
+    // Not live (its hold may be gone), but the segment must list it, so that it is dropped when that is reused.
     else this.#usage.add(sequence, this, index, 0);
     if (
       kind === ENTRY_KIND.configuration &&
@@ -152,7 +150,7 @@ export class ReplicaLog {
     }
   }
 
-  /** Entries before `index` have no place any more. They must not be live. */
+  /** Forgets the locations before `index`. Those entries must not be live. */
   dropBefore(index: number): void {
     assert(index <= this.#liveFrom, 'Live entries are never dropped');
     const from = Math.min(index, this.#locations.next);
@@ -172,19 +170,19 @@ export class ReplicaLog {
     this.#updateLiveFrom();
   }
 
-  /** All entries and their worth go away: the replica was removed. */
+  /** Releases all entries of a removed replica. */
   clear(): void {
     this.#voidAll(1);
   }
 
-  /** Nothing before `index` is known any more, not even a checkpoint; the log goes on from there. For recovery, see {@link lacksBeginning}. */
+  /** For recovery: drops the checkpoint and all entries, and continues at `index`. See {@link lacksBeginning}. */
   beginAt(index: number): void {
     this.#voidAll(index);
     this.checkpoint = undefined;
     this.#updateLiveFrom();
   }
 
-  /** Its state is gone: nothing is left but what was promised, the term and the vote, and how far it was known committed; it is damaged from its first entry on. */
+  /** Keeps only the term, vote and commit hint, and marks damage from index 1. */
   lose(reason: string): void {
     this.#voidAll(1);
     this.checkpoint = undefined;
@@ -192,7 +190,7 @@ export class ReplicaLog {
     this.#updateLiveFrom();
   }
 
-  /** Entries that a checkpoint covers stay readable only if all behind them do. */
+  /** An entry that a checkpoint covers stays readable only if all later ones are. */
   dropCoveredHoles(): void {
     for (let i = Math.min(this.checkpointIndex, this.lastIndex); i >= this.#locations.first; i--) {
       if (this.#locations.sequenceAt(i) !== 0) continue;
@@ -201,7 +199,7 @@ export class ReplicaLog {
     }
   }
 
-  /** First entry behind the checkpoint whose place is unknown; undefined if there is none. */
+  /** The first entry after the checkpoint whose location is unknown, if any. */
   firstHole(): number | undefined {
     for (let i = Math.max(this.#locations.first, this.checkpointIndex + 1); i < this.#locations.next; i++) {
       if (this.#locations.sequenceAt(i) === 0) return i;
@@ -222,9 +220,8 @@ export class ReplicaLog {
   }
 
   /**
-   * Takes over a table's row. It was written by a process that knew this replica's whole state, so it stands where what
-   * was replayed so far says something else; entries whose places are not known become holes. Returns the first index
-   * from which on entries may not be the ones known before.
+   * A row's writer knew the replica's full state, so the row overrides the replay so far. Entries without a known
+   * location become holes. Returns the first index at which the entries may have changed.
    */
   adoptRow(row: TableRow): number {
     this.hardState = row.hardState;
@@ -236,7 +233,7 @@ export class ReplicaLog {
       return row.lastIndex + 1;
     }
     let firstChanged = row.lastIndex + 1;
-    // An entry is the same wherever its index and term are, so places that were replayed stay good.
+    // Index and term identify an entry, so the replayed locations of matching entries stay valid.
     const known = new Map<number, { term: number; sequence: number; position: number; payloadBytes: number }>();
     for (let i = this.#locations.first; i < this.#locations.next; i++) {
       known.set(i, {
@@ -265,7 +262,7 @@ export class ReplicaLog {
     return firstChanged;
   }
 
-  /** Entries that must have been there and cannot be read: their terms are not known, the log goes on behind them. */
+  /** Adds placeholders for unreadable entries, whose terms are unknown, so that the log can continue after them. */
   appendHoles(count: number): void {
     const holeTerm = this.#termRuns.at(-1)?.term ?? this.checkpoint?.term ?? 0;
     for (let i = 0; i < count; i++) this.append(holeTerm, ENTRY_KIND.command, 0, 0, 0);

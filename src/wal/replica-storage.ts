@@ -1,18 +1,18 @@
 /**
- * What the Raft driver gets from the WAL: one shared log for all replicas of a broker, with group commit.
+ * The Raft driver's interface to the WAL (wal.ts): one log with group commit for all replicas of a broker.
  *
- * Four words, four promises: **append** puts a frame into the WAL's buffer, **flush** makes it durable. Nothing that was
- * only appended may be told to anybody. All mutating calls are synchronous appends; their order is the order on disk, so one
- * flush makes a vote, entries and a checkpoint durable together. `implementation: wal.ts`.
+ * An **append** puts a frame into the WAL's buffer, and a **flush** makes it durable. Nothing may be acknowledged
+ * before its flush. All mutating calls are synchronous appends and reach the disk in call order, so one flush makes a
+ * vote, entries and a checkpoint durable together.
  */
 import type { LogIndex, Lsn, ReplicaId, Term } from '../std/brands.ts';
 import type { Histogram } from '../std/histogram.ts';
 
-/** What an entry is for. The WAL does not interpret entries, except that it lists configurations on recovery. */
+/** The WAL does not interpret entries, except that recovery lists the configurations. */
 export const ENTRY_KIND = {
   /** Appended by every new leader: commits everything before it (Raft paper, section 5.4.2). No payload. */
   noop: 0,
-  /** A membership of the group (codec: raft/membership). */
+  /** A membership of the group (raft/driver/membership-codec.ts). */
   configuration: 1,
   /** A command of the group's state machine. */
   command: 2,
@@ -26,9 +26,9 @@ export interface Entry {
   readonly kind: EntryKind;
   /** Concatenation of these is the payload; the leader may have it in pieces, a reader gets one piece. */
   readonly payload: readonly Uint8Array[];
-  /** CRC-32C over (group id, index, term, kind, payload), computed once by the leader and checked before every WAL append and every apply. */
+  /** The leader's CRC-32C over (group id, index, term, kind, payload). Verified on receipt and after a disk read. */
   readonly checksum: number;
-  /** CRC-32C of the payload alone, from when its bytes were made or arrived; unknown of an entry that was read from a disk. Frames derive theirs from it instead of reading the bytes again. */
+  /** CRC-32C of the payload alone, which saves reading it again for its frame. Unset on entries read from disk. */
   readonly payloadChecksum?: number;
 }
 
@@ -38,11 +38,11 @@ export interface HardState {
   readonly votedFor: ReplicaId | 0;
 }
 
-/** A point from which the log can be replayed: all entries up to `index` are in the state that `payload` describes. */
+/** A starting point for replay: `payload` describes the state with all entries up to `index` applied. */
 export interface Checkpoint {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Opaque to the WAL (configuration and state-machine part, see raft/checkpoint codec). Kept small: large state goes into files that it names. */
+  /** Opaque to the WAL (raft/driver/replica-codec.ts). Kept small: large state goes into files that it names. */
   readonly payload: Uint8Array;
 }
 
@@ -52,37 +52,36 @@ export interface TermRun {
   readonly term: Term;
 }
 
-/** What recovery found for one replica that exists. */
 export interface RecoveredReplica {
   readonly replicaId: ReplicaId;
   /** As given to {@link ReplicaStorage.createReplica}. */
   readonly descriptor: Uint8Array;
   readonly hardState: HardState;
   readonly checkpoint: Checkpoint | undefined;
-  /** Last entry; equals the checkpoint's index (or 0) if there are none behind it. */
+  /** The checkpoint's index (or 0) if no entry follows it. */
   readonly lastIndex: LogIndex;
   /** Terms of the entries from checkpoint.index + 1 to lastIndex. */
   readonly termRuns: readonly TermRun[];
   /** Indexes above the checkpoint that hold configuration entries, ascending. */
   readonly configurationIndexes: readonly LogIndex[];
   /**
-   * Highest commit hint found: entries up to here are known committed and can be applied without waiting for a leader. Behind the last entry if damage took what was committed: this store may
-   * have acted on that.
+   * Entries up to here are known to be committed, and can be applied without a leader. It exceeds `lastIndex` if
+   * corruption lost committed entries, on which this store may have acted.
    */
   readonly commitHint: LogIndex;
-  /** Set if damage may have hidden entries, a vote, a term or a configuration of this replica: it must not vote, campaign or count. */
+  /** Set if entries, a vote, a term or a configuration may be lost. The replica must not vote, campaign or count. */
   readonly damage: ReplicaDamage | undefined;
 }
 
 export interface ReplicaDamage {
-  /** What may have been lost. `entries`: entries from `fromIndex` on; `identity`: possibly also votes, terms, configuration or existence. */
+  /** `entries`: lost from `fromIndex` on. `identity`: votes, terms, configuration or existence are in doubt too. */
   readonly kind: 'entries' | 'identity';
   readonly fromIndex: LogIndex;
   readonly reason: string;
 }
 
 export interface WalStats {
-  /** Flushes (fsync rounds) so far, bytes and frames they carried, milliseconds they took in sum. */
+  /** Totals over all flushes (fsync rounds). */
   flushes: number;
   flushedBytes: number;
   flushedFrames: number;
@@ -93,58 +92,58 @@ export interface WalStats {
   segments: number;
   segmentsReused: number;
   bytesInUse: number;
-  /** What the segment being written has beyond the usual size. It is released only after more appends have filled it. */
+  /** The current segment's excess over the usual size. It is released only after more appends fill it. */
   oversizeBytes: number;
   bytesLimit: number;
   /** Entries that no checkpoint covers, with their share of frames. */
   liveBytes: number;
   /** Bytes appended again so that a segment could be reused. */
   movedBytes: number;
-  /** Segments that could not be created for want of space; the log goes on with those it has. */
+  /** Segments that could not be created for lack of space. The WAL continues with those it has. */
   segmentCreationFailures: number;
 }
 
-/** The storage of all replicas of a broker. Everything that rejects or reports failure through `onFailure` is final: the broker stops. */
+/** Any rejection or `onFailure` call is final: the broker stops. */
 export interface ReplicaStorage {
-  /** What the last {@link open} recovered. Consumed once by the driver on start. */
+  /** The replicas that recovery found. The driver reads this once, at startup. */
   readonly recovered: readonly RecoveredReplica[];
-  /** Set if damage may even have hidden which replicas exist: no replica of this store may vote, each rejoins with a new store id. Stays set until the store is formatted anew. */
+  /** Set if even the set of replicas is in doubt. None may vote, and the broker must rejoin with a new store. */
   readonly storeDamage: string | undefined;
 
   /** Registers a replica. `descriptor` is opaque (group id, initial configuration). */
   createReplica(replicaId: ReplicaId, descriptor: Uint8Array): Lsn;
-  /** Forgets a replica and voids all its frames; only on a committed tombstone. */
+  /** Discards a replica and all its frames, only on a committed deletion marker. */
   removeReplica(replicaId: ReplicaId): Lsn;
   setHardState(replicaId: ReplicaId, hardState: HardState): Lsn;
   /** Entries must start at lastIndex + 1 and be contiguous. `commitHint` is the replica's commit index known now. */
   appendEntries(replicaId: ReplicaId, entries: readonly Entry[], commitHint: LogIndex): Lsn;
-  /** Makes a restart find out that entries up to `index` are committed, as the `commitHint` of entries does where there are none to append. */
+  /** Records a commit hint for the next restart, without appending entries. */
   noteCommitted(replicaId: ReplicaId, index: LogIndex): Lsn;
-  /** Voids all entries with index ≥ `fromIndex`; asserted above the checkpoint. Followed at once by the new entries or nothing. */
+  /** Discards entries ≥ `fromIndex`, which must be after the checkpoint. Any replacements must follow immediately. */
   truncate(replicaId: ReplicaId, fromIndex: LogIndex): Lsn;
   /**
-   * Makes `checkpoint` current; entries up to its index are no longer needed. With `resetLog` all entries are voided and the log continues behind
-   * the checkpoint (a snapshot was installed); otherwise its index must lie inside the log.
+   * Makes `checkpoint` current and releases the entries up to its index, which must be in the log. With `resetLog` (an
+   * installed snapshot), all entries are discarded instead and the log continues after the checkpoint.
    */
   setCheckpoint(replicaId: ReplicaId, checkpoint: Checkpoint, options?: { resetLog?: boolean }): Lsn;
 
-  /** Forgets the damage of a replica: the driver has repaired from its peers whatever may have been lost. Until then every recovery reports it again. */
+  /** Clears the damage mark after a repair from peers. Until then, every recovery reports it again. */
   repaired(replicaId: ReplicaId): Lsn;
 
   /**
-   * Voids log and checkpoint of a replica whose state was lost, and records that it is damaged from its first entry on, in one frame: a crash finds both or neither. Term and vote stay, as promises
-   * that were given. Only when a leader can give everything back.
+   * Discards the log and checkpoint of a replica with a lost state, and marks damage from index 1, atomically in one
+   * frame. The term and vote stay binding. Call only when a leader can supply everything again.
    */
   lose(replicaId: ReplicaId, reason: string): Lsn;
 
   /** Term of an entry from firstIndex to lastIndex, and of the checkpoint's; undefined outside. */
   termAt(replicaId: ReplicaId, index: LogIndex): Term | undefined;
-  /** First index that can be read: checkpoint index + 1, or lower while older entries are still in reused-later segments or held. */
+  /** The first readable index: checkpoint index + 1, or lower while older entries are held or not yet overwritten. */
   firstIndex(replicaId: ReplicaId): LogIndex;
   lastIndex(replicaId: ReplicaId): LogIndex;
   /**
-   * Entries from `from` to `to` (inclusive), at least one, cut at `maxBytes` of payload. Answers at once when they are in the cache, which holds for
-   * the recent tail; otherwise reads segments. Each is verified against its frame's checksum; a mismatch rejects with a {@link DamageError}.
+   * Entries `from` to `to` inclusive: at least one, and up to `maxBytes` of payload. Cached entries are returned
+   * synchronously. Others are read from disk, and a bad frame checksum rejects with a {@link DamageError}.
    */
   readEntries(
     replicaId: ReplicaId,
@@ -152,43 +151,40 @@ export interface ReplicaStorage {
     to: LogIndex,
     maxBytes: number,
   ): readonly Entry[] | Promise<readonly Entry[]>;
-  /** Nobody is expected to read the entries up to `index` again: they leave the cache, and stay in the log. */
+  /** Drops the entries up to `index` from the cache. They stay in the log. */
   evictEntries(replicaId: ReplicaId, index: LogIndex): void;
 
-  /** Keeps entries ≥ `fromIndex` readable until released, whatever the checkpoint (last step of a catch-up). At most one hold per (replica, holder). */
+  /** Keeps entries ≥ `fromIndex` readable despite checkpoints, for a catch-up. One hold per (replica, holder). */
   hold(replicaId: ReplicaId, holder: string, fromIndex: LogIndex): void;
   release(replicaId: ReplicaId, holder: string): void;
 
-  /** The driver has applied what was recovered: its payloads, all in memory until now so that replay needs no reads, are let go except for the recent tail. */
+  /** Frees the recovered entries, which were kept in memory so that replay needs no disk reads. */
   endReplay(): void;
 
   /** Highest LSN appended / made durable. */
   readonly appendedLsn: Lsn;
   readonly flushedLsn: Lsn;
-  /** Starts a flush of everything appended, now or as soon as the running one ends; one flush carries all frames that queued (group commit). */
+  /** Flushes everything appended, now or as soon as the running flush ends (group commit). */
   flush(): void;
-  /** Milliseconds (monotonic) that the oldest unflushed flush request has been waiting, 0 if none: the sender's disk health in heartbeats. */
+  /** How long the oldest flush request has waited, 0 if there is none. Heartbeats report it as disk health. */
   oldestFlushWaitMs(): number;
 
   /** Called after each flush, from a fresh stack, with the new flushedLsn. Set once by the driver. */
   onFlushed: (flushedLsn: Lsn) => void;
-  /** Called when a write or fsync failed: nothing appended since flushedLsn may be believed. The broker stops. */
+  /** A write or fsync failed, so anything after flushedLsn may be lost. The broker stops. */
   onFailure: (error: Error) => void;
-  /**
-   * Called when the oldest segment is needed soon (bytes in use above the soft limit): the replicas whose un-checkpointed entries pin it, most bytes first.
-   * The driver checkpoints them.
-   */
+  /** The oldest segment is needed soon. The driver checkpoints these replicas, which pin it, largest first. */
   onPressure: (replicas: readonly ReplicaId[]) => void;
   /**
-   * Called when an entry that has to be moved is damaged. Its segment stays, and is not used again, until the entry is not needed any more: a checkpoint covers it, and no hold asks for it. The driver
-   * sees to that, or stops the broker if the entry is not applied yet.
+   * An entry that must be moved is corrupt. Its segment stays until a checkpoint covers the entry and no hold needs it,
+   * and is never reused. The driver arranges that, or stops the broker if the entry is not applied yet.
    */
   onDamage: (replicaId: ReplicaId, index: LogIndex, error: DamageError) => void;
-  /** Bytes of un-checkpointed entries of one replica: what a checkpoint of it would let go. */
+  /** The bytes that a checkpoint of this replica would release. */
   pinnedBytes(replicaId: ReplicaId): number;
 
   readonly stats: WalStats;
-  /** A part of the log is being given back. */
+  /** True while a segment is being released. */
   readonly isReclaiming: boolean;
   close(): Promise<void>;
 }

@@ -1,15 +1,14 @@
 /**
- * Owns having the next segment ready before it is needed: a free file with the header of its next life durable. Prefers
- * a free file, then a new one up to the limit, then waits until the oldest segment is released; as a last resort, when
- * appends would otherwise stop, it grows the log: what may be appended is bounded by who appends. A full disk is survived
- * as long as segments come back.
+ * Prepares the next segment in advance, with a durable header. It takes a free file, or creates one within the limit,
+ * or waits for the oldest segment. If appends would otherwise stop, it exceeds the limit, so callers must bound their
+ * appends. A full disk is survivable as long as segments are released.
  */
 import { type DiskFile, isNoSpace } from '../std/disk.ts';
 import type { Timers } from '../std/environment.ts';
 import type { Log } from '../std/log.ts';
 import type { SegmentFiles } from './segment-files.ts';
 
-/** Time between two attempts to make a segment without which appends stand still. */
+/** The retry interval for creating a segment that appends are waiting for. */
 const SPACE_RETRY_MS = 200;
 
 export interface SegmentAllocatorOptions {
@@ -18,7 +17,7 @@ export interface SegmentAllocatorOptions {
   readonly storeId: Uint8Array;
   readonly segmentsMax: number;
   readonly log: Log;
-  /** Called when the next segment should come from the oldest one in use. With `mayGrow` the answer may be `grow`: rather a new file, because the oldest is mostly live. */
+  /** Requests the oldest segment. With `mayGrow`, `grow` means that it is mostly live and a new file is better. */
   readonly onNeed: (mayGrow: boolean) => 'wait' | 'grow';
   readonly onCreationFailure: (error: Error) => void;
   /** Called when a segment could not be prepared for another reason than space. */
@@ -28,7 +27,7 @@ export interface SegmentAllocatorOptions {
 export class SegmentAllocator {
   readonly #options: SegmentAllocatorOptions;
   #prepared: { readonly sequence: number; readonly file: Promise<DiskFile> } | undefined;
-  /** The preparation before: they go one after the other, so that files, headers and waiting are never mixed up. */
+  /** The previous preparation. They run one at a time, because they share files, the header buffer and `#wake`. */
   #before: Promise<unknown> = Promise.resolve();
   #preparing = 0;
   #wanted = 0;
@@ -53,7 +52,7 @@ export class SegmentAllocator {
   /** The file of segment `sequence`, its header durable. Begins to prepare the one after it. */
   take(sequence: number): Promise<DiskFile> {
     this.#wanted = sequence;
-    // Noted as prepared even if nobody prepared it: the one before, still on its way, prepares this one when it is there.
+    // Record it as prepared, or the previous preparation would start this one a second time when it finishes.
     if (this.#prepared?.sequence !== sequence) this.#prepared = { sequence, file: this.#prepare(sequence) };
     const { file } = this.#prepared;
     this.#wake?.();
@@ -87,7 +86,6 @@ export class SegmentAllocator {
     this.#prepared = { sequence, file };
   }
 
-  /** A file was given back. */
   released(): void {
     this.#wake?.();
   }
@@ -110,7 +108,7 @@ export class SegmentAllocator {
 
   async #makeOfSize(sequence: number, sizeBytes: number, prepared: Promise<DiskFile> | undefined): Promise<DiskFile> {
     const { files, storeId } = this.#options;
-    // Two files that name one sequence would be taken for copies.
+    // Recovery would mistake two files with one sequence for copies.
     if (prepared !== undefined) await files.discard(await prepared);
     for (;;) {
       try {
@@ -128,7 +126,7 @@ export class SegmentAllocator {
     const file = this.#before.then(make).finally(() => {
       this.#preparing--;
     });
-    // Whoever takes it sees the failure.
+    // The caller that takes the file sees the failure.
     this.#before = file.catch(() => undefined);
     return file;
   }
@@ -147,19 +145,19 @@ export class SegmentAllocator {
       }
       if (!urgent) this.#options.onNeed(false);
       await this.#pause({ forSpace: urgent });
-      // Being wanted is a reason to try again, even after a failure: space may have been made.
+      // Once appends wait for the segment, retry even after a failure: space may have been freed.
       mayCreate ||= this.#wanted >= sequence;
     }
   }
 
   #mayCreate(urgent: boolean): boolean {
     const { files, segmentsMax, onNeed } = this.#options;
-    // Appends that stand still would stop everything that could release a segment.
+    // Blocked appends would also block everything that could release a segment.
     if (urgent || files.total < segmentsMax) return true;
     return files.count < 2 * segmentsMax && onNeed(true) === 'grow';
   }
 
-  /** Until a segment is released; for space, until it is worth another attempt, too. */
+  /** Waits until a segment is released or, with `forSpace`, until the next retry. */
   async #pause({ forSpace }: { readonly forSpace: boolean }): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#wake = resolve;

@@ -1,6 +1,6 @@
 /**
- * Owns the files of the WAL's directory: creating them zero-filled ahead of need, giving a free one a new
- * life, and putting damaged ones aside. Never touches a file whose content is still needed: the caller hands files back.
+ * Manages the WAL's files: creates them zero-filled, reuses free ones and sets corrupt ones aside. It touches a used
+ * file only after the caller has given it back.
  */
 import { assert } from '../std/assert.ts';
 import { type Disk, type DiskFile, ifThereIsSpace } from '../std/disk.ts';
@@ -11,7 +11,7 @@ const SUFFIX = '.wal';
 const UNFINISHED_SUFFIX = '.new';
 /** Zeros are written in pieces of this size. */
 const FILL_BYTES = 1024 * 1024;
-/** Damaged segments and torn tails are kept for people to look at, the newest few of them. */
+/** How many corrupt segments and torn flushes are kept for inspection. */
 const KEPT_FILES_MAX = 8;
 
 export class SegmentFiles {
@@ -37,7 +37,7 @@ export class SegmentFiles {
     return this.#count;
   }
 
-  /** What they take, in segments of the usual size. */
+  /** Their total size, in segments of the usual size. */
   get total(): number {
     return Math.ceil(this.#totalBytes / this.#segmentBytes);
   }
@@ -63,31 +63,30 @@ export class SegmentFiles {
       this.#count++;
       this.#totalBytes += sizeBytes;
     }
-    // A process that was killed may have made a name and not synced it: it can be read now and lost with the power.
+    // A killed process may have left an unsynced name, which is visible now but would not survive a power loss.
     await this.#disk.syncDirectory(this.#directory);
     return files;
   }
 
-  /** Takes back a file whose content is not needed any more; one of another size than new ones is deleted. */
+  /** Frees a file for reuse, or deletes it if it does not have the usual size. */
   async giveBack(file: DiskFile, sizeBytes: number): Promise<void> {
     if (sizeBytes === this.#segmentBytes) this.#free.push(file);
     else await this.discard(file);
   }
 
-  /** Deletes a file durably. Files are deleted one by one, oldest life first, so a power loss never leaves a gap. */
+  /** Deletes a file durably. Files are deleted one by one in sequence order, so a power loss leaves no gap. */
   async discard(file: DiskFile): Promise<void> {
     await this.#forget(file);
     await this.#disk.removeFile(file.path);
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** Deletes a free file if there is one. */
   async discardFree(): Promise<void> {
     const file = this.#free.shift();
     if (file !== undefined) await this.discard(file);
   }
 
-  /** Moves a damaged segment out of the way, for people to look at. */
+  /** Sets a corrupt segment aside for inspection. */
   async putAside(file: DiskFile, sequence: number): Promise<void> {
     await this.#forget(file);
     const directory = `${this.#directory}/damaged`;
@@ -135,14 +134,14 @@ export class SegmentFiles {
     return this.#disk.openFile(path, { direct: true, priority: 'wal' });
   }
 
-  /** Gives the oldest free file a new life: its header is durable when this resolves. */
+  /** Starts a segment in the oldest free file. Resolves when its header is durable. */
   begin(header: Omit<SegmentHeader, 'sizeBytes'>): Promise<DiskFile> {
     const file = this.#free.shift();
     assert(file !== undefined, 'A free segment file is needed');
     return this.#begin(file, { ...header, sizeBytes: this.#segmentBytes });
   }
 
-  /** Makes a file of another size than the others for one life: it is deleted when it is given back. */
+  /** Starts a segment of an unusual size. Its file is deleted when it is given back. */
   async beginOfSize(header: SegmentHeader): Promise<DiskFile> {
     return this.#begin(await this.#make(header.sizeBytes), header);
   }

@@ -1,13 +1,11 @@
-/**
- * Owns the memory that whole segments are read into while the WAL opens: a few pieces that are used again and again, because the first touch of memory costs more than reading into it.
- */
+/** Reusable buffers for reading segments at startup. Touching fresh memory costs more than reading into it. */
 import type { Disk, DiskFile } from '../std/disk.ts';
 import { BLOCK_BYTES, roundUp } from './layout.ts';
 
 export class SegmentMemory {
   readonly #disk: Disk;
   readonly #free: Uint8Array[] = [];
-  /** The pieces that were given out, by what was read into them. */
+  /** Maps each returned view to its buffer. */
   readonly #lent = new Map<Uint8Array, Uint8Array>();
 
   constructor(disk: Disk) {
@@ -25,7 +23,7 @@ export class SegmentMemory {
     return bytes;
   }
 
-  /** Nobody looks at `bytes` any more. */
+  /** The caller must not use `bytes` afterwards. */
   giveBack(bytes: Uint8Array): void {
     const piece = this.#lent.get(bytes);
     if (piece === undefined) return;

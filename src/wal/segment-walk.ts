@@ -1,29 +1,26 @@
-/**
- * Owns the walk over one segment's bytes: which flushes are whole, and what the first extent that is not means. Pure: no
- * disk, no state of replicas.
- */
+/** Scans a segment's bytes for valid flushes and classifies the invalid ones. Pure. */
 
 import { decodeFlushHeader, type FlushHeader, flushExtent, flushPayloadHolds } from './flush-block.ts';
 import { classifyUnfinished, type FlushEvidence, type FlushVerdict } from './flush-classification.ts';
 import { BLOCK_BYTES, SECTOR_BYTES, SEGMENT_DATA_POSITION, wordsOf } from './layout.ts';
 import { SECTOR_STATE, type Stamps } from './stamp.ts';
 
-/** A stretch of the segment that was walked over, in ascending order of position. */
+/** A scanned range of the segment. Extents are listed in order of position. */
 export type WalkedExtent =
   | { readonly kind: 'flush'; readonly header: FlushHeader; readonly end: number }
-  /** The header holds, the bytes behind it do not, and something follows. */
+  /** The header is valid, the payload is not, and a later write follows. */
   | { readonly kind: 'damagedFlush'; readonly header: FlushHeader; readonly end: number }
   /** Even the header is gone; `end` is where the next valid flush begins. */
   | { readonly kind: 'lost'; readonly position: number; readonly end: number };
 
-/** Where whole flushes end, and what is behind them. */
+/** The end of the extents, and the verdict on the bytes after it. */
 export interface WalkedTail {
   readonly position: number;
   readonly verdict: FlushVerdict;
   /** End of the extent in question, for `torn` and `damage`. */
   readonly end: number;
   readonly header: FlushHeader | undefined;
-  /** Something behind it was written in this life of the segment. */
+  /** This segment has a later write with the same sequence. */
   readonly isFollowedHere: boolean;
 }
 
@@ -32,10 +29,7 @@ export interface SegmentWalk {
   readonly tail: WalkedTail;
 }
 
-/**
- * Walks the life `sequence` of a segment. `followed` says that a later segment was written to, which the writer does only
- * after all of this one was synced. Positions from `endPosition` on are not looked at.
- */
+/** Scans up to `endPosition`. `followed`: a later segment was written, which proves that this one was synced. */
 export function walkSegment(
   segment: Uint8Array,
   sequence: number,
@@ -57,7 +51,7 @@ export function walkSegment(
     if (next === undefined) {
       const tail = judgeTail(segment, position, header, sequence, stamps, limit, options.followed);
       if (header === undefined || !tail.isFollowedHere) return { extents, tail };
-      // What follows was written as well, and has no header that holds: it is judged by itself.
+      // The later write has no valid header either, and is classified separately.
       extents.push({ kind: 'damagedFlush', header, end });
       position = end;
       continue;
@@ -71,7 +65,7 @@ export function walkSegment(
   return { extents, tail: { position, verdict: 'nothing', end: position, header: undefined, isFollowedHere: false } };
 }
 
-/** Was any sector behind the header block written in this life? */
+/** True if any sector after the header block was written with this sequence. */
 export function hasFreshSectors(segment: Uint8Array, sequence: number, stamps: Stamps): boolean {
   const words = wordsOf(segment);
   for (let at = SEGMENT_DATA_POSITION; at < segment.length; at += SECTOR_BYTES) {
@@ -107,7 +101,7 @@ function judgeTail(
   const stateAt = (at: number) => stamps.classify(words, at / 4, sequence, position);
   let end = header === undefined ? position + SECTOR_BYTES : position + flushExtent(header.payloadLength);
   let followed: FlushEvidence['followed'] = followedBySegment ? 'later' : 'no';
-  // Sectors of this flush, and of flushes behind it, which exist only if this one was synced.
+  // Look for sectors of this flush and of later ones, which exist only if this one was synced.
   for (let at = position + SECTOR_BYTES; at < limit; at += SECTOR_BYTES) {
     const state = stateAt(at);
     if (state === SECTOR_STATE.other) followed = 'here';

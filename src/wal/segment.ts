@@ -1,12 +1,12 @@
 /**
- * Owns one life of a segment: a file of fixed size under a sequence number that is used once. A file has many lives; its
- * header, written and synced before any flush of that life, says which one it is in.
+ * A segment is one use of a fixed-size file, with a unique sequence number. Its header is written and synced before its
+ * first flush:
  *
  *     u32 checksum, u32 magic, u16 version, u16 kind, u32 sequence, 16 bytes store id,
  *     u32 size in blocks, u32 continues sequence, u32 continues position
  *
- * The last two are set only in a segment that a recovery began: everything in the segment named, from that position
- * on, may be unflushed and stands again in this one.
+ * The last two are set only if a recovery started the segment. The continued segment may not have been synced from that
+ * position onwards, so this one repeats that part.
  */
 
 import { crc32c } from '../std/crc32c.ts';
@@ -26,7 +26,6 @@ export interface SegmentHeader {
   readonly continues: { readonly sequence: number; readonly position: number } | undefined;
 }
 
-/** Fills the first block of a segment. */
 export function encodeSegmentHeader(block: Uint8Array, header: SegmentHeader): void {
   const view = viewOf(block);
   block.fill(0, 0, BLOCK_BYTES);
@@ -41,7 +40,7 @@ export function encodeSegmentHeader(block: Uint8Array, header: SegmentHeader): v
   view.setUint32(0, crc32c(block.subarray(4, SECTOR_BYTES)), true);
 }
 
-/** What the first sector of a segment file says: a header, nothing yet (zeros), or neither. */
+/** `blank` means that the first sector is all zeros. */
 export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | 'blank' | 'damaged' {
   const sector = block.subarray(0, SECTOR_BYTES);
   if (sector.length < SECTOR_BYTES) return 'damaged';
@@ -62,14 +61,13 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | 'blank' 
   };
 }
 
-/** A segment life that is in use. */
 export class Segment {
   readonly sequence: number;
   readonly sizeBytes: number;
-  /** Resolves with the file once its header for this life is durable; the first flush waits for it. */
+  /** Resolves once the header is durable. The first flush waits for it. */
   readonly ready: Promise<DiskFile>;
   file: DiskFile | undefined;
-  /** Bytes that stamps replaced, by sector (see flush-block.ts): lets a read fetch one frame instead of its whole flush. */
+  /** The bytes that stamps displaced, by sector (flush-block.ts), so that one frame can be read without its flush. */
   readonly originals: Uint32Array;
   /** Payload and overhead of the live entries in it. */
   liveBytes = 0;
@@ -77,10 +75,10 @@ export class Segment {
   readonly ranges = new Map<ReplicaLog, { first: number; last: number }>();
   /** Reads in progress; the file is not reused before they end. */
   readers = 0;
-  /** Recovery found damage in it: its file is kept aside instead of being reused. */
+  /** It contains corruption, so its file is set aside instead of being reused. */
   damaged = false;
 
-  /** LSN with which the table that opens this segment is complete; recovery may begin here once it is flushed. */
+  /** The LSN that completes this segment's table. Once it is flushed, recovery can start at this segment. */
   tableEndLsn = 0;
 
   constructor(sequence: number, sizeBytes: number, file: DiskFile | Promise<DiskFile>) {
@@ -97,7 +95,7 @@ export class Segment {
   }
 }
 
-/** The segments in use, oldest first, and what lives in them. */
+/** The segments in use, oldest first, and their live bytes. */
 export class SegmentChain implements LiveBytes {
   readonly #segments = new Map<number, Segment>();
 

@@ -1,29 +1,27 @@
 /**
- * Owns sector stamps: what tells a sector that was never written in this life of a segment from one that
- * was written and then damaged. Every sector of a flush ends with
+ * Stamps distinguish an unwritten sector from one that was written and then corrupted. Each sector of a flush ends with
  *
  *     u32 sequence of the segment, u16 check, u16 block in which the flush begins
  *
- * where `check` binds both numbers to the store. A damaged stamp is therefore neither fresh nor stale, and a fresh one
- * names the flush it belongs to.
+ * where `check` binds both numbers to the store. A corrupt stamp therefore looks neither fresh nor stale, and a fresh
+ * one identifies its flush.
  */
 import { crc32c } from '../std/crc32c.ts';
 import { BLOCK_BYTES, SECTOR_WORDS, STAMP_WORD } from './layout.ts';
 
-/** What a stamp says about its sector, seen from the flush at a given position of a given segment life. */
+/** The state of a sector, relative to the flush at a given sequence and position. */
 export const SECTOR_STATE = {
   /** Written by this very flush. */
   fresh: 0,
-  /** Written by a flush that begins elsewhere in this life of the segment. */
+  /** Written by another flush of this segment. */
   other: 1,
-  /** Zero from creation, or left from an earlier life: not written in this one. */
+  /** Still zero, or left from an earlier use of the file. */
   unwritten: 2,
   /** Anything else: the stamp itself is damaged. */
   damaged: 3,
 } as const;
 export type SectorState = (typeof SECTOR_STATE)[keyof typeof SECTOR_STATE];
 
-/** A store's stamps. */
 export class Stamps {
   readonly #storeSeed: number;
   readonly #scratch = new Uint8Array(6);
@@ -35,14 +33,14 @@ export class Stamps {
     this.#storeSeed = crc32c(storeId);
   }
 
-  /** Seed of all checksums in one life of a segment; with the position mixed in, old bytes never validate. */
+  /** Seeds a segment's checksums, so that bytes from another sequence or position never validate. */
   seed(sequence: number, position: number): number {
     return (this.#crc(sequence, 0xffff) ^ position) >>> 0;
   }
 
   /** The second word of the stamp; the first is the sequence. */
   secondWord(sequence: number, block: number): number {
-    // The sectors of a flush are mostly looked at one after the other.
+    // Consecutive calls are usually for the same flush.
     if (sequence === this.#lastSequence && block === this.#lastBlock) return this.#lastSecondWord;
     const crc = this.#crc(sequence, block);
     this.#lastSequence = sequence;
@@ -51,7 +49,7 @@ export class Stamps {
     return this.#lastSecondWord;
   }
 
-  /** Classifies the sector that begins at word `at` of `words`, for the flush at `position` of segment life `sequence`. */
+  /** Classifies the sector at word `at`, relative to the flush at `position` of segment `sequence`. */
   classify(words: Uint32Array, at: number, sequence: number, position: number): SectorState {
     const first = words[at + STAMP_WORD]!;
     const second = words[at + STAMP_WORD + 1]!;

@@ -1,11 +1,10 @@
 /**
- * Owns the bytes of one row of the table that opens every segment: all that is known of one replica,
- * except the bytes of its entries. With it, recovery needs no frame from before the segment to know votes, terms,
- * truncations, creations and removals.
+ * A row of the table that starts every segment: everything about one replica except its entries' bytes. Recovery thus
+ * needs no earlier segment for votes, terms, truncations, creations or removals.
  *
  *     u64 current term, u64 voted for, u64 commit hint, u64 last index,
- *     u32 descriptor length, u32 checkpoint length, u32 number of term runs, u8 damage, u8 has checkpoint, u16 reason length,
- *     u64 damage from index, u64 checkpoint index, u64 checkpoint term,
+ *     u32 descriptor length, u32 checkpoint length, u32 number of term runs, u8 damage, u8 has checkpoint,
+ *     u16 reason length, u64 damage from index, u64 checkpoint index, u64 checkpoint term,
  *     term runs (u64 first index, u64 term), descriptor, checkpoint payload, damage reason
  */
 import { logIndex, term } from '../std/brands.ts';
@@ -25,18 +24,17 @@ export interface TableRow {
   readonly commitHint: number;
   readonly lastIndex: number;
   readonly checkpoint: Checkpoint | undefined;
-  /** Terms of the entries behind the checkpoint. */
+  /** Terms of the entries after the checkpoint. */
   readonly termRuns: readonly TermRun[];
   readonly damage: ReplicaDamage | undefined;
 }
 
-/** The table of all replicas, as they are now. */
 export interface EncodedTable {
   /** Why the whole store is in doubt; empty if it is not. */
   readonly storeDamage: Uint8Array;
   readonly rows: readonly { readonly replicaId: number; readonly bytes: Uint8Array }[];
   readonly frames: number;
-  /** Of all its frames. */
+  /** Includes the frame headers. */
   readonly sizeBytes: number;
 }
 
@@ -87,7 +85,7 @@ export function encodeTableRow(row: TableRow): Uint8Array {
   return bytes;
 }
 
-/** Of the row at `at`: up to where its checkpoint covers the log, 0 if there is none. */
+/** 0 if the row at `at` has no checkpoint. */
 export function readCheckpointIndex(view: DataView, at: number): number {
   return readU53(view, at + CHECKPOINT_INDEX_AT);
 }

@@ -1,7 +1,4 @@
-/**
- * Owns which entries a restart must append again: those that lie behind the trusted end of the log, in the last whole
- * flush, which may have reached nothing but caches.
- */
+/** Finds the entries that a restart must append again: those of the last complete flush, which may be unsynced. */
 import { payloadBytes } from './entry-cache.ts';
 import { entriesBodyBytes, FRAME_HEADER_BYTES, readTrustedHeader } from './frame.ts';
 import { viewOf } from './layout.ts';
@@ -12,12 +9,11 @@ import type { Entry } from './replica-storage.ts';
 
 export interface UnflushedEntries {
   readonly runs: readonly { readonly replica: ReplicaLog; readonly run: readonly Entry[] }[];
-  /** Most frames that they take, and bytes of these. */
+  /** Upper bounds for the number and size of their frames. */
   readonly frames: number;
   readonly sizeBytes: number;
 }
 
-/** Those of all replicas. */
 export function takeUnflushedEntries({ logs, continues, lastBytes }: Recovered): UnflushedEntries {
   const runs: { replica: ReplicaLog; run: readonly Entry[] }[] = [];
   let frames = 0;
@@ -34,8 +30,8 @@ export function takeUnflushedEntries({ logs, continues, lastBytes }: Recovered):
 }
 
 /**
- * Runs of consecutive live entries of a replica at or behind `end`; `lastBytes` is the content of that segment. Entries
- * there that a checkpoint covers are let go, with all before them.
+ * The runs of consecutive live entries at or after `end`, whose segment is in `lastBytes`. Entries there that a
+ * checkpoint covers are dropped, along with all earlier ones.
  */
 function takeRuns(
   replica: ReplicaLog,
@@ -47,7 +43,7 @@ function takeRuns(
   let covered = 0;
   let frameAt = -1;
   let frame: Entry[] = [];
-  // Entries that were moved may be from anywhere in the log, so all of it is looked through.
+  // Moved entries can have any index, so scan the whole log.
   for (let index: number = replica.firstIndex; index <= replica.lastIndex; index++) {
     const at = replica.positionAt(index);
     if (replica.sequenceAt(index) !== end.sequence || at < end.position) continue;

@@ -1,4 +1,4 @@
-/** What recovery says about a store that was torn, damaged, mixed up or written to by a failing disk. */
+/** Recovery after torn writes, corruption, mixed-up files and disk failures. */
 import { describe, expect, it } from 'vitest';
 import { contentOf, makeEntries, R1, R2, STORE_ID, WalFixture } from '../../test/simulation/wal-fixture.ts';
 import { logIndex, replicaId, term } from '../std/brands.ts';
@@ -14,7 +14,7 @@ import type { Wal } from './wal.ts';
 const hint = logIndex(0);
 const SEGMENT_BYTES = 32 * 1024;
 
-/** A WAL of three acknowledged flushes behind the table; without an idle marker. */
+/** A WAL with three acknowledged flushes after the table, and no empty idle flush. */
 async function threeFlushes(): Promise<{ fixture: WalFixture; path: string; content: string[] }> {
   const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, idleMs: 1e9 });
   const wal = await fixture.open();
@@ -70,7 +70,7 @@ describe('Wal, torn or damaged', () => {
       const wal = await damaged.open();
       if (isReported(wal)) {
         reported++;
-        // What was found stays known until the driver repaired it, also through another restart.
+        // The damage mark survives restarts until the driver reports the repair.
         const before = await contentOf(damaged, wal);
         damaged.powerLoss('lose');
         const again = await damaged.open();
@@ -156,7 +156,7 @@ describe('Wal, torn or damaged', () => {
     wal.lose(R1, 'Gone');
     await fixture.flush(wal);
     expect([wal.firstIndex(R1), wal.lastIndex(R1), wal.pinnedBytes(R1)]).toEqual([1, 0, 0]);
-    // What was known committed is known still: this store acted on it.
+    // The commit hint survives, because this store acted on it.
     const empty = { lastIndex: 0, checkpoint: undefined, termRuns: [], commitHint: 2 };
     const damage = { kind: 'entries', fromIndex: 1, reason: 'Gone' };
     // From its frame, and then from the table that the restart wrote.
@@ -245,7 +245,7 @@ describe('Wal, torn or damaged', () => {
         });
         const hasTorn = torn.platter.paths().some((name) => name.startsWith('wal/torn/'));
         outcomes[subset === 255 ? 'whole' : hasTorn ? 'torn' : 'nothing']++;
-        // Opened once more, it says the same.
+        // A second recovery gives the same result.
         torn.powerLoss('lose');
         expect((await torn.open()).recovered[0]).toMatchObject({
           damage: undefined,
@@ -324,7 +324,7 @@ describe('Wal, torn or damaged', () => {
 });
 
 describe('Wal, crashed at any disk operation', () => {
-  /** A short life with everything in it: entries, votes, truncation, checkpoints, removal, several lives of each segment. */
+  /** A short workload with entries, votes, truncation, checkpoints, removal and repeated segment reuse. */
   async function live(fixture: WalFixture, onFlushed: (wal: Wal) => void): Promise<void> {
     const { time } = fixture;
     const wal = await fixture.open();
@@ -347,7 +347,7 @@ describe('Wal, crashed at any disk operation', () => {
     await time.runFor(20);
   }
 
-  /** What a replica must show at least, whatever the crash. */
+  /** The minimum that a replica must have after any crash. */
   interface Floor {
     readonly lastIndex: number;
     readonly checkpoint: number;
@@ -563,7 +563,7 @@ describe('Wal on a full disk', () => {
 });
 
 describe('Wal that meets damage in a live entry which it has to move', () => {
-  /** R2 has entries in the oldest segment that no checkpoint covers, one of them damaged; R1 fills the others. */
+  /** R2 has uncheckpointed entries in the oldest segment, one of them corrupt. R1 fills the other segments. */
   async function withDamagedEntry() {
     const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, bytesLimit: 6 * SEGMENT_BYTES, cacheBytes: 4096 });
     const wal = await fixture.open();

@@ -1,7 +1,7 @@
 /**
- * The WAL against a model in memory: random operations on many replicas, crashes of every kind at any event, also while
- * recovering. After each crash the store must be exactly what the model was after some prefix of the operations that
- * contains everything flushed: nothing acknowledged is lost, nothing truncated, removed or outvoted comes back.
+ * Tests the WAL against an in-memory model, with random operations on many replicas and crashes at any event, even
+ * during recovery. After a crash, the WAL must equal the model after some prefix of the operations that includes all
+ * flushed ones: nothing acknowledged is lost, and no truncated entry, removed replica or superseded vote returns.
  */
 import { describe, expect, it } from 'vitest';
 import { makeEntries, plain, WalFixture } from '../../test/simulation/wal-fixture.ts';
@@ -17,7 +17,7 @@ interface ModelReplica {
   lastIndex: number;
   /** Noted as committed. */
   committed: number;
-  /** Also of entries that a checkpoint covers: they may still be read. */
+  /** Includes entries that a checkpoint covers, which may still be read. */
   entries: Map<number, Entry>;
 }
 type Model = Map<ReplicaId, ModelReplica>;
@@ -40,7 +40,7 @@ class Run {
   operations: Operation[] = [];
   nextReplica = 1;
   crashes = 0;
-  /** Raft never has two entries of one index and term: whoever may have lost entries goes on in a higher term. */
+  /** Index and term identify an entry, so a replica that may have lost entries continues in a higher term. */
   readonly #terms = new Map<ReplicaId, number>();
 
   constructor(seed: number) {
@@ -122,7 +122,7 @@ class Run {
     const replica = this.model.get(id)!;
     const last = this.raiseTerm(id, this.random.chance(0.1) ? 1 : 0);
     const count = random.pick([1, 1, 2, 5, 20]);
-    // Some are larger than a segment. The driver takes nothing either while the log is far beyond its limit.
+    // Some exceed a segment. Like the driver, hold back while the WAL is far beyond its limit.
     const { bytesInUse, bytesLimit } = this.wal.stats;
     const bytesMax = bytesInUse <= bytesLimit ? random.pick([6_000, 6_000, 12_000, 40_000]) : 6_000;
     const entries = makeEntries(replica.lastIndex + 1, count, {
@@ -256,7 +256,7 @@ class Run {
     else this.fixture.powerLoss(undefined, seed);
   }
 
-  /** Finds the prefix of operations that the store shows, and goes on from it. */
+  /** Finds the prefix of operations that the WAL recovered, and continues from it. */
   async compare(flushedLsn: number, appendedLsn: number): Promise<void> {
     const found = await this.content();
     let matched: Model | undefined;
@@ -357,7 +357,7 @@ describe('Wal against a model', () => {
       reused += run.wal.stats.segmentsReused;
       moved += run.wal.stats.movedBytes;
     }
-    // The runs went where it is dangerous.
+    // Check that the runs reached the risky cases.
     if (SEEDS >= 20) {
       expect(crashes).toBeGreaterThan(4 * SEEDS);
       expect(reused).toBeGreaterThan(0);

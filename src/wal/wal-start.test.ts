@@ -8,7 +8,7 @@ import { Wal } from './wal.ts';
 
 const hint = logIndex(0);
 
-/** So many entries, one in each flush, and then a vote. */
+/** Writes `count` entries, one per flush, and then a vote. */
 async function afterPowerLoss(count: number): Promise<WalFixture> {
   const fixture = new WalFixture({ idleMs: 1e9 });
   const wal = await fixture.open();

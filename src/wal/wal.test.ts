@@ -75,7 +75,7 @@ describe('Wal', () => {
       for (let at = 0; at < entries.length; at += 4) wal.appendEntries(R1, entries.slice(at, at + 4), hint);
       await fixture.flush(wal);
       wal.endReplay();
-      // From the segments, where each frame's checksum is looked at.
+      // Read from the segments, which verifies each frame's checksum.
       expect((await readAll(fixture, wal, R1)).map(plain)).toEqual(makeEntries(1, 40, { bytes: 3_000 }).map(plain));
     }
   });
@@ -157,7 +157,7 @@ describe('Wal', () => {
     fixture.options = { ...fixture.options, segmentBytes: 16 * 1024 };
     const again = await fixture.open();
     expect((await readAll(fixture, again, R1)).map(plain)).toEqual(entries.map(plain));
-    // A segment of another size than the others goes when nothing in it is needed.
+    // An oversized segment is deleted once nothing in it is needed.
     expect(again.stats.bytesInUse).toBeGreaterThan(900 * 1024);
     for (let index = sizes.length; index < 300; index++) {
       again.setCheckpoint(R1, { index: logIndex(index), term: term(1), payload: new Uint8Array() });

@@ -1,7 +1,7 @@
 /**
- * Owns the write-ahead log of one broker: every change of every replica becomes a frame in one order, and one flush makes
- * many frames durable. This file joins the parts: bytes are in frame.ts and flush-block.ts (docs/wal-format.md), group
- * commit in flusher.ts, opening in recovery.ts, reuse of segments in reclaimer.ts.
+ * A broker's write-ahead log. Every change to every replica becomes a frame in one sequence, and one flush makes many
+ * frames durable. The layout is in frame.ts and flush-block.ts (docs/internals/wal-format.md), group commit in
+ * flusher.ts, startup in recovery.ts, and segment reuse in reclaimer.ts.
  */
 import { assert, InvariantError } from '../std/assert.ts';
 import { type LogIndex, type Lsn, logIndex, type ReplicaId, type Term } from '../std/brands.ts';
@@ -43,7 +43,6 @@ const DEFAULT_BYTES_LIMIT = 256 * 1024 * 1024;
 const DEFAULT_CACHE_BYTES = 32 * 1024 * 1024;
 const DEFAULT_IDLE_MS = 100;
 const FLUSH_BYTES_MAX = 4 * 1024 * 1024;
-/** Of why a replica's state was lost. */
 const REASON_CHARACTERS_MAX = 500;
 /** One segment is written, one is ready, one is being released, one holds the rest. */
 const SEGMENTS_MIN = 4;
@@ -58,13 +57,13 @@ export interface WalOptions {
   readonly storeId: Uint8Array;
   readonly log?: Log;
   readonly segmentBytes?: number;
-  /** Size that the log keeps to by reusing segments; follows from the restart goal. */
+  /** The size that the WAL keeps to by reusing segments. It bounds the restart time. */
   readonly bytesLimit?: number;
   /** Memory for the recent tail of all replicas. */
   readonly cacheBytes?: number;
-  /** An idle log states after this long that its last flush is durable. */
+  /** After this long, an idle WAL writes an empty flush to prove that the last one was synced. */
   readonly idleMs?: number;
-  /** Gets the last LSN of an undamaged log, 0 if it is empty, before anything is appended. It may throw to refuse it. */
+  /** Gets the last LSN of an intact WAL (0 if empty) before anything is appended. May throw to reject the WAL. */
   readonly check?: (lastLsn: number) => void;
 }
 
@@ -76,7 +75,7 @@ export class Wal implements ReplicaStorage {
   onFlushed: (flushedLsn: Lsn) => void = () => undefined;
   onFailure: (error: Error) => void = () => undefined;
   onPressure: (replicas: readonly ReplicaId[]) => void = () => undefined;
-  /** Until somebody is there who can do without the entry, nothing can go on. */
+  /** Fatal until the driver installs a handler that can replace the entry. */
   onDamage: (replicaId: ReplicaId, index: LogIndex, error: DamageError) => void = (_replica, _index, error) =>
     this.#fail(error);
 
@@ -92,16 +91,16 @@ export class Wal implements ReplicaStorage {
   readonly #files: SegmentFiles;
   readonly #chain: SegmentChain;
   readonly #segmentBytes: number;
-  /** The table that the segment being begun opens with. */
+  /** The replica table for the segment being started. */
   #table: EncodedTable;
-  /** The last frame of moved entries; who waits for its flush, in order. */
+  /** The LSN of the last moved entries, and the reads that wait for their flush, in order. */
   #movedLsn = 0;
   readonly #moveWaiters: { readonly lsn: number; readonly resolve: () => void }[] = [];
   #closed = false;
 
   /**
-   * Reads what is there, makes the part of it that may be unflushed durable again, and is then ready. Rejects if the
-   * directory belongs to another store, was written by a newer version, or cannot be written to.
+   * Recovers the WAL and rewrites the part that may be unsynced. Rejects if the directory belongs to another store, was
+   * written by a newer version, or is not writable.
    */
   static async open(options: WalOptions): Promise<Wal> {
     const segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
@@ -255,7 +254,7 @@ export class Wal implements ReplicaStorage {
     return this.#reclaimer.running;
   }
 
-  /** Memory of recent entries; above its budget only by what is not flushed. */
+  /** Only unflushed entries can take the cache above its budget. */
   get entryCache(): { readonly bytes: number; readonly budgetBytes: number } {
     return this.#cache;
   }
@@ -305,7 +304,7 @@ export class Wal implements ReplicaStorage {
   noteCommitted(replicaId: ReplicaId, index: LogIndex): Lsn {
     const replica = this.#get(replicaId);
     assert(index <= replica.lastIndex, 'What is committed here is in the log');
-    // Even if entries have said so: their hint is in a body, which damage can take alone.
+    // Write it even if an entries frame has this hint: that one is in a body, which corruption can destroy.
     replica.commitHint = Math.max(replica.commitHint, index);
     return this.#append(FRAME_KIND.committed, replicaId, index);
   }
@@ -376,7 +375,7 @@ export class Wal implements ReplicaStorage {
     }
     const recovered = this.#recoveredEntries.read(replica, from, to, maxBytes);
     if (recovered !== undefined) return recovered;
-    // What the cache holds behind them may not be flushed: the disk is asked for the part before it only.
+    // Cached entries may be unflushed, so read only the earlier ones from disk.
     const cachedFrom = this.#cache.firstIndex(replicaId) ?? Number.POSITIVE_INFINITY;
     const end = cachedFrom > from ? Math.min(to, cachedFrom - 1) : to;
     return this.#reader.read(replica, from, end, maxBytes);
@@ -435,7 +434,6 @@ export class Wal implements ReplicaStorage {
     return replica;
   }
 
-  /** Appends a frame without a body of its own making. */
   #append(kind: FrameKind, replicaId: number, index = 0, body?: Uint8Array): Lsn {
     this.#writer.frame(kind, replicaId, index, body);
     return this.appendedLsn;
