@@ -1,6 +1,6 @@
 /**
- * Work that a broker does for itself, beside requests: runs when triggered and after an interval, one run at a time. A trigger during a run makes one more run follow. A run that rejects is a
- * broken invariant and goes to `fail`.
+ * Background work that runs at start, on a trigger and after an interval, one run at a time. A trigger during a run
+ * causes one more run. A rejected run is a broken invariant and goes to `fail`.
  */
 import type { TimerHandle, Timers } from './environment.ts';
 
@@ -22,14 +22,13 @@ export class BackgroundTask {
     this.#options = options;
   }
 
-  /** Begins with a run. */
   start(): void {
     if (this.#state !== 'stopped') return;
     this.#state = 'idle';
     this.trigger();
   }
 
-  /** A run that is under way ends; none follows. */
+  /** A run in progress finishes, but no other starts. */
   stop(): void {
     this.#timer?.cancel();
     this.#state = 'stopped';

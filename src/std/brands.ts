@@ -1,7 +1,4 @@
-/**
- * Numbers that must not be mixed. A log index counts Raft entries of one group, an offset counts Kafka records of one
- * partition; adding one to the other is the bug of this field. All are safe integers.
- */
+/** Safe integers that must not be mixed up. The classic bug is to confuse a Raft log index with a Kafka offset. */
 declare const brand: unique symbol;
 type Brand<Name extends string> = number & { readonly [brand]: Name };
 
@@ -16,7 +13,7 @@ export type Lsn = Brand<'Lsn'>;
 
 /** A broker's `node.id`. */
 export type BrokerId = Brand<'BrokerId'>;
-/** One placement of one replica of one group on one store; given out by metadata, never reused. */
+/** One placement of a replica on a data directory. Assigned by the metadata and never reused. */
 export type ReplicaId = Brand<'ReplicaId'>;
 /** A Raft group: 0 is cluster metadata, every partition has its own; given out by metadata, never reused. */
 export type GroupId = Brand<'GroupId'>;
@@ -29,5 +26,4 @@ export const brokerId = (value: number): BrokerId => value as BrokerId;
 export const replicaId = (value: number): ReplicaId => value as ReplicaId;
 export const groupId = (value: number): GroupId => value as GroupId;
 
-/** The group that holds cluster metadata. */
 export const METADATA_GROUP_ID = groupId(0);

@@ -1,4 +1,4 @@
-/** Counts what a store is asked, and how it answers. */
+/** Counts an object store's requests by operation and outcome. */
 import { type ByteRange, type ObjectPage, type ObjectStore, ObjectStoreError } from './object-store.ts';
 
 export type StoreOperation = 'create' | 'put' | 'read' | 'sizeOf' | 'list' | 'remove';

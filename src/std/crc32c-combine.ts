@@ -1,8 +1,8 @@
 /**
- * Checksums of what was checksummed in parts, without reading it again: the CRC-32C of a followed by b is
+ * Combines checksums without reading the data again. The CRC-32C of a followed by b is
  * `crc32cShifted(crc32c(a), b.length) ^ crc32c(b)`.
  *
- * A CRC is a polynomial over GF(2) modulo the generator; bytes behind it multiply it by x^8 each. Bit 31 is x^0.
+ * A CRC is a polynomial over GF(2) modulo the generator. Each following byte multiplies it by x^8. Bit 31 is x^0.
  */
 import { assert } from './assert.ts';
 
@@ -11,10 +11,10 @@ const POLYNOMIAL = 0x82f63b78;
 /** x^0. */
 const ONE = 0x8000_0000;
 
-/** Made when a length first needs them: few lengths are large. */
+/** Built on first use, because few lengths are large. */
 const tables: Int32Array[] = [];
 
-/** The checksum `crc` moved in front of `length` bytes. */
+/** The contribution of `crc` when `length` more bytes follow. */
 export function crc32cShifted(crc: number, length: number): number {
   assert(Number.isSafeInteger(length) && length >= 0 && length < 2 ** 32, `Not a length: ${length}`);
   let shifted = crc;
@@ -24,17 +24,17 @@ export function crc32cShifted(crc: number, length: number): number {
   return shifted >>> 0;
 }
 
-/** What moves a checksum in front of 2^`bit` bytes, for {@link shiftedBy}. */
+/** The table that shifts a checksum by 2^`bit` bytes, for {@link shiftedBy}. */
 export function crc32cShift(bit: number): Int32Array {
   for (let next = tables.length; next <= bit; next++) {
-    // Where the checksum is x^0, what is left is the factor.
+    // Shifting x^0 yields the table's factor.
     const half = next === 0 ? 0 : shiftedBy(tables[next - 1]!, ONE);
     tables.push(buildTable(next === 0 ? ONE >>> 8 : multiply(half, half)));
   }
   return tables[bit]!;
 }
 
-/** The same as {@link crc32cShifted} for loops that move by the same length at every turn; the result is a signed number. */
+/** Like {@link crc32cShifted}, for loops that always shift by the same length. The result is signed. */
 export function shiftedBy(shift: Int32Array, crc: number): number {
   return (
     shift[crc & 0xff]! ^
@@ -44,7 +44,7 @@ export function shiftedBy(shift: Int32Array, crc: number): number {
   );
 }
 
-/** Each byte of a checksum moves by itself: 256 places for its values, lowest byte first. */
+/** Each byte of a checksum is shifted separately: 256 entries per byte, lowest byte first. */
 function buildTable(factor: number): Int32Array {
   const table = new Int32Array(4 * 256);
   for (let byte = 0; byte < 4; byte++) {

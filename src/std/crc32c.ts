@@ -1,9 +1,8 @@
 /**
  * CRC-32C (Castagnoli), the checksum of Kafka's record batches and of our own WAL frames.
  *
- * Owns the choice of implementation, which is invisible to callers: the native module is several times faster on large
- * inputs but costs about 90 ns a call, so short inputs, and every input on a machine where the module does not load, go
- * through slicing-by-16 in plain TypeScript.
+ * The native module is several times faster on large inputs, but costs about 90 ns per call. Short inputs use
+ * slicing-by-16 in TypeScript, and so do all inputs if the module does not load.
  */
 import { createRequire } from 'node:module';
 
@@ -16,10 +15,7 @@ const NATIVE_BYTES_MIN = 128;
 const tables = buildTables();
 const native = loadNative();
 
-/**
- * Checksum of `bytes`, as an unsigned 32-bit number. Incremental: pass the checksum of what came before as `previous`,
- * so `crc32c(b, crc32c(a))` is the checksum of a followed by b.
- */
+/** An unsigned 32-bit checksum. Incremental: `crc32c(b, crc32c(a))` is the checksum of a followed by b. */
 export function crc32c(bytes: Uint8Array, previous = 0): number {
   if (native !== undefined && bytes.length >= NATIVE_BYTES_MIN) return native(bytes, previous);
   return crc32cPortable(bytes, previous);

@@ -5,7 +5,7 @@ import { sleep } from './sleep.ts';
 const ATTEMPTS = 5;
 const PAUSE_MS = 200;
 
-/** Creates an object, and tries again where the outcome is unknown. `exists` may be an earlier attempt: names that nobody else uses need not care. */
+/** Retries when the outcome is unknown. `exists` may be due to an earlier attempt, so it is success for unique keys. */
 export async function createObject(
   { store, timers, random }: Pick<Environment, 'timers' | 'random'> & { readonly store: Pick<ObjectStore, 'create'> },
   key: string,

@@ -1,5 +1,3 @@
-/** The text of a file, whatever editor or shell saved it. */
-
 export const NOT_TEXT = 'is not text, or it is UTF-16. Save it as UTF-8';
 
 /** UTF-8, or UTF-16 with a byte order mark; the mark is dropped. Undefined for anything else that has zero bytes. */

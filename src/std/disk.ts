@@ -1,12 +1,15 @@
 /**
- * The disk, as the WAL and the partition files see it. All paths are relative to the broker's data directory and use `/`.
+ * The disk under the WAL and the partition files. Paths are relative to the data directory and use `/`.
  *
- * Promises: an operation that resolves has taken effect in the running system; only {@link DiskFile.sync} (data) and
- * {@link Disk.syncDirectory} (names) make it survive power loss. An operation that fails rejects with a {@link DiskError};
- * after a failed write or sync the caller must treat the file as unusable and stop (fsync is never retried).
+ * A resolved operation is visible, but survives a power loss only after {@link DiskFile.sync} (data) or
+ * {@link Disk.syncDirectory} (names). Failures reject with a {@link DiskError}. After a failed write or sync, the
+ * caller must treat the file as unusable and stop: fsync is never retried.
  */
 export interface Disk {
-  /** Opens for reading and writing. `create` makes the file if absent; `exclusive` fails if it exists. `direct` asks for O_DIRECT and falls back silently where the file system lacks it: then positions, lengths and buffers must be 4 KiB aligned, see {@link Disk.allocateAligned}. */
+  /**
+   * Opens for reading and writing. `exclusive` fails if the file exists. `direct` uses O_DIRECT where available, and
+   * needs positions, lengths and buffers aligned to 4 KiB ({@link Disk.allocateAligned}).
+   */
   openFile(path: string, options?: OpenOptions): Promise<DiskFile>;
   /** Names in a directory, sorted; empty if it does not exist. */
   list(directory: string): Promise<string[]>;
@@ -31,19 +34,19 @@ export interface OpenOptions {
   readonly create?: boolean;
   readonly exclusive?: boolean;
   readonly direct?: boolean;
-  /** Creating and writing reject at once where there is no room; otherwise it may wait for some (the broker's PatientDisk does). */
+  /** Reject immediately on a full disk. Otherwise an operation may wait for space, as in the broker's PatientDisk. */
   readonly failsWithoutSpace?: boolean;
-  /** `wal` operations go before all others; `bulk` ones leave at least two threads of the pool free. Default `bulk`. */
+  /** `wal` operations run first. `bulk`, the default, leaves at least two threads of the pool free. */
   readonly priority?: 'wal' | 'bulk';
 }
 
 export interface DiskFile {
   readonly path: string;
-  /** Writes all of `buffers` back to back at `position`; loops over short writes. The buffers must not change until it settles. */
+  /** Writes all `buffers` back to back, looping over short writes. They must not change until it settles. */
   write(position: number, buffers: readonly Uint8Array[]): Promise<void>;
   /** Reads up to `length` bytes at `position`; shorter only at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
-  /** Fills memory of the caller from `position` on, as far as the file goes; returns how far. For a direct file that is aligned memory. */
+  /** Returns the bytes read, fewer only at the end of the file. A direct file needs aligned memory. */
   readInto(position: number, bytes: Uint8Array): Promise<number>;
   /** fdatasync. */
   sync(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Everything a broker gets from the machine, as interfaces. `src/node/` implements them on Node, `test/simulation/` on a
- * virtual machine driven by one seed. No other file of `src/` may touch the clock, timers, randomness, disk or network.
+ * The broker's interfaces to the machine. `src/node/` implements them on Node, and `test/simulation/` deterministically
+ * from a seed. No other file in `src/` may touch the clock, timers, randomness, disk or network.
  */
 import type { Disk } from './disk.ts';
 

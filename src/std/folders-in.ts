@@ -1,9 +1,9 @@
 import type { ObjectStore } from './object-store.ts';
 
-/** Behind all keys of a folder, and before everything else. */
+/** The character after `/`, so it sorts right after all keys of a folder. */
 const BEHIND_SLASH = '0';
 
-/** Names directly below `prefix`, which is empty or ends with a slash: one look at each, however much is in it. */
+/** The names directly below `prefix`, which is empty or ends with a slash. Costs one request per name. */
 export async function foldersIn(store: ObjectStore, prefix: string): Promise<string[]> {
   const names: string[] = [];
   for (let after = prefix; ; ) {

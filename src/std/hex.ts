@@ -1,4 +1,4 @@
-/** Owns the text form of identities: lower-case hex, two digits a byte. */
+/** The text form of ids: lower-case hex, two digits per byte. */
 import { assert } from './assert.ts';
 
 export function toHex(bytes: Uint8Array): string {

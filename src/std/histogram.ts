@@ -1,4 +1,4 @@
-/** Counts of observations per bucket, in typed memory: observing costs a few comparisons and an addition, whatever is scraped later. */
+/** Bucket counts in a typed array. An observation costs a few comparisons and additions. */
 
 /** Upper bounds in milliseconds that fit requests, commits and flushes. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [
@@ -15,7 +15,7 @@ export interface HistogramView {
   readonly bounds: readonly number[];
   /** Observations per bucket, not cumulated; one more than there are bounds. */
   readonly counts: Float64Array;
-  /** Of all observed values. */
+  /** The sum of all observed values. */
   readonly sum: number;
 }
 

@@ -1,11 +1,11 @@
-/** Requests to HTTP servers of others. On Node: `src/node/http/node-http-client.ts`. */
+/** Outgoing HTTP requests. On Node: `src/node/http/node-http-client.ts`. */
 export interface HttpClientRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
   /** `http:` or `https:`. */
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
-  /** For everything, from the connection to the last byte of the answer. */
+  /** Covers everything from connecting to the last byte of the response. */
   readonly timeoutMs: number;
 }
 
@@ -17,6 +17,6 @@ export interface HttpClientReply {
 }
 
 export interface HttpClient {
-  /** Resolves with every status; redirects are not followed. Rejects when no whole answer came: the request may have had its effect. */
+  /** Resolves for any status and follows no redirects. Rejects without a full response: the outcome is then unknown. */
   send(request: HttpClientRequest): Promise<HttpClientReply>;
 }

@@ -1,4 +1,4 @@
-/** The little of HTTP that a broker serves: a few paths. On Node: `src/node/http/node-http.ts`. */
+/** The small subset of HTTP that a broker serves. On Node: `src/node/http/node-http.ts`. */
 import type { Listener, ListenerAddress } from './network.ts';
 
 export interface HttpRequest {
@@ -6,17 +6,17 @@ export interface HttpRequest {
   readonly method: 'GET' | 'POST';
   /** Without its query. */
   readonly path: string;
-  /** Came over a loopback address: from this machine, a web page that is open there included. */
+  /** Arrived over loopback, possibly from a web page that is open on this machine. */
   readonly isLocal: boolean;
-  /** What tells who asks; undefined if the header is not there. */
+  /** Headers that identify the caller; undefined if absent. */
   readonly host: string | undefined;
   readonly origin: string | undefined;
   readonly fetchSite: string | undefined;
   readonly userAgent: string | undefined;
   readonly authorization: string | undefined;
-  /** Where a reader of server-sent events wants to go on. */
+  /** Where a client of server-sent events wants to resume. */
   readonly lastEventId?: string | undefined;
-  /** By TLS: its certificate is one that is trusted. */
+  /** The client presented a trusted TLS certificate. */
   readonly hasCertificate: boolean;
 }
 
@@ -29,6 +29,6 @@ export interface HttpReply {
 }
 
 export interface HttpServer {
-  /** A rejected `answer` becomes status 500. Rejects when the address can not be bound. */
+  /** A rejected `answer` becomes status 500. Rejects if the address cannot be bound. */
   listen(address: ListenerAddress, answer: (request: HttpRequest) => Promise<HttpReply>): Promise<Listener>;
 }

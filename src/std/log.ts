@@ -1,6 +1,6 @@
 /**
- * Where a part of the broker writes lines for people. pino's loggers fit; tests collect or drop. Never on the path of a
- * record. A line that code reads has a field `event` with a stable name, so that its message can be reworded.
+ * A logger, compatible with pino. Never log per record. A line that programs read has a stable `event` field, so that
+ * its message can be reworded.
  */
 export interface Log {
   debug(fields: object, message: string): void;
@@ -9,5 +9,4 @@ export interface Log {
   error(fields: object, message: string): void;
 }
 
-/** Drops every line. */
 export const SILENT_LOG: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };

@@ -1,4 +1,4 @@
-/** Memory that a broker holds for others, by what it is for, with the limit that its keeper goes by; what was under way when a limit was met may come on top. */
+/** A broker's buffer memory for one purpose. Work already in flight may take it beyond the limit. */
 export interface MemoryPool {
   readonly name: MemoryPoolName;
   readonly usedBytes: number;
@@ -6,8 +6,10 @@ export interface MemoryPool {
 }
 
 /**
- * requests: being read or served. responses: not sent yet. forwarded: from gateways, not answered yet. proposed: not applied yet. received: from leaders elsewhere, not flushed yet. tail: newest records, and what waits for partition files. entries: recent
- * entries of the WAL. cold: from the bucket, for consumers. copies: on their way to the bucket. restored: from a backup, for consumers.
+ * requests: being read or served. responses: not sent yet. forwarded: from gateways, not answered yet.
+ * proposed: not applied yet. received: from other leaders, not flushed yet. entries: recent WAL entries.
+ * tail: the newest records, and those not yet in partition files. cold: from the bucket, for consumers.
+ * copies: being uploaded to the bucket. restored: from a backup, for consumers.
  */
 export type MemoryPoolName =
   | 'requests'

@@ -1,8 +1,8 @@
 /**
- * Byte streams of clients, as the broker sees them. On Node: `src/node/net/node-network.ts`; in the simulator: virtual connections.
+ * Client connections. On Node: `src/node/net/node-network.ts`. The simulator has virtual ones.
  *
- * Promises: `data` chunks arrive in order and are the receiver's to keep; after `closed` no other call comes. Every `written` callback of {@link Socket.write} is called exactly once, also
- * when the connection ends before the bytes left.
+ * `data` chunks arrive in order, and the receiver owns them. No call follows `closed`. Each `written` callback of
+ * {@link Socket.write} is called exactly once, even if the connection ends before the bytes are sent.
  */
 import type { TlsSettings } from './tls-settings.ts';
 
@@ -14,22 +14,22 @@ export interface SocketHandlers {
   closed(): void;
 }
 
-/** What a client proved to be its own. */
+/** A client's verified certificate. */
 export interface PeerCertificate {
   /** Subject as Java prints it: `CN=alice,O=Example`. */
   readonly subject: string;
-  /** Wall clock: from then on it has to be shown again, on a new connection. May come nearer. */
+  /** The wall-clock time after which the client must reconnect and present it again. May move earlier. */
   readonly expiresMs: number;
 }
 
 export interface Socket {
   /** For logs. */
   readonly remoteAddress: string;
-  /** What the other side proved to be its own by TLS; undefined: nothing. */
+  /** Undefined if the client has no verified TLS certificate. */
   readonly certificate?: PeerCertificate | undefined;
   /**
-   * On listeners with TLS: begins the handshake. Until then nothing is read, and until it is done nothing may be written. `done` gets undefined, or why it failed; then the connection is
-   * closed, too. An empty reason: the client left without a word.
+   * Starts the handshake on a TLS listener. Nothing is read before it, and nothing may be written until it is done. On
+   * failure, `done` gets the reason and the connection is closed. The reason is empty if the client sent nothing.
    */
   readonly secure?: ((done: (failure: string | undefined) => void) => void) | undefined;
   /** Set by the acceptor before it returns. */
@@ -48,31 +48,31 @@ export interface Socket {
 export interface ListenerAddress {
   /** Empty: all interfaces. */
   readonly host: string;
-  /** 0: any that is free. */
+  /** 0 picks a free port. */
   readonly port: number;
   /** Undefined: without TLS. */
   readonly tls?: TlsSettings | undefined;
 }
 
-/** By the wall clock. */
+/** Times are wall-clock times. */
 export interface ListenerCertificate {
   readonly expiresMs: number;
   /** Undefined: there is none. */
   readonly revocationListExpiresMs: number | undefined;
-  /** There is a newer certificate that can not be used. */
+  /** There is a newer certificate that cannot be used. */
   readonly isRefused: boolean;
 }
 
 export interface Listener {
   /** The port that is really bound. */
   readonly port: number;
-  /** Of a listener with TLS. */
+  /** Set on TLS listeners. */
   readonly certificate?: ListenerCertificate | undefined;
   /** Stops accepting. Open connections live on. */
   close(): Promise<void>;
 }
 
 export interface Network {
-  /** Rejects when the address can not be bound, or its keys not be used. */
+  /** Rejects if the address cannot be bound or its keys are unusable. */
   listen(address: ListenerAddress, accept: (socket: Socket) => void): Promise<Listener>;
 }

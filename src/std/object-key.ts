@@ -1,13 +1,13 @@
-/** Keys that every store takes and gives back as they were, and the order in which stores list them. */
+/** The keys that every object store preserves, and the order in which stores list them. */
 import { ObjectStoreError } from './object-store.ts';
 
 /** As in S3. */
 const KEY_BYTES_MAX = 1024;
-/** Control characters, which XML answers can not carry, and halves of surrogate pairs, which UTF-8 can not. */
+/** XML responses cannot carry control characters, and UTF-8 cannot carry lone surrogates. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
 const UNFIT = /[\u0000-\u001f\u007f]|\p{Surrogate}/u;
 
-/** Throws an {@link ObjectStoreError} for a key that a folder could not hold, or that somebody on the way would rewrite. */
+/** Throws an {@link ObjectStoreError} for a key that a folder cannot hold or that an intermediary would rewrite. */
 export function checkObjectKey(key: string): void {
   const problem = problemOf(key);
   if (problem !== undefined) throw new ObjectStoreError('refused', `The key ${JSON.stringify(key)} ${problem}`);
@@ -23,7 +23,7 @@ function problemOf(key: string): string | undefined {
   return undefined;
 }
 
-/** By UTF-8 bytes, which is not how JavaScript compares: its characters above U+FFFF begin below U+E000. */
+/** Compares UTF-8 bytes. JavaScript's own order differs: it puts characters above U+FFFF before U+E000. */
 export function compareObjectKeys(a: string, b: string): number {
   const end = Math.min(a.length, b.length);
   for (let i = 0; i < end; i++) {

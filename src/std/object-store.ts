@@ -1,34 +1,32 @@
 /**
- * Objects of a bucket, or files of a folder that stands for one: whole, found by their key, readable the moment that a write
- * of them was answered.
+ * A bucket, or a folder that acts as one. Writes are atomic, and readable as soon as they are acknowledged.
  *
- * Whether a write that was not answered took place is unknown, and it may still take place. Conditions on anything but existence
- * are not used: stores get them wrong more often. Keys follow the rules of `object-key.ts`. Content must not change until the
- * call settles.
+ * An unacknowledged write may have happened, or may still happen. Existence is the only condition used, because stores
+ * get the others wrong more often. Keys follow `object-key.ts`. Content must not change until the call settles.
  */
 export interface ObjectStore {
-  /** What the objects' addresses begin with, for everybody who reads them: `s3://BUCKET` or `file:///FOLDER`. A key follows behind a slash. */
+  /** `s3://BUCKET` or `file:///FOLDER`. An object's URL is this, a slash and its key. */
   readonly location: string;
-  /** `exists`: somebody else has made it already, or an earlier call that was not answered, and nothing changed. */
+  /** `exists` means that nothing changed: another writer or an unacknowledged earlier call created it. */
   create(key: string, content: readonly Uint8Array[]): Promise<'created' | 'exists'>;
-  /** Creates it or replaces it as a whole. An earlier call that was not answered may replace it again: only for what may be outdated, such as hints. */
+  /** Creates or replaces. An unacknowledged earlier call may overwrite it, so use it only if stale data is safe. */
   put(key: string, content: readonly Uint8Array[]): Promise<void>;
   /**
-   * Undefined: there is none. Up to {@link READ_BYTES_MAX}; more is read in ranges. The answer may be in `memory`, if that has room for it: for who reads much and would have new memory mapped each time. It
-   * belongs to the call until that settles.
+   * Undefined if there is no such object. Reads up to {@link READ_BYTES_MAX}; use ranges for more. The result may be in
+   * `memory` if it fits, which saves an allocation. The call owns `memory` until it settles.
    */
   read(key: string, range?: ByteRange, memory?: Uint8Array): Promise<Uint8Array | undefined>;
   /** Undefined: there is none. */
   sizeOf(key: string): Promise<number | undefined>;
-  /** Objects whose keys begin with `prefix`, in the order of their UTF-8 bytes, behind `after`: a page of up to 1,000. */
+  /** Up to 1,000 objects whose keys start with `prefix` and follow `after`, in UTF-8 byte order. */
   list(prefix: string, after?: string): Promise<ObjectPage>;
   /** Resolves when none of them exists any more. */
   remove(keys: readonly string[]): Promise<void>;
 }
 
-/** It may reach beyond the end, and gives what there is. */
+/** Clamped to the end of the object. */
 export interface ByteRange {
-  /** Below 0: so many bytes from the end, up to the end. */
+  /** A negative value selects that many bytes at the end. */
   readonly from: number;
   /** Exclusive. */
   readonly to?: number;
@@ -49,18 +47,18 @@ export const OBJECTS_PER_PAGE = 1000;
 export const READ_BYTES_MAX = 2 ** 30;
 
 /**
- * Why a call failed, after its retries. `unavailable`: no answer in time, or the store is busy, full or ill; it may have happened.
- * `denied`: credentials or rights. `refused`: the store does not take such a request, ever.
+ * Why a call failed after its retries. `unavailable`: a timeout, or a busy, full or failing store; the call may have
+ * taken effect. `denied`: credentials or permissions. `refused`: the store will never accept such a request.
  */
 export type ObjectStoreErrorKind = 'unavailable' | 'denied' | 'refused';
 
-/** Opens the address of backups, with the credentials of this broker. `prefix`: in front of all keys; empty, or with a slash at its end. */
+/** Opens a backup URL with this broker's credentials. The `prefix` of all keys is empty or ends with a slash. */
 export type OpenStore = (address: string) => Promise<{ readonly store: ObjectStore; readonly prefix: string }>;
 
 export class ObjectStoreError extends Error {
   override name = 'ObjectStoreError';
   readonly kind: ObjectStoreErrorKind;
-  /** There is no room, or a quota is used up: `unavailable` until somebody does something about it. */
+  /** Out of space or quota. The store stays `unavailable` until an operator acts. */
   readonly isFull: boolean;
 
   constructor(

@@ -1,14 +1,14 @@
-/** Spreads bytes over time for all who move them: so many a second on average, whoever asks. */
+/** A throttle: all callers together average `bytesPerSecond`. */
 import type { Environment } from './environment.ts';
 import { sleep } from './sleep.ts';
 
-/** Nothing to wait for. */
+/** Shorter waits are skipped. */
 const WAIT_MS_MIN = 1;
 
 export class Pace {
   readonly #environment: Pick<Environment, 'clock' | 'timers'>;
   readonly #bytesPerSecond: () => number;
-  /** When the bytes so far may have moved. */
+  /** When the bytes taken so far are paid off. */
   #pacedMs = Number.NEGATIVE_INFINITY;
 
   constructor(environment: Pick<Environment, 'clock' | 'timers'>, bytesPerSecond: number | (() => number)) {
@@ -20,7 +20,7 @@ export class Pace {
     return this.#bytesPerSecond();
   }
 
-  /** Resolves when those who asked before have had their time; in the order of calls. */
+  /** Resolves in call order, once the bytes of earlier calls are paid off. */
   async take(sizeBytes: number): Promise<void> {
     const { clock, timers } = this.#environment;
     const nowMs = clock.monotonicMs();

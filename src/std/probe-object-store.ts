@@ -5,13 +5,14 @@ import { type ObjectStore, ObjectStoreError } from './object-store.ts';
 export interface ProbeOptions {
   readonly prefix: string;
   readonly random: Random;
-  /** Gets the key of the probe's object if that may stay behind by accident. */
+  /** Gets the key of the probe object if it may have been left over. */
   readonly onLeft?: (key: string) => void;
 }
 
 /**
- * Finds out whether a store can be relied on: some overwrite what should only be created, and a web server at a mistyped endpoint may
- * answer 200 to everything. Missing rights to create, read or list show here too. Throws an {@link ObjectStoreError}, `refused` if the store will not do.
+ * Checks that a store is reliable. Some ignore create-only writes, and a web server at a mistyped endpoint may return
+ * 200 for everything. Also finds missing permissions to create, read or list. Throws an {@link ObjectStoreError}, which
+ * is `refused` if the store is unsuitable.
  */
 export async function probeObjectStore(store: ObjectStore, options: ProbeOptions): Promise<void> {
   const key = `${options.prefix}.flotilla-probe-${toHex(options.random.bytes(8))}`;
@@ -36,7 +37,7 @@ export async function probeObjectStore(store: ObjectStore, options: ProbeOptions
     throw error;
   } finally {
     await store.remove([key]).catch((error: unknown) => {
-      // Credentials that may not delete are a sound setup; they leave one byte behind.
+      // Credentials without delete permission are a valid setup. The one-byte object then stays.
       if (!(error instanceof ObjectStoreError && error.kind === 'denied')) options.onLeft?.(key);
     });
   }

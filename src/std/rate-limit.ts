@@ -1,8 +1,8 @@
-/** So many a second on average, and a few at once after a pause. */
+/** Limits the average rate, and allows a burst after a pause. */
 export class RateLimit {
   readonly #intervalMs: number;
   readonly #burstMs: number;
-  /** When all taken so far would have had their time. */
+  /** When everything taken so far is paid off. */
   #paidMs = Number.NEGATIVE_INFINITY;
 
   constructor(perSecond: number, burst: number) {
@@ -10,7 +10,7 @@ export class RateLimit {
     this.#burstMs = (burst - 1) * this.#intervalMs;
   }
 
-  /** Until the next may be taken; 0: now. */
+  /** The time until the next `take` is allowed. */
   waitMs(nowMs: number): number {
     return Math.max(0, this.#paidMs - this.#burstMs - nowMs);
   }

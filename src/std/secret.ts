@@ -1,6 +1,4 @@
-/**
- * A password, key or token. It prints as `[hidden]` in logs, errors and JSON; only who asks for the text gets it, so that showing one takes a decision.
- */
+/** A password, key or token. It prints as `[hidden]` in logs, errors and JSON. Only `reveal` returns the text. */
 const SHOWN = '[hidden]';
 
 export class Secret {
@@ -22,7 +20,7 @@ export class Secret {
     return SHOWN;
   }
 
-  /** What console.log and error messages of Node print. */
+  /** Used by console.log and Node's error messages. */
   [Symbol.for('nodejs.util.inspect.custom')](): string {
     return SHOWN;
   }

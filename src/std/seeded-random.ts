@@ -1,12 +1,11 @@
 /**
- * Owns reproducible randomness: the same seed gives the same sequence on every machine and Node version. For simulation
- * and for decisions that must be repeatable; never for identities in production (those come from the injected Random of
- * the machine).
+ * The same seed gives the same sequence on every machine and Node version. For simulation and repeatable decisions, but
+ * never for ids in production, which come from the machine's injected Random.
  */
 import { assert } from './assert.ts';
 import type { Random } from './environment.ts';
 
-/** sfc32 (a small chaotic generator with 128 bits of state), seeded through splitmix32 so that neighboring seeds differ at once. */
+/** sfc32 (128 bits of state), seeded through splitmix32 so that neighboring seeds diverge immediately. */
 export class SeededRandom implements Random {
   #a: number;
   #b: number;
@@ -66,7 +65,6 @@ export class SeededRandom implements Random {
     return low + this.below(high - low + 1);
   }
 
-  /** True with the given probability. */
   chance(probability: number): boolean {
     return this.next() < probability;
   }

@@ -1,24 +1,24 @@
 /**
- * How large the things that pass through all layers may be. A batch becomes a command, a command an entry, an entry a frame of the WAL and a message to the other brokers, and each limit is made from
- * the one before: what a client was allowed to send can be stored and replicated. Large ones travel in parts (raft/message-parts.ts) and get a WAL segment of their own size (wal/wal.ts), so no
- * property of a broker has a say in it, and brokers whose properties differ take the same.
+ * Size limits across layers. A batch becomes a command, then an entry, then a WAL frame and a peer message. Each limit
+ * derives from the previous one, so any accepted batch can be stored and replicated. Large entries are sent in parts
+ * (raft/driver/message-parts.ts) and get a WAL segment of their own size, so no broker property affects the limits.
  */
 
 const MIB = 2 ** 20;
 
-/** Largest record batch as it came, and what the records of one may be when they are decompressed to look at them. */
+/** The largest record batch, both as received and when decompressed for inspection. */
 export const BATCH_BYTES_MAX = 64 * MIB;
 
-/** A batch in a log file that claims more is damaged. */
+/** A batch in a log file that claims more is corrupt. */
 export const STORED_BATCH_BYTES_MAX = 256 * MIB;
 
-/** Most bytes that a command has beside the batch or the change of a group that it carries. */
+/** A command's overhead around its batch or group change. */
 export const COMMAND_OVERHEAD_BYTES_MAX = 64;
 
 /** Payload of the largest entry of a log. */
 export const ENTRY_BYTES_MAX = BATCH_BYTES_MAX + COMMAND_OVERHEAD_BYTES_MAX;
 
-/** The same for a broker of the first release: a quarter of a segment less what the WAL writes beside it. */
+/** The same for a broker of the first release: a quarter of a segment, minus the entry header. */
 export function releasedEntryBytesMax(walSegmentBytes: number): number {
   return walSegmentBytes / 4 - 24;
 }

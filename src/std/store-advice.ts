@@ -1,4 +1,3 @@
-/** What people can do about a store that fails. */
 import { ObjectStoreError, type ObjectStoreErrorKind } from './object-store.ts';
 
 const ADVICE: Readonly<Record<ObjectStoreErrorKind | 'full', string>> = {

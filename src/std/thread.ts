@@ -1,4 +1,4 @@
-/** Work that would hold up the event loop, done by a program in a thread of its own. */
+/** Runs work that would block the event loop in a separate thread. */
 export interface ThreadMessage {
   /** Anything that `structuredClone` takes. */
   readonly body: unknown;
@@ -8,8 +8,8 @@ export interface ThreadMessage {
 
 export interface Thread {
   /**
-   * What the program answers; rejects if the thread ends before that, and then the next call gets a new one. Calls wait for each other.
-   * The bytes must not change until then.
+   * Calls run one at a time, and the bytes must not change until theirs settles. If the thread exits first, the call
+   * rejects and the next one starts a new thread.
    */
   call(message: ThreadMessage): Promise<ThreadMessage>;
   /** Rejects the calls that are not answered yet. */

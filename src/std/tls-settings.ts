@@ -1,4 +1,4 @@
-/** How a listener speaks TLS, as its configuration says it. `src/node/tls` reads the files and does it. */
+/** A listener's TLS configuration. `src/node/tls` reads the files and applies it. */
 import type { Secret } from './secret.ts';
 
 /** Where keys or certificates are: a file of any known format, or PEM in pieces. */
@@ -14,17 +14,17 @@ export type ClientAuth = 'none' | 'requested' | 'required';
 export interface TlsSettings {
   readonly keyStore: KeyStoreSource;
   readonly keyPassword: Secret | undefined;
-  /** Who vouches for clients. */
+  /** The CAs that are trusted to sign client certificates. */
   readonly trustStore: KeyStoreSource | undefined;
   readonly clientAuth: ClientAuth;
   /** The certificate is also shown when this broker dials others. */
   readonly isClientToo?: boolean;
   readonly protocols: readonly TlsVersion[];
-  /** As OpenSSL names them; empty: its own choice. */
+  /** OpenSSL names. Empty selects its defaults. */
   readonly cipherSuites: readonly string[];
   /** A file of PEM revocation lists. */
   readonly revocationList: string | undefined;
-  /** What a new certificate may have otherwise than the old one. */
+  /** The fields in which a new certificate may differ from the old one. */
   readonly allowedChanges: { readonly subject: boolean; readonly hosts: boolean };
 }
 
