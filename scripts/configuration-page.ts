@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { BROKER_PROPERTIES } from '../src/broker/config/broker-properties.ts';
 import type { ConfigDefinition } from '../src/broker/config/config-definition.ts';
+import { OWN_CONFIGS } from '../src/broker/config/own-configs.ts';
 import { DYNAMIC_BROKER_PROPERTIES, TOPIC_CONFIGS } from '../src/broker/config/topic-config.ts';
 import { ALLOCATOR_ENVIRONMENT } from '../src/node/tuning/allocator-environment.ts';
 
@@ -18,6 +19,9 @@ export function configurationPage(): string {
       definition.documentation,
     ]),
   );
+  const ownRows = Object.entries(OWN_CONFIGS).map(([name, { allowed, documentation }]) =>
+    row([code(name), allowed, documentation]),
+  );
   const topicRows = Object.entries(TOPIC_CONFIGS)
     .sort(([some], [other]) => (some < other ? -1 : 1))
     .map(([name, definition]) =>
@@ -30,22 +34,38 @@ export function configurationPage(): string {
     );
   return `# Configuration
 
-A broker is started with one file in Java's properties format: \`flotilla-broker FILE.properties\`. Names are Kafka's where Kafka has one. A property that is not allowed stops the broker with its
-name, its value and what is allowed; one that does not exist is a warning. \`cluster.sh start KEY=VALUE ...\` puts properties into the file of every broker. This page is generated from the code.
+A broker reads one Java properties file: \`flotilla-broker FILE.properties\`. Properties have Kafka's names where Kafka
+has an equivalent. An invalid value stops the broker with an error that gives the property, the value and what is
+allowed. An unknown property logs a warning. \`cluster.sh start KEY=VALUE ...\` adds properties to every broker's file.
+
+This page is generated from the code.
 
 ## Broker properties
 
-Those with \\* can be changed at run time for the whole cluster (AlterConfigs on the broker with the empty name, or \`flotilla configs set --cluster\`).
+Properties marked \\* can be changed cluster-wide at run time. Use \`flotilla configs set --cluster\`, or AlterConfigs on
+the broker resource with an empty name.
 
 | property | default | allowed | meaning |
 |---|---|---|---|
 ${brokerRows.join('\n')}
 
+## Replication throttle rates
+
+These two configs are set per broker at run time, not in the properties file. Use \`flotilla cluster throttle\` or
+\`kafka-reassign-partitions.sh --throttle\`. See [replication throttle](brokers.md#replication-throttle).
+
+| config | allowed | meaning |
+|---|---|---|
+${ownRows.join('\n')}
+
 ## Topic configs
 
-Set with CreateTopics and AlterConfigs. What is not set falls back to the broker property of the second column. Every topic config of Kafka 4.3 is accepted, with every value that Kafka accepts; other
-names are refused with INVALID_CONFIG, but may be deleted. A value that has no effect here is stored, and the broker's log and \`flotilla configs describe\` say so. Most such values need
-[feature level](replication.md) 10.
+Set topic configs with CreateTopics or AlterConfigs. An unset config falls back to the broker property or default in
+the second column.
+
+Flotilla accepts every topic config of Kafka 4.3, with every value that Kafka accepts. Setting any other name fails with
+INVALID_CONFIG, but deleting it is allowed. A value that has no effect in Flotilla is still stored, and the broker log
+and \`flotilla configs describe\` point it out. Most such values need [feature level](upgrades.md#feature-levels) 10.
 
 | config | falls back to | allowed | meaning |
 |---|---|---|---|
@@ -53,8 +73,9 @@ ${topicRows.join('\n')}
 
 ## Environment
 
-\`flotilla-broker\`, \`flotilla\` and \`cluster.sh\` set these for glibc, unless they are set. Without them a broker keeps much of the memory that [large requests](performance.md#memory) took. A container that
-runs \`node\` itself, as one without a shell must, sets them itself.
+\`flotilla-broker\`, \`flotilla\` and \`cluster.sh\` set these glibc variables unless they are already set. Without them, a
+broker retains much of the memory used by [large requests](performance.md#memory). Set them yourself if you run \`node\`
+directly, for example in a container without a shell.
 
 | variable | value |
 |---|---|

@@ -18,28 +18,28 @@ export const ALARMS: readonly Alarm[] = [
   {
     expression: 'flotilla_ready == 0',
     lasting: '10m',
-    meaning: 'A broker does not serve all that it should; /readyz says why',
+    meaning: 'A broker is not ready; /readyz gives the reason',
   },
   {
     expression: 'max(flotilla_remote_copy_stalled_seconds) > 300',
     lasting: '5m',
     meaning:
-      '[Tiered topics](tiered-storage.md) fill the disks of the brokers: the log says what is wrong with the bucket',
+      '[Tiered topics](tiered-storage.md) cannot upload and are filling local disks; the broker log gives the reason',
   },
   {
     expression: 'process_open_fds / process_max_fds > 0.8',
     lasting: '5m',
-    meaning: 'Clients will soon be refused. Raise `ulimit -n`',
+    meaning: 'New connections will soon be rejected. Raise `ulimit -n`',
   },
   {
     expression: 'increase(flotilla_connections_refused_total[5m]) > 0',
     lasting: '0m',
-    meaning: 'Clients were turned away: raise `max.connections`, or find out who opens so many',
+    meaning: 'Connections were rejected. Raise `max.connections`, or find the client that opens too many',
   },
   {
     expression: 'max by (instance, listener) (flotilla_certificate_refused) == 1',
     lasting: '5m',
-    meaning: 'A new certificate can not be used, so the old one still is: the log of the broker says why',
+    meaning: 'A new certificate was rejected and the old one is still in use; the broker log gives the reason',
   },
 ];
 
@@ -73,24 +73,33 @@ export function metricsPage(): string {
   });
   return `# Metrics
 
-Every broker serves them in Prometheus's format at \`http.listener\` under \`/metrics\`, from the beginning of its start on; until it takes part in the cluster there are only those of the first
-table. \`/readyz\` says in a sentence why a broker is not ready, \`/status\` gives version, leaders and live brokers as JSON. This page is generated from the code.
+Every broker serves Prometheus metrics at \`/metrics\` on \`http.listener\`, even during startup. Until it has joined the
+cluster, it serves only the [broker and process](#broker-and-process) metrics. \`/readyz\` explains why a broker is not
+ready. \`/status\` returns the version, leaders and live brokers as JSON.
 
-## Worth an alarm
+This page is generated from the code.
 
-Prometheus loads alerts for the cluster, and for the export into tables, as rules: [alerts](alerts/README.md) has them with what to do about each. Not among them:
+## Additional alerts
+
+Flotilla ships Prometheus [alert rules with runbooks](alerts/README.md) for the cluster and the Iceberg export. Consider
+adding these:
 
 | expression | for | what it means |
 |---|---|---|
 ${alarms.join('\n')}
 
-Numbers of partitions come from their leaders, so a sum over all brokers is right. While a partition has no leader, each broker that holds a replica counts it instead: nothing vanishes when a
-quorum is lost, but a sum may count such a partition more than once.
+## Aggregating across brokers
 
-Names of metrics of the export have no prefix, and their label \`table\` is NAMESPACE.TOPIC. A table is counted by the broker that exports it, so sum over brokers:
+In the tables below, "here" means on the broker that reports the metric.
+
+Partition metrics are reported by the leader, so you can sum them across brokers. A leaderless partition is reported by
+every broker with a replica. It stays visible when its quorum is lost, but a sum may count it more than once.
+
+Iceberg export metrics have no \`flotilla_\` prefix, and their \`table\` label is NAMESPACE.TOPIC. Each table is reported by
+the broker that exports it, so sum across brokers:
 \`sum by (table) (rate(offload_rows_total[5m]))\`.
 
-How far a broker that lost its disk is filled again, from 0 to 1:
+This query shows re-replication progress, from 0 to 1, for a broker that lost its disk:
 
 \`\`\`
 sum(flotilla_replica_size_bytes{instance="broker-3:9292"})

@@ -13,7 +13,7 @@ const STALE_MAX = long({
   default: -1,
   min: -1,
   documentation:
-    'A broker that has not heard for so long what the others know of users and ACLs serves no clients until it has; -1: it goes on. With a limit, an outage of the metadata quorum ends service after that time.',
+    'A broker whose users and ACLs may be this stale stops serving clients until it catches up; -1: no limit. With a limit, a longer outage of the metadata quorum stops service.',
 });
 
 export const AUTHORIZER_PROPERTIES = {
@@ -21,7 +21,7 @@ export const AUTHORIZER_PROPERTIES = {
     default: '',
     allowed: `${AUTHORIZERS.join(' or ')}, which are the same here`,
     documentation:
-      'Clients may do only what ACLs allow them (flotilla acls, kafka-acls.sh). If not set, everybody who can connect may do everything.',
+      'Enables ACLs (flotilla acls, kafka-acls.sh). If not set, any client that can connect may do anything.',
     parse: (value) => {
       const name = value.trim();
       if (name === '' || AUTHORIZERS.includes(name)) return name;
@@ -31,8 +31,7 @@ export const AUTHORIZER_PROPERTIES = {
   'super.users': text({
     default: '',
     allowed: 'User:NAME;User:NAME;…',
-    documentation:
-      'May do everything without an ACL. Separated by semicolons, since the names in client certificates have commas.',
+    documentation: 'Principals that bypass ACLs. Separated by semicolons, because certificate subjects contain commas.',
     parse: (value): ReadonlySet<string> => {
       const names = wordsOf(value, ';');
       const stray = names.find((name) => !/^User:./.test(name));
@@ -44,7 +43,7 @@ export const AUTHORIZER_PROPERTIES = {
     default: '',
     allowed: 'names of listeners, separated by commas',
     documentation:
-      'Super users are such only on these listeners; empty: on all. For identity providers where people choose their own name.',
+      'Listeners on which super.users applies; empty: all. Use it if an identity provider lets users choose their names.',
     parse: (value): ReadonlySet<string> => new Set(wordsOf(value, ',')),
   }),
   'authorizer.stale.max.ms': {
@@ -58,7 +57,7 @@ export const AUTHORIZER_PROPERTIES = {
   },
   'allow.everyone.if.no.acl.found': boolean({
     default: false,
-    documentation: 'Everybody may do everything with a resource that no ACL of anybody is about.',
+    documentation: 'Allows all access to a resource that no ACL matches.',
   }),
 };
 

@@ -9,7 +9,7 @@ export const BACKUP_PROPERTIES = {
   'remote.storage.url': text({
     allowed: 's3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER that all brokers share',
     documentation:
-      'Where the cluster backs itself up: all records, settings and group offsets. The same at all brokers. Credentials and server of a bucket: remote.storage.s3.*, or else s3.*.',
+      'Location of the backup of records, configs and committed offsets, and of tiered topics. Must be the same on all brokers. Endpoint and credentials come from remote.storage.s3.*, or else s3.*.',
     parse: (value) => {
       const trimmed = value.trim().replace(/\/+$/, '');
       if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(\/.*)?$/.test(trimmed) || /^file:\/\/\/./.test(trimmed)) return trimmed;
@@ -19,22 +19,22 @@ export const BACKUP_PROPERTIES = {
   'backup.interval.ms': long({
     default: 30_000,
     min: 1_000,
-    documentation: 'Time from one point of the backup to the next: what is lost with all brokers is at most that old.',
+    documentation: 'Interval between recovery points. If all brokers are lost, changes after the last point are lost.',
   }),
   'backup.keep.deleted.ms': long({
     default: 7 * 24 * HOUR_MS,
     min: 6 * HOUR_MS,
     documentation:
-      'How far back the cluster can be restored, and how long deleted records stay in the backup. All points of the last four hours are kept, and one an hour of those before.',
+      'How far back the cluster can be restored, and how long deleted records stay in the backup. Within that time, the newest 256 recovery points, all from the last four hours, and every 128th older one are kept.',
   }),
   'restore.expected': boolean({
     default: false,
     documentation:
-      'Nobody creates a topic before this cluster is restored from a backup: clients wait, and find in it what they had. Does nothing once there are topics.',
+      'Blocks topic creation until the cluster is restored from a backup, so that clients wait for their data. Ignored once topics exist.',
   }),
   'remote.log.manager.copy.max.bytes.per.second': long({
     default: 2n ** 63n - 1n,
     min: 1024,
-    documentation: 'Most that a broker uploads in a second, on average, for the backup and of tiered topics together.',
+    documentation: 'Maximum average upload rate per broker, shared by the backup and tiered storage.',
   }),
 };

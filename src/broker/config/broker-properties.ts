@@ -37,7 +37,7 @@ const QUEUED_BYTES_MAX = long({
   default: 256 * MIB,
   min: MIB,
   documentation:
-    'Bytes of requests being read or served at a time; above, sockets are not read. It is never less than socket.request.max.bytes. -1, which is no limit in Kafka, counts as the default.',
+    'Maximum bytes of requests being read or processed before the broker stops reading sockets. At least socket.request.max.bytes. -1 (unlimited in Kafka) means the default.',
 });
 
 export const BROKER_PROPERTIES = {
@@ -45,11 +45,11 @@ export const BROKER_PROPERTIES = {
   'node.id': int({
     required: true,
     min: 0,
-    documentation: 'Id of this broker, unique in the cluster and never changed.',
+    documentation: 'Broker id. Must be unique in the cluster and never change.',
   }),
   'broker.rack': text({
     allowed: 'a name of the failure domain',
-    documentation: 'Replicas of a partition are placed in different racks first.',
+    documentation: 'Rack of this broker. Replicas of a partition are spread across racks where possible.',
     parse: nonEmpty,
   }),
   listeners: text({
@@ -57,33 +57,33 @@ export const BROKER_PROPERTIES = {
     type: CONFIG_TYPE.list,
     allowed: 'PLAINTEXT://host:port, or several NAME://host:port with commas between them',
     documentation:
-      'Addresses on which Kafka clients are served. Clients of a listener are told the addresses that all brokers advertise for a listener of that name.',
+      "Addresses that serve Kafka clients. A client receives each broker's advertised address for the listener name it connected to.",
     parse: parseListeners,
   }),
   'advertised.listeners': text({
     type: CONFIG_TYPE.list,
     allowed: 'NAME://host:port, reachable by clients, for each of the listeners',
-    documentation: 'Addresses given to clients; the listeners themselves if not set.',
+    documentation: 'Addresses given to clients. Defaults to listeners.',
     parse: parseAdvertisedListeners,
   }),
   'listener.security.protocol.map': text({
     default: 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL',
     type: CONFIG_TYPE.list,
     allowed: 'NAME:PROTOCOL with commas between them; protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL',
-    documentation: 'Security protocol of each listener. One that is named after a protocol needs no entry.',
+    documentation: 'Security protocol of each listener. A listener named after a protocol needs no entry.',
     parse: parseProtocolMap,
   }),
   'raft.listener': text({
     default: '127.0.0.1:9192',
     allowed: 'host:port',
     documentation:
-      'Address on which the other brokers are served (gRPC). Loopback only, unless raft.tls.mode=required or raft.network.trusted.',
+      'Address for inter-broker traffic (gRPC). Must be loopback unless raft.tls.mode=required or raft.network.trusted=true.',
     parse: parseEndpoint,
   }),
   'raft.advertised.listener': text({
     allowed: 'host:port, reachable by the other brokers',
     documentation:
-      'Address given to the other brokers. If not set: raft.listener, or what controller.quorum.voters says of this broker if that listens on all interfaces.',
+      "Address given to other brokers. Defaults to raft.listener or, if that binds all interfaces, to this broker's entry in controller.quorum.voters.",
     parse: (value) => {
       const endpoint = parseEndpoint(value);
       if (isWildcard(endpoint.host)) {
@@ -95,7 +95,7 @@ export const BROKER_PROPERTIES = {
   'raft.network.trusted': boolean({
     default: false,
     documentation:
-      'States that everybody who can reach raft.listener may change the data of this cluster, as without raft.tls.mode=required it carries no authentication.',
+      "Accepts that anyone who can reach raft.listener can change the cluster's data. That listener is unauthenticated unless raft.tls.mode=required.",
   }),
   ...RAFT_TLS_PROPERTIES,
   'http.listener': text({
@@ -108,10 +108,10 @@ export const BROKER_PROPERTIES = {
     words: ['PLAINTEXT', 'SSL'],
     default: 'PLAINTEXT',
     documentation:
-      'SSL: http.listener speaks TLS, with the properties listener.name.http.ssl.* or ssl.*. Where it asks for certificates, only clients that show one see more than /healthz and /readyz.',
+      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If it requests client certificates, clients without one get only /healthz and /readyz.',
   }),
   'http.token': secret(
-    'Everything but /healthz and /readyz is only shown to those who send it (`Authorization: Bearer …`). Never shown.',
+    'Token (`Authorization: Bearer …`) required for all routes except /healthz and /readyz. Never shown.',
     { allowed: 'at least 16 letters without a blank', parse: parseToken },
   ),
   'http.allowed.hosts': text({
@@ -119,7 +119,7 @@ export const BROKER_PROPERTIES = {
     type: CONFIG_TYPE.list,
     allowed: 'host names, separated by commas',
     documentation:
-      'Further names under which http.listener may be asked from this machine, as by a proxy that passes its own on. Addresses, names without a domain and advertised names always may.',
+      "Extra Host names that http.listener accepts from this machine, such as a proxy's. IP addresses, unqualified names and advertised names are always accepted.",
     parse: (value) => value.split(',').map((name) => name.trim().toLowerCase()),
   }),
   'controller.quorum.voters': text({
@@ -127,14 +127,14 @@ export const BROKER_PROPERTIES = {
     type: CONFIG_TYPE.list,
     allowed: '1, 3 or 5 times id@host:port (raft.listener of each), separated by commas',
     documentation:
-      'Brokers that form the cluster once and vote on its metadata; the same list on every broker. Later it is where they are looked for, beside where they registered.',
+      'Initial voters of the metadata quorum. Must be the same on all brokers. Once the cluster has formed, these addresses are tried as well as the registered ones.',
     parse: parseVoters,
   }),
   'log.dirs': text({
     required: true,
     type: CONFIG_TYPE.list,
     allowed: 'one directory',
-    documentation: 'Data directory of the broker, locked while it runs. Several brokers never share one.',
+    documentation: 'Data directory, locked while the broker runs. Brokers cannot share one.',
     parse: (value) => {
       if (value.includes(','))
         throw new RefusedConfigError('Several directories are given, but a broker has one WAL and one directory');
@@ -144,13 +144,13 @@ export const BROKER_PROPERTIES = {
   'replaced.directory.id': text({
     allowed: 'a directory.id of meta.properties',
     documentation:
-      'Data directory of this node.id that is lost for good and that this broker stands in for. Needed only if it also has another raft address than the lost one, and may stay.',
+      'Permanently lost data directory of this node.id that this broker replaces. Needed only if the Raft address has also changed. Safe to leave set.',
     parse: parseDirectoryId,
   }),
   'recovery.lost.directory.ids': text({
     allowed: 'directory.ids, separated by commas',
     documentation:
-      'Data directories that are lost for good. If the metadata has no leader, this broker recovers it without them, as flotilla recover does. Needed only where users or ACLs keep a broker from serving that command, and may stay.',
+      'Permanently lost data directories. If the metadata quorum has no leader, this broker recovers it without them. Needed only if authentication or ACLs prevent flotilla recover. Safe to leave set.',
     parse: (value) => value.split(',').map(parseDirectoryId),
   }),
 
@@ -159,19 +159,20 @@ export const BROKER_PROPERTIES = {
     default: 1,
     min: 1,
     max: 10_000,
-    documentation: 'Partitions of a topic created without a count.',
+    documentation: 'Default partition count of a new topic.',
   }),
   'default.replication.factor': int({
     default: 3,
     min: 1,
     max: 32_767,
     documentation:
-      'Replicas of a partition created without a count. If not set, as many as there are brokers, up to 3. Kafka has 1 here; a promise that is on by default needs 3.',
+      'Default replication factor of a new topic. If not set, the number of brokers, up to 3 (Kafka: 1), so that topics survive a broker failure by default.',
   }),
   'min.insync.replicas': int({
     default: 1,
     min: 1,
-    documentation: 'Flushed replicas that a produce waits for, if above the majority, which is always waited for.',
+    documentation:
+      'Replicas that must flush a record before it is acknowledged. A majority is always required, even if this is lower.',
   }),
   'auto.create.topics.enable': boolean({
     default: true,
@@ -182,34 +183,34 @@ export const BROKER_PROPERTIES = {
   'compression.type': COMPRESSION_TYPE,
   'log.cleanup.policy': {
     ...CLEANUP_POLICY,
-    documentation: 'The cleanup.policy of topics that have none. Tiered and internal topics are never compacted by it.',
+    documentation: 'Default cleanup.policy. It never enables compaction for tiered or internal topics.',
     levelOf: (policy: CleanupPolicy): number => (policy === 'delete' ? 1 : LEVEL.kafkaConfigs),
   },
   'log.retention.ms': long({
     min: -1,
-    documentation: 'Age at which records are deleted; -1: never. Goes before log.retention.minutes.',
+    documentation: 'Age at which records are deleted; -1: never. Overrides log.retention.minutes.',
   }),
   'log.retention.minutes': int({
     min: -1,
-    documentation: 'Age at which records are deleted; -1: never. Goes before log.retention.hours.',
+    documentation: 'Age at which records are deleted; -1: never. Overrides log.retention.hours.',
   }),
   'log.retention.hours': int({ default: 168, min: -1, documentation: 'Age at which records are deleted; -1: never.' }),
   'log.retention.bytes': RETENTION_BYTES,
   'log.retention.check.interval.ms': long({
     default: 300_000,
     min: 1,
-    documentation: 'Time between two looks for records to delete.',
+    documentation: 'Interval between retention checks.',
   }),
   'log.segment.bytes': int({
     default: 2 ** 30,
     min: 14,
-    documentation: 'Size at which a partition begins a new segment file.',
+    documentation: 'Size at which a partition rolls a new segment.',
   }),
   'log.roll.ms': long({
     min: 1,
-    documentation: 'Age at which a partition begins a new segment file. Goes before log.roll.hours.',
+    documentation: 'Age at which a partition rolls a new segment. Overrides log.roll.hours.',
   }),
-  'log.roll.hours': int({ default: 168, min: 1, documentation: 'Age at which a partition begins a new segment file.' }),
+  'log.roll.hours': int({ default: 168, min: 1, documentation: 'Age at which a partition rolls a new segment.' }),
   'log.index.interval.bytes': int({
     default: 4096,
     min: 0,
@@ -218,40 +219,40 @@ export const BROKER_PROPERTIES = {
   'log.message.timestamp.type': oneOf({
     words: ['CreateTime', 'LogAppendTime'],
     default: 'CreateTime',
-    documentation: "Whose time a record carries: its producer's or the leader's.",
+    documentation: 'Whether record timestamps are set by the producer or the leader.',
   }),
   'log.message.timestamp.before.max.ms': long({
     default: 2n ** 63n - 1n,
     min: 0,
-    documentation: "How far a record's timestamp may lie before the leader's time.",
+    documentation: "How much earlier than the leader's clock a record's timestamp may be.",
   }),
   'log.message.timestamp.after.max.ms': long({
     default: 2n ** 63n - 1n,
     min: 0,
-    documentation: "How far a record's timestamp may lie after the leader's time.",
+    documentation: "How much later than the leader's clock a record's timestamp may be.",
   }),
   'producer.id.expiration.ms': int({
     default: 86_400_000,
     min: 1,
-    documentation: 'Inactivity after which a partition forgets an idempotent producer.',
+    documentation: "Idle time after which a partition expires an idempotent producer's state.",
   }),
   'max.producer.states': int({
     default: 500_000,
     min: 1_000,
     documentation:
-      'Idempotent producers that the replicas of this broker remember, counting each once per partition; each takes 250 to 800 bytes. Near it, the longest idle ones are evicted, and new ones may have to wait.',
+      'Maximum producer states on this broker: one per idempotent producer and partition, 250 to 800 bytes each. Near the limit, the longest idle are evicted and new producers may wait.',
   }),
 
   // Connections and requests
   'socket.request.max.bytes': int({
     default: 100 * MIB,
     min: 1024,
-    documentation: 'Largest request; a longer one closes its connection.',
+    documentation: 'Maximum request size. A larger request closes its connection.',
   }),
   'connections.max.idle.ms': long({
     default: 600_000,
     min: 1000,
-    documentation: 'A connection without a request for so long is closed.',
+    documentation: 'Time without a request after which a connection is closed.',
   }),
   ...CONNECTION_PROPERTIES,
   'queued.max.request.bytes': {
@@ -263,29 +264,29 @@ export const BROKER_PROPERTIES = {
   'connection.max.in.flight.requests': int({
     default: 256,
     min: 1,
-    documentation: 'Requests of one connection being served at a time; above, its socket is not read.',
+    documentation: 'Maximum requests in flight per connection before the broker stops reading its socket.',
   }),
   'connection.max.in.flight.bytes': long({
     default: 32 * MIB,
     min: 1024,
     documentation:
-      'Bytes of requests of one connection being served at a time; above, its socket is not read. A single larger request is served alone.',
+      'Maximum request bytes in flight per connection before the broker stops reading its socket. A larger single request is processed alone.',
   }),
   'connection.max.buffered.response.bytes': int({
     default: 8 * MIB,
     min: 1024,
-    documentation: 'Bytes of responses that a client has not read yet; above, none of its requests is served.',
+    documentation: 'Maximum unread response bytes per connection before the broker pauses its requests.',
   }),
   'fetch.max.bytes': int({
     default: 55 * MIB,
     min: 1024,
-    documentation: 'Most bytes of records in one Fetch response, except that one whole batch is always sent.',
+    documentation: 'Maximum record bytes per Fetch response. One whole batch is always returned, even if larger.',
   }),
   'fetch.max.buffered.bytes': long({
     default: 256 * MIB,
     min: MIB,
     documentation:
-      'Bytes of Fetch responses read and not yet sent, of all connections; above, further fetches get one batch a partition at most.',
+      'Maximum unsent Fetch response bytes across all connections. Above this, a fetch returns at most one batch per partition.',
   }),
 
   // Groups
@@ -300,22 +301,22 @@ export const BROKER_PROPERTIES = {
     min: 1,
     max: 32_767,
     documentation:
-      'Replicas of __consumer_offsets. It is created once so many brokers live. If not set, as many as there are brokers then, up to 3.',
+      'Replication factor of __consumer_offsets, which is created once that many brokers are online. If not set, the number of brokers at creation, up to 3.',
   }),
   'offsets.retention.minutes': int({
     default: 10_080,
     min: 1,
-    documentation: 'Time after which the offsets of an empty group are forgotten.',
+    documentation: 'How long the committed offsets of an empty group are kept.',
   }),
   'offsets.retention.check.interval.ms': long({
     default: 600_000,
     min: 1,
-    documentation: 'Time between two looks for offsets to forget.',
+    documentation: 'Interval between checks for expired offsets.',
   }),
   'offset.metadata.max.bytes': int({
     default: 4096,
     min: 0,
-    documentation: 'Most characters of the text committed with an offset.',
+    documentation: 'Maximum length of offset commit metadata, in characters.',
   }),
   'group.initial.rebalance.delay.ms': int({
     default: 3000,
@@ -325,54 +326,54 @@ export const BROKER_PROPERTIES = {
   'group.min.session.timeout.ms': int({
     default: 6000,
     min: 1,
-    documentation: 'Shortest session time-out that a member may ask for.',
+    documentation: 'Minimum session timeout that a group member may request.',
   }),
   'group.max.session.timeout.ms': int({
     default: 1_800_000,
     min: 1,
-    documentation: 'Longest session time-out that a member may ask for.',
+    documentation: 'Maximum session timeout that a group member may request.',
   }),
-  'group.max.size': int({ default: 10_000, min: 1, documentation: 'Most members of a group.' }),
+  'group.max.size': int({ default: 10_000, min: 1, documentation: 'Maximum members per group.' }),
 
   // Raft
   'replica.lag.time.max.ms': long({
     default: 10_000,
     min: 1,
-    documentation: 'A replica that was not caught up for so long is not in sync.',
+    documentation: 'A follower that has not caught up for this long leaves the ISR.',
   }),
   'raft.election.timeout.ms': int({
     default: 1000,
     min: 50,
     max: 60_000,
-    documentation: 'A replica that knows no leader asks for votes after one to two times this.',
+    documentation: 'A replica without a leader starts an election after one to two times this timeout.',
   }),
   'raft.heartbeat.interval.ms': int({
     default: 150,
     min: 10,
     max: 10_000,
-    documentation: 'Time between two heartbeats to each other broker.',
+    documentation: 'Interval between heartbeats to each other broker.',
   }),
   'raft.liveness.timeout.ms': int({
     default: 1000,
     min: 50,
     max: 60_000,
-    documentation: 'Silence after which a broker counts as dead. The end of its process is noticed at once.',
+    documentation:
+      'A broker that is silent for this long is considered offline. A process exit is detected immediately.',
   }),
   'raft.disk.stall.limit.ms': int({
     default: 3000,
     min: 100,
-    documentation: 'A broker whose oldest flush waits for longer gives its leaderships away.',
+    documentation: 'A broker gives up its leaderships when a flush has been pending for longer than this.',
   }),
   'raft.group.max.uncommitted.bytes': long({
     default: 16 * MIB,
     min: MIB,
-    documentation:
-      'Bytes proposed and not yet committed of one partition; above, produce is refused with a retriable error.',
+    documentation: 'Maximum uncommitted bytes per partition. Above this, produce requests fail with a retriable error.',
   }),
   'raft.max.uncommitted.bytes': long({
     default: 128 * MIB,
     min: MIB,
-    documentation: 'The same for all partitions of the broker.',
+    documentation: 'Like raft.group.max.uncommitted.bytes, for all partitions of the broker together.',
   }),
 
   // Disk
@@ -382,48 +383,51 @@ export const BROKER_PROPERTIES = {
     max: 1024 * MIB,
     settableMax: 256 * MIB,
     documentation:
-      'Size of one WAL segment; preallocated, then reused. An entry that needs more gets a segment of its own size.',
+      'Size of a WAL segment. Segments are preallocated and reused. A larger entry gets a segment sized to fit.',
   }),
   'wal.max.bytes': long({
     default: 256 * MIB,
     min: 4 * MIB,
-    documentation: 'Size of the WAL; what a restart may have to replay.',
+    documentation: 'Maximum WAL size, which bounds how much a restart replays.',
   }),
   'log.tail.cache.bytes': long({
     default: 32 * MIB,
     min: MIB,
     documentation:
-      'Memory for the newest records of all partitions that the broker leads, and for what waits to be written to partition files.',
+      'Memory for the newest records of partitions that this broker leads, and for pending writes to segment files.',
   }),
   'disk.free.min.bytes': long({
     default: 512 * MIB,
     min: 0,
     documentation:
-      'Free space below which a broker leads nothing that another one can lead, and takes no records. Where no majority has more, produce is refused with a retriable error, while everything else goes on.',
+      'Free space below which a broker stops accepting records and hands over leaderships where it can. If no majority has space, produce requests fail with a retriable error; other requests still work.',
   }),
   'disk.reserve.bytes': long({
     default: 64 * MIB,
     min: 0,
     documentation:
-      'Size of a preallocated file that is given up when the disk is full, so that checkpoints and recovery go on.',
+      'Size of a reserve file that is released when the disk fills up, so that checkpoints and recovery can continue.',
   }),
-  'disk.check.interval.ms': int({ default: 1000, min: 10, documentation: 'Time between two looks at the free space.' }),
+  'disk.check.interval.ms': int({
+    default: 1000,
+    min: 10,
+    documentation: 'Interval between checks of free disk space.',
+  }),
   'scrub.bytes.per.second': long({
     default: 8 * MIB,
     min: 1024,
     documentation:
-      'Speed at which partition files are read in the background to find damage, which is then repaired from the other replicas.',
+      'Read rate of the scrub, which checks segment files for corruption in the background. Corrupt data is repaired from other replicas.',
   }),
   'scrub.interval.ms': long({
     default: 3_600_000,
     min: 100,
-    documentation:
-      'Time from the begin of one search for damage to the begin of the next; one that takes longer is followed by the next at once.',
+    documentation: 'Interval between scrub starts. If a scrub takes longer, the next starts as soon as it ends.',
   }),
   'shutdown.transfer.timeout.ms': int({
     default: 5000,
     min: 0,
-    documentation: 'How long a graceful stop waits for other brokers to take over leaderships.',
+    documentation: 'How long a graceful shutdown waits for leadership transfers.',
   }),
 
   ...SSL_PROPERTIES,
@@ -445,19 +449,19 @@ export const BROKER_PROPERTIES = {
     words: ['3.9-IV0'],
     default: '3.9-IV0',
     documentation:
-      'Kafka line whose client protocol is served. Read by tools; brokers talk to each other in a protocol of their own.',
+      'Kafka version whose client protocol is served. Reported for tools only: brokers use their own protocol with each other.',
   }),
   'audit.log.file': text({
     allowed: 'a path',
     documentation:
-      'Who logged in, was refused or denied, and who changed what; in the log if not set. The signal HUP opens it anew, as for logrotate.',
+      'File for authentications, denied requests and administrative changes. Defaults to the broker log. SIGHUP reopens it, for logrotate.',
     parse: nonEmpty,
   }),
   'log.level': oneOf({
     words: ['debug', 'info', 'warn', 'error'],
     default: 'info',
     anyCase: true,
-    documentation: 'Least severity that is logged. The signal HUP makes the broker read it again.',
+    documentation: 'Minimum severity to log. SIGHUP reloads it.',
   }),
 };
 

@@ -7,39 +7,39 @@ const FOR_TOPICS = 'For topics with cleanup.policy=compact:';
 export const CLEANER_PROPERTIES = {
   'log.cleaner.min.cleanable.ratio': ratio({
     default: 0.5,
-    documentation: `${FOR_TOPICS} share of a partition that has to be new since it was compacted last.`,
+    documentation: `${FOR_TOPICS} fraction of a partition that must be new since the last compaction to trigger the next.`,
   }),
   'log.cleaner.delete.retention.ms': long({
     default: 86_400_000,
     min: 0,
-    documentation: `${FOR_TOPICS} how long a record that deletes its key can still be read.`,
+    documentation: `${FOR_TOPICS} how long tombstones stay readable.`,
   }),
   'log.cleaner.min.compaction.lag.ms': long({
     default: 0,
     min: 0,
-    documentation: `${FOR_TOPICS} age below which no record goes.`,
+    documentation: `${FOR_TOPICS} minimum age before compaction may remove a record.`,
   }),
   'log.cleaner.max.compaction.lag.ms': long({
     default: 2n ** 63n - 1n,
     min: 1,
-    documentation: `${FOR_TOPICS} age at which records are compacted, however few are new.`,
+    documentation: `${FOR_TOPICS} age at which records are compacted regardless of the dirty ratio.`,
   }),
   'log.cleaner.backoff.ms': long({
     default: 15_000,
     min: 1,
-    documentation: 'Time between two looks for partitions to compact.',
+    documentation: 'Interval between checks for partitions to compact.',
   }),
   'log.cleaner.dedupe.buffer.size': long({
     default: 128 * MIB,
     min: 1024,
     documentation:
-      'Memory for the keys of a partition while it is compacted, 24 bytes each. With more keys it takes several rounds.',
+      "Memory for a partition's keys during compaction, at 24 bytes per key. If they do not fit, compaction takes several passes.",
   }),
   'log.cleaner.io.max.bytes.per.second': long({
     default: 32 * MIB,
     min: 1024,
     documentation:
-      'Speed at which files are compacted. Kafka has no limit here; flushes of acknowledged records wait behind whatever else a disk does.',
+      'Maximum I/O rate of compaction. Unlike in Kafka it is limited by default, because other disk I/O delays the flushes that producers wait for.',
   }),
 };
 

@@ -10,48 +10,47 @@ export const CONNECTION_PROPERTIES = {
       default: 10_000,
       min: 1,
       documentation:
-        'Connections of clients at a time; further ones are closed at once. Fewer where the process may not have so many files and connections open (`ulimit -n`), which the broker says at its start. A listener can have a limit of its own within it.',
+        'Maximum client connections; further ones are closed immediately. Lowered to fit `ulimit -n`, with a log message at startup. A listener can have its own lower limit.',
     }),
     'max.connection.creation.rate': int({
       default: NO_LIMIT,
       min: 1,
-      documentation: 'New connections a second; further ones wait unread until it is their turn.',
+      documentation: 'Maximum new connections per second. Further ones are queued.',
     }),
     'network.trusted': boolean({
       default: false,
       documentation:
-        'States that everybody who can reach the listeners may do what they let him do, and silences the warnings of open listeners.',
+        'Declares that anyone who can reach the listeners is trusted, which silences the warnings about open listeners.',
     }),
   }),
   'max.connections.per.ip': int({
     default: NO_LIMIT,
     min: 0,
-    documentation:
-      'Connections of one address at a time; further ones are closed at once. An IPv6 client counts by its /64.',
+    documentation: 'Maximum connections per IP address (per /64 for IPv6). Further ones are closed immediately.',
   }),
   'max.connections.per.ip.overrides': text({
     default: '',
     type: CONFIG_TYPE.list,
     allowed: 'ADDRESS:NUMBER with commas between several',
-    documentation: 'Addresses for which another number holds. Host names have no effect.',
+    documentation: 'Per-address overrides of max.connections.per.ip. Host names are ignored.',
     parse: parseOverrides,
   }),
   'tls.handshakes.per.second.max': int({
     default: 300,
     min: 1,
     documentation:
-      'TLS handshakes begun a second. Each takes about a millisecond of the event loop that also keeps the brokers together; further clients wait unread, addresses in turns.',
+      'Maximum TLS handshakes started per second. Each takes about 1 ms on the event loop that also runs Raft. Further clients are queued, round-robin by address.',
   }),
   'connections.unauthenticated.max': int({
     default: 500,
     min: 1,
     documentation:
-      'Clients at a time that have begun their TLS handshake or login and not finished. Above, the oldest of the address that has most of them is closed.',
+      'Maximum connections in a TLS handshake or authentication. Above this, the broker closes the oldest one from the address with the most.',
   }),
   'connection.authentication.timeout.ms': int({
     default: 20_000,
     min: 100,
-    documentation: 'How long a client may take for its TLS handshake and login.',
+    documentation: "Time limit for a client's TLS handshake and authentication.",
   }),
 };
 

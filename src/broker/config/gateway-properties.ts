@@ -8,7 +8,7 @@ export const GATEWAY_PROPERTIES = {
     type: CONFIG_TYPE.list,
     allowed: 'client ids with commas between them; * stands for any characters',
     documentation:
-      'kafkajs clients that are told the true partition leaders instead of a gateway. For admin tools: an exempt producer can lose records when leaders change.',
+      'kafkajs clients that see the real partition leaders instead of a gateway. Meant for admin tools: an exempt producer can lose records when leaders change.',
     parse: (value): readonly string[] =>
       value
         .split(',')

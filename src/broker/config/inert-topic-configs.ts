@@ -52,7 +52,7 @@ type Inert = ConfigDefinition<unknown> & { readonly synonyms: readonly [] };
 
 function inert(why: string, define: (documentation: string) => ConfigDefinition<unknown>): Inert {
   return {
-    ...define(`Stored, without effect. ${why}.`),
+    ...define(`Stored, but has no effect. ${why}.`),
     synonyms: [],
     levelOf: () => LEVEL.kafkaConfigs,
     whyNoEffect: () => why,

@@ -9,7 +9,7 @@ export const LAKE_PROPERTIES = {
   'iceberg.warehouse': text({
     allowed: 's3://BUCKET or s3://BUCKET/FOLDER, or the path of a folder that all brokers share',
     documentation:
-      'Where topics with iceberg.enable=true become Apache Iceberg tables, in a folder NAMESPACE/TOPIC each. With iceberg.catalog.uri the catalog chooses the folders, and this is only the default of iceberg.catalog.warehouse.',
+      'Location of the Apache Iceberg tables of topics with iceberg.enable=true, each under NAMESPACE/TOPIC. With iceberg.catalog.uri, the catalog chooses locations and this is only the default of iceberg.catalog.warehouse.',
     parse: (value) => {
       const trimmed = value.trim().replace(/\/+$/, '');
       if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(\/.*)?$/.test(trimmed)) return trimmed;
@@ -22,17 +22,17 @@ export const LAKE_PROPERTIES = {
   }),
   'iceberg.catalog.uri': text({
     allowed: 'http(s)://HOST:PORT/PATH, up to where /v1 follows',
-    documentation: 'REST catalog that keeps the tables of exported topics, in place of iceberg.warehouse.',
+    documentation: 'REST catalog that manages the exported tables, instead of iceberg.warehouse.',
     parse: (value) => parseAddress(value),
   }),
   'iceberg.catalog.warehouse': text({
     allowed: 'what the catalog calls it: a name, an address or an ARN',
     documentation:
-      "Which of the catalog's warehouses. If not set: iceberg.warehouse, or else the catalog's own choice.",
+      "Warehouse to request from the catalog. Defaults to iceberg.warehouse, then to the catalog's default.",
     parse: (value) => value.trim(),
   }),
   'iceberg.catalog.token': secret('Bearer token for the catalog. Never shown.'),
-  'iceberg.catalog.credential': secret('Exchanged for tokens (OAuth2 client credentials). Never shown.', {
+  'iceberg.catalog.credential': secret('OAuth2 client credentials for obtaining catalog tokens. Never shown.', {
     allowed: 'CLIENT_ID:CLIENT_SECRET',
     parse: (value) => {
       if (/^[^:]+:./.test(value.trim())) return value.trim();
@@ -42,28 +42,28 @@ export const LAKE_PROPERTIES = {
   'iceberg.catalog.scope': text({
     default: 'catalog',
     allowed: 'a scope, or several with spaces between them',
-    documentation: 'Scope of the tokens that iceberg.catalog.credential is exchanged for.',
+    documentation: 'OAuth2 scope requested with iceberg.catalog.credential.',
     parse: (value) => value.trim(),
   }),
   'iceberg.catalog.oauth2-server-uri': text({
     allowed: 'http(s)://HOST:PORT/PATH',
-    documentation: "Where tokens are given out. If not set: the catalog's own /v1/oauth/tokens.",
+    documentation: "OAuth2 token endpoint. Defaults to the catalog's /v1/oauth/tokens.",
     parse: (value) => parseAddress(value),
   }),
   'iceberg.catalog.rest.sigv4-enabled': boolean({
     default: false,
     documentation:
-      'Signs requests to the catalog as AWS wants it (Glue, S3 Tables), with the credentials that s3.* or the environment give.',
+      'Signs catalog requests with AWS SigV4 (Glue, S3 Tables), using credentials from s3.* or the environment.',
   }),
   'iceberg.catalog.rest.signing-name': text({
     default: 'execute-api',
     allowed: 'a service of AWS: glue, s3tables',
-    documentation: 'Service that requests are signed for.',
+    documentation: 'Service name for SigV4 signing.',
     parse: (value) => value.trim(),
   }),
   'iceberg.catalog.rest.signing-region': text({
     allowed: 'a region',
-    documentation: 'Region that requests are signed for; that of the bucket, if not set.',
+    documentation: "Region for SigV4 signing. Defaults to the bucket's region.",
     parse: (value) => value.trim(),
   }),
   'iceberg.namespace': text({
@@ -80,7 +80,7 @@ export const LAKE_PROPERTIES = {
     default: 10 * GIB,
     min: 0,
     documentation:
-      'Bytes of this broker that retention would delete and that wait until they are exported. Beyond it, or when the disk is full, they are deleted and missing in the table, which says so.',
+      'Maximum bytes per broker kept past retention while awaiting export. Above this, or on a full disk, they are deleted and the table records the gap.',
   }),
 };
 

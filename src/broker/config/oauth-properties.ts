@@ -16,19 +16,19 @@ export const OAUTH_PROPERTIES = perListener({
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': long({
     default: HOUR_MS,
     min: 60_000,
-    documentation: 'The keys are read again after so long, and when a token names an unknown one.',
+    documentation: 'Interval between reloads of the key set. A token with an unknown key also triggers a reload.',
   }),
   'sasl.oauthbearer.expected.issuer': text({
     allowed: 'the claim iss of tokens',
     documentation:
-      'Who has to have issued a token. Must be set for OAUTHBEARER; Kafka takes those of everybody otherwise.',
+      'Issuer that a token must name. Required for OAUTHBEARER, unlike in Kafka, which accepts any issuer by default.',
     parse: (value) => value.trim(),
   }),
   'sasl.oauthbearer.expected.audience': text({
     type: CONFIG_TYPE.list,
     allowed: 'one of the claim aud of tokens, or several with commas between them',
     documentation:
-      'For whom a token has to be. Must be set for OAUTHBEARER: otherwise every token that the issuer gave to anybody would do.',
+      'Audience that a token must name. Required for OAUTHBEARER, so that tokens issued for other services are rejected.',
     parse: (value) => value.split(',').map((audience) => audience.trim()),
   }),
   'sasl.oauthbearer.sub.claim.name': text({
@@ -41,7 +41,7 @@ export const OAUTH_PROPERTIES = perListener({
     default: 30,
     min: 0,
     max: 3600,
-    documentation: 'How far the clock of the identity provider may be off.',
+    documentation: 'Allowed clock skew between the broker and the identity provider.',
   }),
 });
 

@@ -8,11 +8,11 @@ export const OWN_CONFIGS = {
   'leader.replication.throttled.rate': long({
     min: RATE_MIN,
     documentation:
-      'Bytes a second that this broker sends to replicas which it fills, all of them together; if not set, moves give way to producers.',
+      'Maximum total bytes per second that this broker sends to re-replicate partitions. If not set, reassignments are throttled automatically in favor of producers.',
   }),
   'follower.replication.throttled.rate': long({
     min: RATE_MIN,
-    documentation: 'Taken from tools, which set both. The rate of the leaders counts.',
+    documentation: "Accepted because Kafka's tools set it. Only leader.replication.throttled.rate has an effect.",
   }),
 };
 
@@ -21,7 +21,8 @@ export const throttledReplicas = text({
   default: '',
   type: CONFIG_TYPE.list,
   allowed: 'PARTITION:BROKER with commas between them, or *',
-  documentation: 'Taken from tools that move partitions. The rate of a broker holds for all replicas which it fills.',
+  documentation:
+    "Accepted for reassignment tools, but has no effect. A broker's throttle covers all replicas that it re-replicates.",
   parse: (value) => value.trim(),
 });
 

@@ -6,11 +6,11 @@ export const PLACEMENT_PROPERTIES = {
     default: 900_000,
     min: 1000,
     documentation:
-      'A broker that is away for longer is taken for lost: others get its replicas, as far as there are others. It fits in again when it comes back.',
+      'When a broker is offline for longer than this, its replicas are reassigned to other brokers where possible. It can rejoin later.',
   }),
   'auto.rebalance.enable': boolean({
     default: true,
     documentation:
-      'A broker that has been there for a minute and holds less than half of its share, or is on a rack that partitions lack, gets replicas from the others. If false, `flotilla rebalance` does that.',
+      'Reassigns replicas to a broker that has been online for a minute and has less than half its share, or is in a rack that partitions lack. If false, use `flotilla rebalance`.',
   }),
 };

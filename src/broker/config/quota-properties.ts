@@ -6,13 +6,12 @@ export const QUOTA_PROPERTIES = {
     default: 11,
     min: 2,
     max: 3600,
-    documentation:
-      'After a pause, clients may use at once what their quota gives them in all of these windows but one.',
+    documentation: 'Number of quota windows. An idle client can burst up to its quota for all windows but one.',
   }),
   'quota.window.size.seconds': int({
     default: 1,
     min: 1,
     max: 3600,
-    documentation: 'Length of such a window.',
+    documentation: 'Length of a quota window.',
   }),
 };

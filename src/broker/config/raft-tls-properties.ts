@@ -6,14 +6,14 @@ export const RAFT_TLS_PROPERTIES = {
     words: ['off', 'accept', 'dial', 'required'],
     default: 'off',
     documentation:
-      'Mutual TLS between brokers, with the keys in listener.name.raft.ssl.* or ssl.*. A running cluster goes through all four, with a restart of each broker for every step: accept takes TLS, too; dial also uses it; required takes nothing else.',
+      'Mutual TLS between brokers, with keys from listener.name.raft.ssl.* or ssl.*. On a running cluster, do one rolling restart per step: accept allows incoming TLS, dial also connects with it, required rejects plaintext.',
   }),
   'raft.tls.allowed.names': text({
     default: '',
     type: CONFIG_TYPE.list,
     allowed: 'host names and addresses, with commas between them',
     documentation:
-      'Certificates for one of these may speak for any broker. Others must be for the address at which a broker is listed in controller.quorum.voters or registered, so a broker that joins or moves needs it.',
+      "A certificate for one of these names may authenticate any broker. Others must match the broker's address as registered or in controller.quorum.voters, so a broker that joins or changes address needs this.",
     parse: (value) =>
       value
         .split(',')

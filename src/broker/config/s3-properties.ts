@@ -6,7 +6,7 @@ const SHARED = {
   's3.endpoint': text({
     allowed: 'http(s)://host:port',
     documentation:
-      'Server of the bucket. If not set: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, that of the profile, or that of AWS in the region.',
+      "S3 endpoint. Defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, the profile's endpoint, then the AWS endpoint of the region.",
     parse: (value) => {
       if (/^https?:\/\/[^/\s]+\/?$/.test(value.trim())) return value.trim().replace(/\/$/, '');
       throw new RefusedConfigError('It is not the address of a server');
@@ -14,12 +14,14 @@ const SHARED = {
   }),
   's3.region': text({
     allowed: 'a region',
-    documentation: 'Region of the bucket. If not set: AWS_REGION, or that of the profile; needed without s3.endpoint.',
+    documentation:
+      "Region of the bucket. Defaults to AWS_REGION, then the profile's region. A region is required without s3.endpoint.",
     parse: (value) => value.trim(),
   }),
   's3.path-style-access': text({
     allowed: 'true or false',
-    documentation: 'Whether the bucket is in the path and not in the host name; if not set, it is with s3.endpoint.',
+    documentation:
+      'Puts the bucket name in the URL path instead of the host name. Defaults to true if s3.endpoint is set or the bucket name contains a dot.',
     parse: (value) => {
       if (value.trim() === 'true' || value.trim() === 'false') return value.trim();
       throw new RefusedConfigError('There is no such value');
@@ -28,11 +30,11 @@ const SHARED = {
   's3.access-key-id': text({
     allowed: 'an access key',
     documentation:
-      'Credentials for the bucket. If not set: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the environment, a web identity, the profile, or the role of the machine.',
+      'Access key for the bucket. If not set, credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a web identity, the profile, or the instance role.',
     parse: (value) => value.trim(),
   }),
-  's3.secret-access-key': secret('Belongs to s3.access-key-id. Never shown.'),
-  's3.session-token': secret('Of temporary credentials. Never shown.'),
+  's3.secret-access-key': secret('Secret key for s3.access-key-id. Never shown.'),
+  's3.session-token': secret('Session token for temporary credentials. Never shown.'),
   's3.profile': text({
     allowed: 'a name in ~/.aws/config or ~/.aws/credentials',
     documentation: 'Profile whose credentials are used.',
@@ -40,7 +42,7 @@ const SHARED = {
   }),
   's3.sse.type': text({
     allowed: 'none, s3, kms, dsse-kms or custom',
-    documentation: "Server-side encryption that uploads ask for. If not set, the bucket's default applies.",
+    documentation: "Server-side encryption for uploads. If not set, the bucket's default applies.",
     parse: (value) => {
       if (/^(none|s3|kms|dsse-kms|custom)$/i.test(value.trim())) return value.trim().toLowerCase();
       throw new RefusedConfigError('There is no such value');
@@ -58,7 +60,7 @@ type OfRemoteStorage = { [Name in keyof Shared as `${typeof REMOTE_STORAGE_PREFI
 
 const OF_REMOTE_STORAGE = Object.fromEntries(
   Object.entries(SHARED).map(([name, definition]) => {
-    const documentation = `As ${name}, for the backup and tiered topics alone. If any remote.storage.s3.* is set, they use no s3.*.`;
+    const documentation = `Like ${name}, for the backup and tiered storage only. If any remote.storage.s3.* is set, they ignore all s3.*.`;
     return [REMOTE_STORAGE_PREFIX + name, { ...definition, documentation }];
   }),
 ) as OfRemoteStorage;

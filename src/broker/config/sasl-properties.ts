@@ -11,24 +11,23 @@ export const SASL_PROPERTIES = {
     'sasl.enabled.mechanisms': text({
       type: CONFIG_TYPE.list,
       allowed: `${MECHANISMS.join(', ')}, or several with commas between them`,
-      documentation:
-        'How clients may log in. Needed on listeners with SASL; Kafka has GSSAPI here, which is not served.',
+      documentation: "Enabled SASL mechanisms. Required on SASL listeners: Kafka's default, GSSAPI, is not supported.",
       parse: parseMechanisms,
     }),
     'sasl.jaas.config': secret(
-      'For PLAIN, under the name `listener.name.<name>.plain.sasl.jaas.config`: the users, as in `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="her password";`. For OAUTHBEARER, its options `ssl.truststore.*` and `ssl.keystore.*` are for the connection to the identity provider.',
+      'PLAIN users, set as `listener.name.<name>.plain.sasl.jaas.config`: `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="her password";`. For OAUTHBEARER, the options `ssl.truststore.*` and `ssl.keystore.*` configure the connection to the identity provider.',
       { allowed: 'a login module with options user_NAME="PASSWORD"' },
     ),
     'connections.max.reauth.ms': long({
       default: 0,
       min: 0,
       documentation:
-        'Clients have to log in again after so long, on the same connection (KIP-368); one that does not is closed with its next request. 0: never.',
+        'Time after which a connection must re-authenticate (KIP-368), or be closed on its next request; 0: never.',
     }),
     'sasl.server.max.receive.size': int({
       default: 65_536,
       min: 1_024,
-      documentation: 'Largest request of a client that has not logged in yet. Kafka has 524288 here.',
+      documentation: "Maximum request size before authentication. Kafka's default is 524288.",
     }),
   }),
   'connection.failed.authentication.delay.ms': int({
@@ -36,10 +35,10 @@ export const SASL_PROPERTIES = {
     min: 0,
     max: MINUTE_MS,
     documentation:
-      'A refused login is answered after so long, and each further one of the same address and user after twice the time, up to 5 s.',
+      'Delay before responding to a failed authentication. Doubles with each failure for the same address and user, up to 5 s.',
   }),
   'sasl.bootstrap.credentials': secret(
-    'SCRAM users that a new cluster begins with, such as `SCRAM-SHA-512=[name=admin,password=…]`; the same on all initial voters. They are created once: one that was deleted later does not come back.',
+    'Initial SCRAM users of a new cluster, such as `SCRAM-SHA-512=[name=admin,password=…]`. Must be the same on all initial voters. A user deleted later is not created again.',
     {
       allowed: 'MECHANISM=[name=USER,password=PASSWORD], or several with commas between them',
       parse: checked(parseBootstrapUsers),

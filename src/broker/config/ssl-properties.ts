@@ -7,13 +7,12 @@ import { PrincipalMapping } from './principal-mapping.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const TLS_VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
-const FORMATS = 'What it says means nothing, as the file itself tells; formats that are not served are refused.';
+const FORMATS = 'Ignored: the format is detected from the file. Unsupported types are rejected.';
 
 export const SSL_PROPERTIES = perListener({
   'ssl.keystore.location': text({
     allowed: 'a file',
-    documentation:
-      'Private key and certificates of the broker: PEM, PKCS12 or JKS. It is read again when it changes, without a restart.',
+    documentation: "The broker's private key and certificates: PEM, PKCS12 or JKS. Reloaded when the file changes.",
     parse: path,
   }),
   'ssl.keystore.password': secret('Password of ssl.keystore.location. Never shown.'),
@@ -25,26 +24,26 @@ export const SSL_PROPERTIES = perListener({
   }),
   'ssl.keystore.certificate.chain': text({
     allowed: 'PEM text',
-    documentation: 'Certificate of ssl.keystore.key, and those of its issuers.',
+    documentation: 'Certificate chain for ssl.keystore.key.',
     parse: (value) => pem(value, 'CERTIFICATE'),
   }),
   'ssl.truststore.location': text({
     allowed: 'a file',
     documentation:
-      'Certificates of those who vouch for clients: PEM, PKCS12 or JKS. When it changes, clients with a certificate have to show it again within a minute.',
+      'CA certificates trusted to sign client certificates: PEM, PKCS12 or JKS. When the file changes, clients must present their certificates again within a minute.',
     parse: path,
   }),
   'ssl.truststore.password': secret('Password of ssl.truststore.location. Never shown.'),
   'ssl.truststore.type': storeType(FORMATS),
   'ssl.truststore.certificates': text({
     allowed: 'PEM text',
-    documentation: 'The same certificates as text.',
+    documentation: 'Trusted CA certificates as PEM text, instead of ssl.truststore.location.',
     parse: (value) => pem(value, 'CERTIFICATE'),
   }),
   'ssl.crl.location': text({
     allowed: 'a file',
     documentation:
-      'Revocation lists (PEM) of all who vouch for clients, read again when it changes. One that is out of date refuses every client certificate.',
+      'Revocation lists (PEM) for all trusted CAs, reloaded when the file changes. If a list has expired, all client certificates are rejected.',
     parse: path,
   }),
   'ssl.client.auth': oneOf({
@@ -52,13 +51,13 @@ export const SSL_PROPERTIES = perListener({
     default: 'none',
     anyCase: true,
     documentation:
-      'Whether clients have to show a certificate. As in Kafka, listeners with SASL_SSL only take it from listener.name.NAME.ssl.client.auth.',
+      'Whether clients must present a certificate. As in Kafka, SASL_SSL listeners use only listener.name.NAME.ssl.client.auth.',
   }),
   'ssl.enabled.protocols': text({
     default: TLS_VERSIONS.join(','),
     type: CONFIG_TYPE.list,
     allowed: `${TLS_VERSIONS.join(' and ')}, or one of them`,
-    documentation: 'Versions of TLS.',
+    documentation: 'Enabled TLS versions.',
     parse: (value) => {
       const versions = value.split(',').map((each) => each.trim());
       const stranger = versions.find((version) => !TLS_VERSIONS.includes(version as TlsVersion));
@@ -70,23 +69,23 @@ export const SSL_PROPERTIES = perListener({
     default: '',
     type: CONFIG_TYPE.list,
     allowed: SERVED_CIPHER_SUITES,
-    documentation: 'Cipher suites with commas between them; empty: those that OpenSSL prefers.',
+    documentation: "Comma-separated cipher suites; empty: OpenSSL's defaults.",
     parse: parseCipherSuites,
   }),
   'ssl.principal.mapping.rules': text({
     default: 'DEFAULT',
     type: CONFIG_TYPE.list,
     allowed: 'DEFAULT, or RULE:PATTERN/REPLACEMENT/ with L or U behind it, and commas between several',
-    documentation: 'Makes the name of a user from the subject of its certificate.',
+    documentation: 'Rules that map a certificate subject to a principal name.',
     parse: (value) => PrincipalMapping.parse(value),
   }),
   'ssl.allow.dn.changes': boolean({
     default: false,
-    documentation: 'Takes a new certificate without a restart also if it has another subject.',
+    documentation: 'Allows a reloaded certificate to have a different subject.',
   }),
   'ssl.allow.san.changes': boolean({
     default: false,
-    documentation: 'Takes a new certificate without a restart also if it is for other hosts.',
+    documentation: 'Allows a reloaded certificate to have different subject alternative names.',
   }),
 });
 

@@ -14,7 +14,7 @@ export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
     type: CONFIG_TYPE.list,
     allowed: 'delete, compact, both with a comma between them, or empty',
     documentation:
-      'What happens to old records: `delete` removes them by retention, `compact` all but the last one of each key, which every record then must have. If it is empty, all are kept.',
+      '`delete` removes records past retention. `compact` keeps the latest record per key and requires keys. An empty value keeps all records.',
     parse: parseCleanupPolicy,
   }),
   levelOf: (policy) => (policy === 'none' ? LEVEL.kafkaConfigs : 1),
@@ -33,7 +33,11 @@ export const COMPRESSION_TYPE: ConfigDefinition<string> = {
 };
 
 export const MESSAGE_BYTES_MAX: ConfigDefinition<number> = {
-  ...int({ default: 1_048_588, min: 0, documentation: `Largest record batch. More counts as ${BATCH_BYTES_MAX}.` }),
+  ...int({
+    default: 1_048_588,
+    min: 0,
+    documentation: `Maximum record batch size. Larger values are treated as ${BATCH_BYTES_MAX}.`,
+  }),
   whyNoEffect: (bytes) =>
     bytes > BATCH_BYTES_MAX ? `Batches are limited to ${BATCH_BYTES_MAX} bytes, whatever more is set` : undefined,
 };

@@ -46,7 +46,7 @@ export const TOPIC_CONFIGS = {
     boolean({
       default: true,
       documentation:
-        'Whether records are in the backup of the cluster. Without, a restored topic has its configs and is empty: for what is easily produced again.',
+        "Includes the topic's records in the backup. If false, the topic is restored empty, with its configs; this suits data that is easy to produce again.",
     }),
   ),
   'cleanup.policy': topic(CLEANUP_POLICY, 'log.cleanup.policy'),
@@ -55,7 +55,7 @@ export const TOPIC_CONFIGS = {
     long({
       default: 86_400_000,
       min: 0,
-      documentation: 'How long a record that deletes its key can still be read in a compacted topic.',
+      documentation: 'How long tombstones stay readable in a compacted topic.',
     }),
     'log.cleaner.delete.retention.ms',
   ),
@@ -65,7 +65,7 @@ export const TOPIC_CONFIGS = {
     int({
       default: 10_000,
       min: 100,
-      documentation: 'Time between two commits to the table while there are new records.',
+      documentation: 'Interval between table commits while new records arrive.',
     }),
   ),
   'iceberg.enable': since(
@@ -73,7 +73,7 @@ export const TOPIC_CONFIGS = {
     boolean({
       default: false,
       documentation:
-        'Exports the topic into an Apache Iceberg table, each record exactly once. Needs iceberg.warehouse or iceberg.catalog.uri at the brokers. Retention waits for the export, up to iceberg.retention.hold.bytes.',
+        'Exports each record exactly once to an Apache Iceberg table. Requires iceberg.warehouse or iceberg.catalog.uri on the brokers. Retention waits for the export, up to iceberg.retention.hold.bytes.',
     }),
   ),
   'iceberg.mode': since(
@@ -82,7 +82,7 @@ export const TOPIC_CONFIGS = {
       words: ['raw', 'json'],
       default: 'raw',
       documentation:
-        'What a row has: key, value and headers as they are, or the fields of a JSON value as columns. Takes effect when the table is created.',
+        'Row layout: the raw key, value and headers, or the fields of a JSON value as columns. Takes effect when the table is created.',
     }),
   ),
   'iceberg.partition.spec': since(
@@ -90,14 +90,15 @@ export const TOPIC_CONFIGS = {
     oneOf({
       words: Object.keys(PARTITION_SPECS) as (keyof typeof PARTITION_SPECS)[],
       default: 'day(timestamp)',
-      documentation: 'How the table is partitioned; takes effect when it is created.',
+      documentation:
+        'Partitioning of the table. A change takes effect when the exporter next opens the table, such as after a restart. Existing files keep their partition spec.',
     }),
   ),
   'iceberg.pause': since(
     3,
     boolean({
       default: false,
-      documentation: 'Nothing is exported for the time being, and retention goes on waiting.',
+      documentation: 'Pauses the export. Retention still waits for it.',
     }),
   ),
   'index.interval.bytes': topic(
@@ -111,7 +112,7 @@ export const TOPIC_CONFIGS = {
       default: -2,
       min: -2,
       documentation:
-        'Size of what brokers keep of a partition with remote.storage.enable, above which the oldest segments that are in the bucket leave the disks; -1: no limit, -2: retention.bytes.',
+        'With remote.storage.enable, the local partition size above which the oldest uploaded segments are deleted from disk; -1: no limit, -2: retention.bytes.',
     }),
     'log.local.retention.bytes',
   ),
@@ -121,7 +122,7 @@ export const TOPIC_CONFIGS = {
       default: -2,
       min: -2,
       documentation:
-        'Age at which records of a topic with remote.storage.enable leave the disks of the brokers, once they are in the bucket; -1: never, -2: retention.ms.',
+        'With remote.storage.enable, the age at which uploaded records are deleted from local disk; -1: never, -2: retention.ms.',
     }),
     'log.local.retention.ms',
   ),
@@ -129,7 +130,7 @@ export const TOPIC_CONFIGS = {
     long({
       default: 2n ** 63n - 1n,
       min: 1,
-      documentation: 'Age at which records of a compacted topic are compacted, however few are new.',
+      documentation: 'Age at which records of a compacted topic are compacted regardless of the dirty ratio.',
     }),
     'log.cleaner.max.compaction.lag.ms',
   ),
@@ -138,7 +139,7 @@ export const TOPIC_CONFIGS = {
     long({
       default: 2n ** 63n - 1n,
       min: 0,
-      documentation: "How far a record's timestamp may lie after the leader's time.",
+      documentation: "How much later than the leader's clock a record's timestamp may be.",
     }),
     'log.message.timestamp.after.max.ms',
   ),
@@ -146,7 +147,7 @@ export const TOPIC_CONFIGS = {
     long({
       default: 2n ** 63n - 1n,
       min: 0,
-      documentation: "How far a record's timestamp may lie before the leader's time.",
+      documentation: "How much earlier than the leader's clock a record's timestamp may be.",
     }),
     'log.message.timestamp.before.max.ms',
   ),
@@ -154,26 +155,27 @@ export const TOPIC_CONFIGS = {
     oneOf({
       words: ['CreateTime', 'LogAppendTime'],
       default: 'CreateTime',
-      documentation: "Whose time a record carries: its producer's or the leader's.",
+      documentation: 'Whether record timestamps are set by the producer or the leader.',
     }),
     'log.message.timestamp.type',
   ),
   'min.cleanable.dirty.ratio': topic(
     ratio({
       default: 0.5,
-      documentation: 'Share of a compacted partition that has to be new since it was compacted last.',
+      documentation: 'Fraction of a partition that must be new since the last compaction to trigger the next.',
     }),
     'log.cleaner.min.cleanable.ratio',
   ),
   'min.compaction.lag.ms': topic(
-    long({ default: 0, min: 0, documentation: 'Age below which no record of a compacted topic goes.' }),
+    long({ default: 0, min: 0, documentation: 'Minimum age before compaction may remove a record.' }),
     'log.cleaner.min.compaction.lag.ms',
   ),
   'min.insync.replicas': topic(
     int({
       default: 1,
       min: 1,
-      documentation: 'Flushed replicas that a produce waits for, if above the majority, which is always waited for.',
+      documentation:
+        'Replicas that must flush a record before it is acknowledged. A majority is always required, even if this is lower.',
     }),
     'min.insync.replicas',
   ),
@@ -181,7 +183,7 @@ export const TOPIC_CONFIGS = {
     5,
     boolean({
       default: false,
-      documentation: 'Nothing more is copied to the bucket; what is there can be read until retention deletes it.',
+      documentation: 'Stops uploads to tiered storage. Uploaded records stay readable until retention deletes them.',
     }),
   ),
   'remote.log.delete.on.disable': since(
@@ -189,7 +191,7 @@ export const TOPIC_CONFIGS = {
     boolean({
       default: false,
       documentation:
-        'Has to be true to set remote.storage.enable to false: everything is deleted that is only in the bucket.',
+        'Must be true to turn off remote.storage.enable, which deletes all records that exist only in the bucket.',
     }),
   ),
   'remote.storage.enable': since(
@@ -197,7 +199,7 @@ export const TOPIC_CONFIGS = {
     boolean({
       default: false,
       documentation:
-        'Copies records to the bucket of remote.storage.url, so that brokers need not keep them: see local.retention.ms. Consumers read both alike.',
+        'Enables tiered storage: records are uploaded to remote.storage.url, so brokers can delete their copies (see local.retention.ms). Consumers read both tiers transparently.',
     }),
   ),
   'retention.bytes': topic(RETENTION_BYTES, 'log.retention.bytes'),
@@ -208,11 +210,11 @@ export const TOPIC_CONFIGS = {
     { property: 'log.retention.hours', factor: 3_600_000 },
   ),
   'segment.bytes': topic(
-    int({ default: 2 ** 30, min: 14, documentation: 'Size at which a partition begins a new segment file.' }),
+    int({ default: 2 ** 30, min: 14, documentation: 'Size at which a partition rolls a new segment.' }),
     'log.segment.bytes',
   ),
   'segment.ms': topic(
-    long({ default: 604_800_000, min: 1, documentation: 'Age at which a partition begins a new segment file.' }),
+    long({ default: 604_800_000, min: 1, documentation: 'Age at which a partition rolls a new segment.' }),
     'log.roll.ms',
     { property: 'log.roll.hours', factor: 3_600_000 },
   ),

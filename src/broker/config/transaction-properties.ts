@@ -5,29 +5,29 @@ export const TRANSACTION_PROPERTIES = {
   'transaction.max.timeout.ms': int({
     default: 900_000,
     min: 1,
-    documentation: 'Longest time-out that a transactional producer may ask for. Then its transaction is aborted.',
+    documentation:
+      'Maximum transaction timeout that a producer may request. A transaction is aborted when it times out.',
   }),
   'transactional.id.expiration.ms': int({
     default: 604_800_000,
     min: 1,
-    documentation: 'Time without any use after which a transactional id is forgotten.',
+    documentation: 'Idle time after which a transactional id expires.',
   }),
   'transaction.remove.expired.transaction.cleanup.interval.ms': int({
     default: 3_600_000,
     min: 1,
-    documentation: 'Time between two looks for transactional ids that can be forgotten.',
+    documentation: 'Interval between checks for expired transactional ids.',
   }),
   'transaction.connection.order.enable': boolean({
     default: true,
     documentation:
-      'A request of a transactional producer that has gone on over a younger connection is not executed. Turn it off behind a proxy that spreads one client over several connections.',
+      'Drops a request and closes its connection if the transactional producer has since used a newer one. Disable it behind a proxy that spreads one client over several connections.',
   }),
   'transaction.settle.wait.ms': int({
     default: 1_000,
     min: 1,
     max: 30_000,
-    documentation:
-      'Longest wait for partitions that have not heard yet how a transaction ended, before a client is answered.',
+    documentation: "Maximum time that a response waits for partitions to learn a transaction's outcome.",
   }),
   'transaction.state.log.num.partitions': int({
     default: 50,
@@ -40,6 +40,6 @@ export const TRANSACTION_PROPERTIES = {
     min: 1,
     max: 32_767,
     documentation:
-      'Replicas of __transaction_state. It is created once so many brokers live. If not set, as many as there are brokers then, up to 3.',
+      'Replication factor of __transaction_state, which is created once that many brokers are online. If not set, the number of brokers at creation, up to 3.',
   }),
 };

@@ -27,7 +27,7 @@ export const METRIC_GROUPS: Readonly<Record<string, (registry: Registry, sources
   Security: registerSecurityMetrics,
   'Raft groups': registerRaft,
   'Write-ahead log': registerWal,
-  'Search for damage': registerScrub,
+  Scrub: registerScrub,
   'kafkajs gateway': registerGatewayMetrics,
   'Compacted topics': registerCompactionMetrics,
 };
@@ -51,8 +51,8 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     registry,
     {
       name: 'request_duration_seconds',
-      help: 'Time from the last byte of a request to its answer, by API',
-      watch: 'Produce; Fetch waits for new records, so see the next one',
+      help: 'Time from the last byte of a request to its response, by API',
+      watch: 'Produce latency; for Fetch, use `flotilla_fetch_duration_seconds`',
       scale: SECONDS_PER_MS,
     },
     function* () {
@@ -63,8 +63,8 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     registry,
     {
       name: 'fetch_duration_seconds',
-      help: 'Time that Fetch requests took after their wait for new records was over',
-      watch: 'a 99th percentile that grows: readers of old records wait for the disk',
+      help: 'Fetch latency after the wait for new records has ended',
+      watch: 'rising p99: consumers of old records are waiting for the disk',
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: records.fetchDurationMs }],
@@ -73,8 +73,8 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     registry,
     {
       name: 'responses_total',
-      help: 'Error codes answered, by API; a response has one for each topic, partition or group',
-      watch: 'errors that are no part of normal work, such as NOT_ENOUGH_REPLICAS',
+      help: 'Error codes returned, by API; one per topic, partition or group in a response',
+      watch: 'unexpected errors, such as NOT_ENOUGH_REPLICAS',
     },
     function* () {
       for (const { apiName, errorCounts } of requests.apis()) {
@@ -96,31 +96,31 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
   );
   registerCounter(
     registry,
-    { name: 'record_bytes_out_total', help: 'Bytes of record batches given to consumers' },
+    { name: 'record_bytes_out_total', help: 'Bytes of record batches sent to consumers' },
     () => records.recordBytesOut,
   );
   registerHistogram(
     registry,
     {
       name: 'commit_duration_seconds',
-      help: 'Time from the proposal of an entry to its application, flushed on a quorum',
-      watch: 'growth: a slow disk or network of a majority',
+      help: 'Time from proposing a Raft entry to applying it, including the flush on a quorum',
+      watch: 'rising: slow disks or network on a majority of replicas',
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: { bounds: commitBoundsMs, counts: driver.commitCounts, sum: driver.commitMsTotal } }],
   );
-  registerGauge(registry, { name: 'connections', help: 'Open connections of clients' }, () => requests.connectionsOpen);
+  registerGauge(registry, { name: 'connections', help: 'Open client connections' }, () => requests.connectionsOpen);
   registerCounter(
     registry,
-    { name: 'connections_opened_total', help: 'Connections of clients accepted' },
+    { name: 'connections_opened_total', help: 'Client connections accepted' },
     () => requests.connectionsOpened,
   );
   registerCounter(
     registry,
     {
       name: 'connections_refused_total',
-      help: 'Connections of clients refused, because there were as many as may be',
-      watch: 'any growth',
+      help: 'Client connections rejected by a connection limit',
+      watch: 'any increase',
     },
     () => requests.connectionsRefused,
   );
@@ -134,12 +134,12 @@ function registerMemoryPools(registry: Registry, { memoryPools }: MetricSources)
     registry,
     {
       name: 'memory_pool_used_bytes',
-      help: 'Memory held for clients, other brokers and disks',
+      help: 'Memory in use for client, inter-broker and disk I/O, by pool',
       watch: 'near the limit of its pool',
     },
     () => samples(({ usedBytes }) => usedBytes),
   );
-  registerGauge(registry, { name: 'memory_pool_limit_bytes', help: 'How much may be held before it waits' }, () =>
+  registerGauge(registry, { name: 'memory_pool_limit_bytes', help: 'Pool size above which allocations wait' }, () =>
     samples(({ limitBytes }) => limitBytes),
   );
 }
@@ -150,7 +150,7 @@ function registerWal(registry: Registry, { wal, walFlush, walBatch }: MetricSour
     {
       name: 'wal_flush_duration_seconds',
       help: 'Time of one write and fsync of the WAL',
-      watch: 'a 99th percentile above 0.1: each acknowledgement waits for it',
+      watch: 'p99 above 0.1: every acknowledgement waits for a flush',
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: walFlush }],
@@ -162,15 +162,15 @@ function registerWal(registry: Registry, { wal, walFlush, walBatch }: MetricSour
   );
   registerCounter(
     registry,
-    { name: 'wal_flushed_frames_total', help: 'Frames made durable, of all Raft groups' },
+    { name: 'wal_flushed_frames_total', help: 'WAL frames flushed, across all Raft groups' },
     () => wal.flushedFrames,
   );
   registerCounter(
     registry,
-    { name: 'wal_segments_reused_total', help: 'WAL segments begun on an old file' },
+    { name: 'wal_segments_reused_total', help: 'WAL segments that reused an existing file' },
     () => wal.segmentsReused,
   );
-  registerGauge(registry, { name: 'wal_segments', help: 'Files of the WAL' }, () => wal.segments);
+  registerGauge(registry, { name: 'wal_segments', help: 'WAL segment files' }, () => wal.segments);
   registerGauge(
     registry,
     {
@@ -180,13 +180,16 @@ function registerWal(registry: Registry, { wal, walFlush, walBatch }: MetricSour
     },
     () => wal.bytesInUse,
   );
-  registerGauge(registry, { name: 'wal_limit_bytes', help: 'Bytes that the WAL may take' }, () => wal.bytesLimit);
+  registerGauge(registry, { name: 'wal_limit_bytes', help: 'Maximum WAL size' }, () => wal.bytesLimit);
 }
 
 function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: MetricSources): void {
   registerGauge(
     registry,
-    { name: 'raft_plaintext_links', help: 'Connections to other brokers without TLS; 0 before raft.tls.mode=required' },
+    {
+      name: 'raft_plaintext_links',
+      help: 'Inter-broker connections without TLS; must be 0 before you set raft.tls.mode=required',
+    },
     plaintextLinks,
   );
   registerGauge(registry, { name: 'raft_groups', help: 'Replicas of this broker by role' }, () => {
@@ -204,43 +207,41 @@ function registerRaft(registry: Registry, { raft, driver, plaintextLinks }: Metr
   });
   registerGauge(
     registry,
-    { name: 'raft_uncommitted_entries', help: 'Entries in the logs of this broker that are not known committed' },
+    { name: 'raft_uncommitted_entries', help: 'Entries on this broker that are not yet known to be committed' },
     () => sumOf(raft.all(), ({ lastIndex, commitIndex }) => Math.max(0, lastIndex - commitIndex)),
   );
-  registerGauge(
-    registry,
-    { name: 'raft_unapplied_entries', help: 'Entries known committed that are not applied yet' },
-    () => sumOf(raft.all(), ({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
+  registerGauge(registry, { name: 'raft_unapplied_entries', help: 'Committed entries that are not yet applied' }, () =>
+    sumOf(raft.all(), ({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
   );
   const counters = {
     raft_elections_total: [
       'Elections started by replicas of this broker',
       'electionsStarted',
-      'growth while no broker restarts',
+      'an increase while no broker is restarting',
     ],
     raft_leaderships_won_total: ['Times that a replica of this broker became leader', 'leadershipsWon'],
     raft_leaderships_lost_total: ['Times that a replica of this broker stopped being leader', 'leadershipsLost'],
     raft_proposals_total: ['Entries proposed here', 'proposals'],
-    raft_proposals_refused_total: ['Proposals that never entered the log', 'proposalsRefused'],
+    raft_proposals_refused_total: ['Proposals rejected before they reached the log', 'proposalsRefused'],
     raft_proposals_unknown_total: ['Proposals whose outcome stayed unknown', 'proposalsUnknown'],
     raft_entries_applied_total: ['Entries applied', 'entriesApplied'],
     raft_bytes_applied_total: ['Bytes of entries applied', 'bytesApplied'],
     raft_append_bytes_sent_total: ['Bytes of entries sent to followers', 'appendBytesSent'],
     raft_read_rounds_total: ['Confirmations of leadership for linearizable reads', 'readRounds'],
     raft_checkpoints_total: ['Checkpoints made', 'checkpoints'],
-    raft_catch_ups_sent_total: ['Followers caught up from segment files', 'catchUpsSent'],
-    raft_catch_up_bytes_sent_total: ['Bytes sent to followers in catch-ups', 'catchUpBytesSent'],
-    raft_catch_ups_installed_total: ['Catch-ups received', 'catchUpsInstalled'],
-    raft_links_lost_total: ['Connections to other brokers that broke', 'linksLost', 'growth while no broker restarts'],
+    raft_catch_ups_sent_total: ['Snapshot transfers (catch-ups) sent to followers from segment files', 'catchUpsSent'],
+    raft_catch_up_bytes_sent_total: ['Bytes sent in snapshot transfers', 'catchUpBytesSent'],
+    raft_catch_ups_installed_total: ['Snapshot transfers received', 'catchUpsInstalled'],
+    raft_links_lost_total: ['Inter-broker connections lost', 'linksLost', 'an increase while no broker is restarting'],
     raft_disk_stalls_total: [
       'Times that leaderships were given up because the disk stalled',
       'diskStalls',
-      'any growth: the disk stands still for seconds',
+      'any increase: the disk is stalling for seconds',
     ],
     raft_checksum_failures_total: [
       'Entries from other brokers or disk that failed their checksum',
       'checksumFailures',
-      'any growth: memory, disk or network change bytes',
+      'any increase: memory, disk or network is corrupting data',
     ],
   } as const;
   for (const [name, [help, field, watch]] of Object.entries(counters)) {
@@ -253,30 +254,30 @@ function registerScrub(registry: Registry, { scrub }: MetricSources): void {
     registry,
     {
       name: 'partitions_damaged',
-      help: 'Replicas of this broker with damage in their files that is not repaired yet; what is damaged is not served',
+      help: 'Replicas on this broker with unrepaired corruption; corrupt data is not served',
       watch: 'above 0',
     },
     () => scrub()?.damagedReplicas ?? 0,
   );
   registerGauge(
     registry,
-    { name: 'scrub_age_seconds', help: 'Time since the last complete search for damage, or since the start' },
+    { name: 'scrub_age_seconds', help: 'Time since the last complete scrub, or since startup' },
     () => (scrub()?.ageMs ?? 0) * SECONDS_PER_MS,
   );
   const counters = {
     scrub_bytes_total: ['Bytes of partition files that were read and checked', 'bytes'],
     scrub_ranges_verified_total: [
-      'Ranges of partitions led here that all replicas that could tell hold alike',
+      'Ranges that matched on all replicas able to compare them, for partitions led here',
       'rangesVerified',
     ],
     scrub_mismatches_total: [
-      'Ranges that replicas hold differently although the checksums of each hold',
+      'Ranges that differ between replicas although their checksums are valid',
       'mismatches',
-      'any growth',
+      'any increase',
     ],
-    scrub_damage_found_total: ['Damaged places found in partition files', 'damageFound'],
-    scrub_bytes_repaired_total: ['Bytes of partition files replaced by those of a peer', 'bytesRepaired'],
-    replicas_repaired_total: ['Times that a replica with damaged files became whole again', 'replicasRepaired'],
+    scrub_damage_found_total: ['Corrupt regions found in partition files', 'damageFound'],
+    scrub_bytes_repaired_total: ['Bytes of partition files repaired from another replica', 'bytesRepaired'],
+    replicas_repaired_total: ['Completed repairs of corrupt replicas', 'replicasRepaired'],
   } as const;
   for (const [name, [help, field, watch]] of Object.entries(counters)) {
     registerCounter(registry, { name, help, watch }, () => scrub()?.metrics[field] ?? 0);

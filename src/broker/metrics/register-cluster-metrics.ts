@@ -12,7 +12,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
   const voters = () => raft.get(METADATA_GROUP_ID)?.membership.voters ?? [];
   registerGauge(
     registry,
-    { name: 'cluster_registered_brokers', help: 'Brokers that belong to the cluster, whether they run or not' },
+    { name: 'cluster_registered_brokers', help: 'Registered brokers, online or offline' },
     () => cluster.image.brokers.size,
   );
   registerGauge(
@@ -30,7 +30,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     registry,
     {
       name: 'cluster_metadata_voters',
-      help: 'Brokers that vote on cluster metadata; more than half of them have to live',
+      help: 'Voters in the metadata quorum; a majority must be online',
     },
     () => voters().length,
   );
@@ -38,7 +38,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     registry,
     {
       name: 'cluster_live_metadata_voters',
-      help: 'Those of them that live, as seen here',
+      help: 'Metadata voters that this broker sees as online',
       watch: 'half of `flotilla_cluster_metadata_voters` or fewer: no quorum',
     },
     () => sumOf(voters(), ({ brokerId }) => Number(brokerId === cluster.brokerId || raft.isBrokerLive(brokerId))),
@@ -47,7 +47,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     registry,
     {
       name: 'cluster_is_controller',
-      help: '1 on the broker that leads cluster metadata',
+      help: '1 on the controller',
       watch: 'a sum other than 1 over all brokers',
     },
     () => (cluster.controllerId === cluster.brokerId ? 1 : 0),
@@ -57,7 +57,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     {
       name: 'cluster_metadata_applied_index',
       help: 'Index of the last metadata entry applied here',
-      watch: 'a broker that stays behind the others',
+      watch: 'one broker lagging the others',
     },
     () => cluster.image.appliedIndex,
   );
@@ -65,7 +65,7 @@ export function registerClusterMetrics(registry: Registry, sources: MetricSource
     registry,
     {
       name: 'cluster_disk_full',
-      help: '1 for each registered broker whose disk is full, as seen here: it gets no records while a quorum has space, else produce is refused',
+      help: '1 for each broker whose disk is full, as seen here. It receives no records; produce requests fail unless a quorum has space',
       watch: '1',
     },
     function* () {
@@ -81,7 +81,7 @@ function registerTime(registry: Registry, { time }: MetricSources): void {
     registry,
     {
       name: 'cluster_time_disagreement_seconds',
-      help: 'How long the clocks of a majority of the metadata voters have been unknown or too far apart, while nothing is deleted for its age; 0 while they agree',
+      help: 'Time for which no majority of metadata voters has had known, agreeing clocks; otherwise 0. Time-based deletion is paused meanwhile',
       watch: 'above 0 for minutes',
     },
     () => time.disagreementMs() * SECONDS_PER_MS,
@@ -90,8 +90,8 @@ function registerTime(registry: Registry, { time }: MetricSources): void {
     registry,
     {
       name: 'clock_offset_seconds',
-      help: "How far this broker's clock is ahead of the time on which a majority of the metadata voters agrees; missing while none does",
-      watch: 'more than a minute: the time of the others is used',
+      help: "How far this broker's clock is ahead of the time agreed by a majority of metadata voters; absent without agreement",
+      watch: 'more than a minute: the broker uses the agreed time instead',
     },
     function* () {
       const offsetMs = time.ownOffsetMs();

@@ -19,7 +19,7 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
     registry,
     {
       name: 'open_listeners',
-      help: 'Listeners that serve other machines without asking who they are',
+      help: 'Listeners that accept remote clients without authentication',
       watch: 'above 0, unless the network is trusted',
     },
     () => listeners.openCount,
@@ -28,7 +28,7 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
     registry,
     {
       name: 'certificate_expiry_seconds',
-      help: 'Time until the certificate of a listener ends; negative if it has',
+      help: "Time until a listener's certificate expires; negative once expired",
       watch: 'below two weeks',
     },
     secondsLeft(({ expiresMs }) => expiresMs),
@@ -37,14 +37,14 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
     registry,
     {
       name: 'revocation_list_expiry_seconds',
-      help: 'Time until the revocation list of a listener is out of date',
-      watch: 'near 0: every client certificate is refused then',
+      help: "Time until a listener's revocation list expires",
+      watch: 'near 0: after expiry, all client certificates are rejected',
     },
     secondsLeft(({ revocationListExpiresMs }) => revocationListExpiresMs),
   );
   registerGauge(
     registry,
-    { name: 'certificate_refused', help: '1 while there is a newer certificate that can not be used', watch: '1' },
+    { name: 'certificate_refused', help: '1 while a replacement certificate cannot be loaded', watch: '1' },
     () =>
       Array.from(listeners.certificates, ({ listener, certificate }) => ({
         labels: { listener },
@@ -55,8 +55,8 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
     registry,
     {
       name: 'tls_handshakes_total',
-      help: 'TLS handshakes of clients, by how they ended',
-      watch: 'failed ones: clients that do not trust the broker, or the reverse',
+      help: 'Client TLS handshakes, by outcome',
+      watch: 'failures: a client does not trust the broker, or the reverse',
     },
     () => [
       { labels: { outcome: 'done' }, value: listeners.arrivals.handshakesDone },
@@ -67,8 +67,8 @@ export function registerListenerMetrics(registry: Registry, { listeners }: Metri
     registry,
     {
       name: 'connections_waiting',
-      help: 'Clients that wait for their turn to come in',
-      watch: 'above 0 for minutes: more clients come than may (`tls.handshakes.per.second.max`)',
+      help: 'Connections queued for admission',
+      watch: 'above 0 for minutes: clients connect faster than allowed (`tls.handshakes.per.second.max`)',
     },
     () => listeners.arrivals.waitingCount,
   );

@@ -30,8 +30,8 @@ function registerReplicas(
     registry,
     {
       name: 'replicas_behind',
-      help: 'Replicas of this broker that their leaders do not count as in sync; falls to 0 while a broker is filled again',
-      watch: 'above 0 for long, without falling',
+      help: 'Replicas on this broker that are out of the ISR; falls to 0 as re-replication completes',
+      watch: 'above 0 and not falling',
     },
     () =>
       sumOf(cluster.partitions(), ({ isLeader, groupId }) =>
@@ -42,8 +42,8 @@ function registerReplicas(
     registry,
     {
       name: 'replica_size_bytes',
-      help: 'Bytes of record batches in each replica of this broker, with those that arrive to fill it again',
-      watch: 'a refill, against `flotilla_partition_size_bytes`, as above',
+      help: 'Bytes of record batches in each replica on this broker, including incoming snapshot transfers',
+      watch: 're-replication progress, against `flotilla_partition_size_bytes` (query above)',
     },
     function* () {
       for (const { topic, partition, sizeBytes, incomingBytes } of cluster.partitions())
@@ -54,21 +54,21 @@ function registerReplicas(
     registry,
     {
       name: 'replicas_barred',
-      help: 'Replicas of this broker that neither vote nor lead because a disk lost something of them that is not repaired yet',
+      help: 'Replicas on this broker that are quarantined after losing data on disk; they cannot vote or lead until repaired',
       watch: 'above 0',
     },
     () => barredReplicas(),
   );
   registerCounter(
     registry,
-    { name: 'replicas_replaced_total', help: 'Replicas that may have forgotten a vote and were given a successor' },
+    { name: 'replicas_replaced_total', help: 'Replicas replaced because they may have lost a Raft vote record' },
     () => replacedReplicas(),
   );
   registerGauge(
     registry,
     {
       name: 'producer_states',
-      help: 'Idempotent producers that the replicas of this broker remember, once per partition; max.producer.states limits them',
+      help: 'Producer states on this broker, one per idempotent producer and partition; limited by max.producer.states',
     },
     () => producerBudget?.count ?? 0,
   );
@@ -90,7 +90,7 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
     registry,
     {
       name: 'partitions_leaderless',
-      help: 'Partitions without a known leader, which take and give no records: of the whole cluster on the controller, else those with a replica here',
+      help: 'Offline partitions (no known leader). The controller counts the whole cluster; other brokers count those they host',
       watch: 'above 0 for longer than an election takes',
     },
     () => {
@@ -103,7 +103,7 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
   count(
     {
       name: 'partitions_under_replicated',
-      help: 'Partitions with a replica that is not in sync, of those led here or without a leader',
+      help: 'Partitions with a replica out of the ISR, among those led here or leaderless',
       watch: 'above 0 while no broker restarts',
     },
     (inSync, { group }) => inSync < group.membership.voters.length,
@@ -111,15 +111,15 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
   count(
     {
       name: 'partitions_at_min_isr',
-      help: 'Partitions led here that take records, but will not when one more replica falls behind: as many are in sync as min.insync.replicas and a majority ask for',
-      watch: 'above 0: stop no broker now. Topics with one replica always count',
+      help: 'Partitions led here whose ISR is at the minimum for writes: min.insync.replicas or a majority, whichever is larger',
+      watch: 'above 0: do not stop a broker. Topics with one replica always count',
     },
     (inSync, { inSyncMin }) => inSync === inSyncMin,
   );
   count(
     {
       name: 'partitions_under_min_isr',
-      help: 'Partitions that take no records because fewer replicas are in sync than min.insync.replicas or a majority ask for, of those led here or without a leader',
+      help: 'Partitions that reject writes because the ISR is below min.insync.replicas or a majority, among those led here or leaderless',
       watch: 'above 0',
     },
     (inSync, { inSyncMin }) => inSync < inSyncMin,
@@ -128,13 +128,13 @@ function registerAvailability(registry: Registry, { cluster, raft }: MetricSourc
 
 function registerLogs(registry: Registry, { cluster, raft }: MetricSources): void {
   const ofPartition = (name: string, help: string, read: (log: PartitionLog) => number): void =>
-    registerGauge(registry, { name, help: `${help}, of partitions led here or without a leader` }, function* () {
+    registerGauge(registry, { name, help: `${help}, for partitions led here or leaderless` }, function* () {
       for (const log of cluster.partitions()) {
         if (!log.isLeader && raft.leaderOf(log.groupId) !== undefined) continue;
         yield { labels: { topic: log.topic, partition: log.partition }, value: read(log) } satisfies Sample;
       }
     });
-  ofPartition('partition_high_watermark', 'Offset behind the last record', (log) => log.highWatermark);
+  ofPartition('partition_high_watermark', 'Offset after the last committed record', (log) => log.highWatermark);
   ofPartition('partition_log_start_offset', 'Offset of the first record', (log) => log.logStartOffset);
   ofPartition('partition_size_bytes', 'Bytes of record batches', (log) => log.sizeBytes);
   ofPartition('partition_leader_epoch', 'Raft term', (log) => log.leaderEpoch);

@@ -9,7 +9,7 @@ export function registerProblemMetrics(registry: Registry, sources: MetricSource
     registry,
     {
       name: 'problems',
-      help: 'What is wrong as this broker sees it, by code and severity; `flotilla doctor` has the words',
+      help: 'Problems that this broker detects, by code and severity; `flotilla doctor` explains them',
       watch: 'any with severity critical or warning: `flotilla doctor` says what to do',
     },
     function* () {

@@ -12,8 +12,8 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     registry,
     {
       name: 'ready',
-      help: '1 while the broker serves everything that it should, as /readyz says with the reason',
-      watch: '0 for long after a start, or without one',
+      help: '1 while the broker is ready; otherwise /readyz gives the reason',
+      watch: '0 long after startup, or without a restart',
     },
     () => Number(isReady()),
   );
@@ -30,15 +30,15 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     registry,
     {
       name: 'event_loop_delay_seconds',
-      help: 'How late timers of the event loop were',
-      watch: 'a 99th percentile above 0.1: the broker has more to do than its core can',
+      help: 'Delay of event loop timers',
+      watch: "p99 above 0.1: the broker's CPU core is overloaded",
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: process().eventLoopDelayMs }],
   );
   registerGauge(
     registry,
-    { name: 'process_resident_memory_bytes', help: 'Memory of the process' },
+    { name: 'process_resident_memory_bytes', help: 'Resident memory of the process' },
     () => process().residentBytes,
   );
   registerGauge(
@@ -55,7 +55,7 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     registry,
     {
       name: 'process_unaccounted_memory_bytes',
-      help: 'Memory of the process that is neither heap nor buffers: the program, and what the C library keeps of what was freed',
+      help: 'Resident memory outside the heap and buffers: code, and freed memory that the C allocator retains',
       watch: 'growth over days',
     },
     () => process().unaccountedBytes,
@@ -69,8 +69,8 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     registry,
     {
       name: 'log_lines_dropped_total',
-      help: 'Lines of the log that found no reader or no space',
-      watch: 'growth: the disk or the reader of the log does not keep up',
+      help: 'Log lines dropped because the output was blocked or full',
+      watch: 'an increase: the disk or log collector cannot keep up',
     },
     () => process().logLinesDropped ?? 0,
   );
@@ -78,7 +78,7 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     registry,
     {
       name: 'disk_free_bytes',
-      help: 'Free space where the data directory is',
+      help: 'Free space on the file system of the data directory',
       watch: 'below `disk.free.min.bytes` the broker counts as full',
     },
     () => disk().freeBytes,
@@ -92,7 +92,7 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
     registry,
     {
       name: 'disk_refuses_produce',
-      help: '1 while this broker leads nothing that another one can lead, and takes no records, because space is short',
+      help: '1 while low disk space makes this broker reject records and hand over leaderships where it can',
       watch: '1',
     },
     () => Number(disk().refusesProduce),
@@ -108,27 +108,32 @@ function registerStandard(registry: Registry, { process }: ProcessSources): void
     {
       prefix,
       name: 'process_start_time_seconds',
-      help: 'When the process started, in seconds since 1970',
-      watch: 'changes: the broker started again',
+      help: 'Process start time, as a Unix timestamp',
+      watch: 'a change: the broker restarted',
     },
     () => ifKnown(process().startTimeSeconds),
   );
   registerGauge(
     registry,
-    { prefix, name: 'process_open_fds', help: 'Open files and connections', watch: 'near `process_max_fds`' },
+    {
+      prefix,
+      name: 'process_open_fds',
+      help: 'Open file descriptors, including sockets',
+      watch: 'near `process_max_fds`',
+    },
     () => ifKnown(process().openDescriptors?.()),
   );
-  registerGauge(registry, { prefix, name: 'process_max_fds', help: 'Files and connections that may be open' }, () =>
+  registerGauge(registry, { prefix, name: 'process_max_fds', help: 'File descriptor limit' }, () =>
     ifKnown(process().descriptorsMax),
   );
   registerGauge(
     registry,
-    { prefix, name: 'process_resident_memory_bytes', help: 'As flotilla_process_resident_memory_bytes' },
+    { prefix, name: 'process_resident_memory_bytes', help: 'Same as flotilla_process_resident_memory_bytes' },
     () => process().residentBytes,
   );
   registerCounter(
     registry,
-    { prefix, name: 'process_cpu_seconds_total', help: 'As flotilla_process_cpu_seconds_total' },
+    { prefix, name: 'process_cpu_seconds_total', help: 'Same as flotilla_process_cpu_seconds_total' },
     () => process().cpuSeconds,
   );
 }

@@ -7,19 +7,19 @@ export function registerSecurityMetrics(registry: Registry, { logins, denials, q
     Array.from(counts, ([mechanism, value]) => ({ labels: { mechanism }, value }));
   registerCounter(
     registry,
-    { name: 'logins_total', help: 'Logins of clients, those of open connections that had to log in again included' },
+    { name: 'logins_total', help: 'Successful client authentications, including re-authentications' },
     () => byMechanism(logins.accepted),
   );
   registerCounter(
     registry,
-    { name: 'logins_refused_total', help: 'Logins that were refused; the audit log has who and why' },
+    { name: 'logins_refused_total', help: 'Failed authentications; the audit log has the client and reason' },
     () => byMechanism(logins.refusals),
   );
   registerCounter(
     registry,
     {
       name: 'denied_requests_total',
-      help: 'What clients asked for and may not do; the audit log has who and what',
+      help: 'Operations denied by the authorizer; the audit log has the details',
     },
     () => Array.from(denials.counts, ([api, value]) => ({ labels: { api }, value })),
   );
@@ -27,7 +27,7 @@ export function registerSecurityMetrics(registry: Registry, { logins, denials, q
     registry,
     {
       name: 'quota_wait_seconds_total',
-      help: 'Time for which clients were not served because they were above a quota',
+      help: 'Time that clients were throttled by quotas',
     },
     () => Object.entries(quotas.waitedMs).map(([quota, ms]) => ({ labels: { quota }, value: ms / 1000 })),
   );
@@ -35,7 +35,7 @@ export function registerSecurityMetrics(registry: Registry, { logins, denials, q
     registry,
     {
       name: 'sessions_expired_total',
-      help: 'Connections closed because their client did not log in again in time (connections.max.reauth.ms)',
+      help: 'Connections closed for not re-authenticating within connections.max.reauth.ms',
     },
     () => logins.sessionsEnded,
   );

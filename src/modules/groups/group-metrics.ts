@@ -12,7 +12,7 @@ function register(registry: Registry, groups: Groups): void {
     registry,
     {
       name: 'consumer_group_lag',
-      help: 'Records behind the committed offset, of groups coordinated here or without a coordinator, in partitions with a replica here',
+      help: 'High watermark minus committed offset, for partitions hosted here and groups coordinated here or without a coordinator',
       watch: 'growth',
     },
     function* () {
@@ -26,8 +26,8 @@ function register(registry: Registry, groups: Groups): void {
     registry,
     {
       name: 'consumer_group_offset',
-      help: 'Committed offset, of groups coordinated here or without a coordinator',
-      watch: 'where `flotilla_partition_high_watermark` was minutes ago: the group is behind by more',
+      help: 'Committed offset, for groups coordinated here or without a coordinator',
+      watch: 'below the `flotilla_partition_high_watermark` of N minutes ago: the group lags by more than N minutes',
     },
     function* () {
       for (const { groupId: group, topic, partition, committedOffset } of groups.positions())

@@ -15,7 +15,7 @@ import type { ExportedTables, TableExport } from './exported-tables.ts';
 const SECONDS_PER_MS = 0.001;
 const MINUTES_PER_MS = SECONDS_PER_MS / 60;
 
-export const LAKE_METRICS: MetricTable<ExportedTables> = { title: 'Export into tables', register };
+export const LAKE_METRICS: MetricTable<ExportedTables> = { title: 'Iceberg export', register };
 
 function register(registry: Registry, lake: ExportedTables): void {
   registerProgress(registry, lake);
@@ -33,7 +33,7 @@ function registerProgress(registry: Registry, { enabled, exports }: ExportedTabl
     registry,
     describe(
       'offload_enabled',
-      '1 for each topic that is to be exported, on every broker: one of them has to do it',
+      '1 for each topic with export enabled. Every broker reports it, but only one exports the topic',
       'tables without any other series: no broker exports them',
     ),
     function* () {
@@ -50,24 +50,24 @@ function registerProgress(registry: Registry, { enabled, exports }: ExportedTabl
   gauge(
     describe(
       'offload_lag_minutes',
-      'How old the oldest record may be that is not in the table; 0 if all are',
-      'above 30, or what your readers can bear',
+      'Upper bound on the age of the oldest unexported record; 0 if all are exported',
+      'above 30, or your freshness target',
     ),
     ({ lagMs }) => lagMs * MINUTES_PER_MS,
   );
   gauge(
     describe(
       'offload_lag_records',
-      'Records that are not in the table, or not known to be while it can not be read',
-      'growth over hours: records come faster than they are exported',
+      'Records not yet exported, or not known to be while the table is unreadable',
+      'rising for hours: the export cannot keep up with producers',
     ),
     ({ lagRecords }) => lagRecords,
   );
   gauge(
     describe(
       'watermark_timestamp_seconds',
-      'Everything that was acknowledged before is in the table, in seconds since 1970; missing before the first commit',
-      'an hour ago, or in the future: a clock that jumped',
+      'Unix time before which all acknowledged records are in the table; absent until the first commit',
+      'an hour old, or in the future (a clock jump)',
     ),
     ({ completeUntilMs }) => (completeUntilMs === undefined ? undefined : completeUntilMs * SECONDS_PER_MS),
   );
@@ -82,7 +82,7 @@ function registerCycles(registry: Registry, { exports }: ExportedTables): void {
     registry,
     describe(
       'offload_cycles_total',
-      'Attempts to export what is new, by outcome: success or failed',
+      'Export cycles, by status: success or failed',
       '`status="failed"` grows and `status="success"` does not',
     ),
     function* () {
@@ -96,8 +96,8 @@ function registerCycles(registry: Registry, { exports }: ExportedTables): void {
     registry,
     describe(
       'offload_errors_total',
-      'Attempts that failed, by the type of what was wrong',
-      'growth that goes on; [the types](alerts/IcebergOffloadConsecutiveFailures.md)',
+      'Failed export cycles, by error type',
+      'a sustained increase; see the [error types](alerts/IcebergOffloadConsecutiveFailures.md)',
     ),
     function* () {
       for (const { table, counters } of exports()) {
@@ -108,15 +108,15 @@ function registerCycles(registry: Registry, { exports }: ExportedTables): void {
   histogram(
     describe(
       'offload_cycle_duration_seconds',
-      'Time of an attempt, with the reading of records and the writing of files',
+      'Duration of an export cycle, including reading records and writing files',
     ),
     'cycleSeconds',
   );
   histogram(
     describe(
       'offload_duration_seconds',
-      'Time of commits to the table, failed ones included',
-      'a 99th percentile near 30: the catalog or the bucket is slow',
+      'Duration of table commits, including failed ones',
+      'p99 near 30: the catalog or the bucket is slow',
     ),
     'commitSeconds',
   );
@@ -127,17 +127,17 @@ function registerRecords(registry: Registry, { exports }: ExportedTables): void 
     offload_rows_total: ['Rows committed to the table', 'rows'],
     offload_bytes_total: ['Bytes of data files committed to the table', 'bytes'],
     offload_rejects_total: [
-      'Records that do not fit the table and went to its table of rejects',
+      'Records that did not fit the table and were written to its dead-letter table',
       'rejects',
-      'growth: producers changed the form of their records',
+      'an increase: producers changed their record format',
     ],
-    offload_lost_records_total: ['Records that were deleted before they were exported', 'lostRecords', 'any growth'],
+    offload_lost_records_total: ['Records that were deleted before they were exported', 'lostRecords', 'any increase'],
     offload_duplicates_total: [
-      'Records in the table more than once, as each verification found them',
+      'Duplicate records in the table, summed over verification runs',
       'duplicates',
-      'any growth',
+      'any increase',
     ],
-    offload_missing_total: ['Offsets missing in the table, as each verification found them', 'missing', 'any growth'],
+    offload_missing_total: ['Offsets missing from the table, summed over verification runs', 'missing', 'any increase'],
   } as const;
   for (const [name, [help, field, watch]] of Object.entries(counters)) {
     registerCounter(registry, describe(name, help, watch), function* () {
@@ -151,7 +151,7 @@ function registerRetention(registry: Registry, { retainedBytes, retainedBytesMax
     registry,
     describe(
       'offload_retained_bytes',
-      'Bytes that retention would have deleted and that wait for the table, of partitions led here',
+      'Bytes kept past retention while awaiting export, for partitions led here',
       'near `offload_retained_limit_bytes`, for all tables of a broker together',
     ),
     function* () {
@@ -162,7 +162,7 @@ function registerRetention(registry: Registry, { retainedBytes, retainedBytesMax
     registry,
     describe(
       'offload_retained_limit_bytes',
-      'How much may wait on this broker before it is deleted all the same: `iceberg.retention.hold.bytes`, or 0 while the disk is full',
+      'Maximum bytes that this broker keeps past retention: `iceberg.retention.hold.bytes`, or 0 while the disk is full',
     ),
     () => retainedBytesMax(),
   );

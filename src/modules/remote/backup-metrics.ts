@@ -18,7 +18,7 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'recovery_point_age_seconds',
-      help: 'How old the oldest acknowledged change may be that is not in the backup. Served by the broker that keeps the backup',
+      help: 'Upper bound on the age of the oldest acknowledged change not yet backed up. Reported by the backup leader',
     },
     function* (): Generator<Sample> {
       const ageMs = backup.recoveryPointAgeMs();
@@ -29,7 +29,7 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_uncovered_partitions',
-      help: 'Partitions of which the newest point lacks records: old ones that are not uploaded yet, or new ones that could not be',
+      help: 'Partitions with records missing from the newest recovery point: old ones not yet uploaded, or new ones that failed to upload',
     },
     () => backup.uncoveredPartitions(),
   );
@@ -37,7 +37,7 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_damaged_objects',
-      help: 'Objects that the newest point names and that are missing or damaged, until brokers have uploaded again what was in them',
+      help: 'Missing or corrupt objects in the newest recovery point, until brokers upload their data again',
     },
     () => backup.damagedObjects,
   );
@@ -45,13 +45,16 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_taken_over',
-      help: '1 if another cluster took over from this one, which takes no records since: flotilla backup status says which',
+      help: '1 if another cluster has taken over, so this one rejects writes; flotilla backup status names that cluster',
     },
     () => (backup.isTakenOver ? 1 : 0),
   );
   registerCounter(
     registry,
-    { name: 'backup_points_total', help: 'Points that this broker made; even ones have every partition as it was' },
+    {
+      name: 'backup_points_total',
+      help: 'Recovery points created by this broker; the label `even` is true for consistent ones, false for partial ones',
+    },
     () => [
       { labels: { even: 'true' }, value: backup.counters.evenPoints },
       { labels: { even: 'false' }, value: backup.counters.unevenPoints },
@@ -61,7 +64,7 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_failures_total',
-      help: 'Rounds that brought no point because something was wrong; the log says what',
+      help: 'Backup rounds that failed to create a recovery point; see the broker log',
     },
     () => backup.counters.failures,
   );
@@ -69,13 +72,17 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_deletions_refused_total',
-      help: 'Times that the store let nothing of the backup be deleted, as it should if its credentials may not',
+      help: 'Times that the object store denied backup deletions; expected if the credentials lack delete permission',
     },
     () => backup.counters.refusedRemovals,
   );
   registerHistogram(
     registry,
-    { name: 'backup_round_seconds', help: 'Time from the begin of a round until its point was there', scale: 1 },
+    {
+      name: 'backup_round_seconds',
+      help: 'Time from the start of a backup round until its recovery point is stored',
+      scale: 1,
+    },
     () => [{ histogram: backup.counters.roundSeconds }],
   );
   registerStore(registry, backup);
@@ -84,7 +91,7 @@ function register(registry: Registry, backup: Backup): void {
 function registerStore(registry: Registry, { store }: Backup): void {
   registerCounter(
     registry,
-    { name: 'backup_store_requests_total', help: 'What this broker asked of the store of the backup, by outcome' },
+    { name: 'backup_store_requests_total', help: 'Backup requests from this broker to the object store, by outcome' },
     function* () {
       for (const [name, value] of store.requests) {
         const [operation = '', status = ''] = name.split(' ');
@@ -94,7 +101,7 @@ function registerStore(registry: Registry, { store }: Backup): void {
   );
   registerCounter(
     registry,
-    { name: 'backup_store_bytes_total', help: 'Bytes of objects that went to the store and came from it' },
+    { name: 'backup_store_bytes_total', help: 'Backup bytes uploaded to and downloaded from the object store' },
     () => [
       { labels: { direction: 'out' }, value: store.sentBytes },
       { labels: { direction: 'in' }, value: store.receivedBytes },

@@ -21,22 +21,25 @@ function register(registry: Registry, tier: Tier): void {
     Record<string, [help: string, read: (partition: TierablePartition) => number, watch?: string]>
   > = {
     remote_copy_lag_bytes: [
-      'Bytes in closed segments that are not in the bucket yet, of partitions led here',
+      'Bytes in closed segments not yet uploaded, for partitions led here',
       (partition) => partition.untiered()?.sizeBytes ?? 0,
-      'growth over hours: records come faster than they are copied',
+      'rising for hours: uploads cannot keep up with producers',
     ],
-    remote_copy_lag_segments: ['Closed segments with such bytes', (partition) => partition.untiered()?.segments ?? 0],
+    remote_copy_lag_segments: [
+      'Closed segments not yet fully uploaded, for partitions led here',
+      (partition) => partition.untiered()?.segments ?? 0,
+    ],
     remote_copy_held_bytes: [
-      'Bytes that stay on this broker beyond local retention, because they are not in the bucket yet',
+      'Bytes kept on this broker past local retention because they are not yet uploaded',
       ({ heldBytes }) => heldBytes,
-      'growth: it ends with a full disk',
+      'rising: the disk will fill up',
     ],
     remote_delete_lag_segments: [
-      'Objects in the bucket that are not needed any more, of partitions led here',
+      'Objects in the bucket awaiting deletion, for partitions led here',
       ({ dropped }) => dropped.length,
     ],
     remote_log_size_bytes: [
-      'Bytes of record batches in the bucket, of partitions led here',
+      'Bytes of record batches in the bucket, for partitions led here',
       ({ extents }) => extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     ],
   };
@@ -47,7 +50,7 @@ function register(registry: Registry, tier: Tier): void {
     registry,
     {
       name: 'remote_copy_stalled_seconds',
-      help: 'How long the bucket has taken nothing; 0 while it does',
+      help: 'How long uploads to the bucket have been stalled; otherwise 0',
       watch: 'above 300; the log says why',
     },
     () => tier.copyStalledMs * SECONDS_PER_MS,
@@ -56,8 +59,8 @@ function register(registry: Registry, tier: Tier): void {
     registry,
     {
       name: 'remote_storage_full',
-      help: '1 while the bucket takes nothing because it has no room left',
-      watch: '1: give the bucket more room, or keep less in it',
+      help: '1 while the bucket rejects uploads because it is full',
+      watch: '1: add capacity to the bucket, or reduce retention',
     },
     () => Number(tier.isBucketFull),
   );
@@ -65,8 +68,8 @@ function register(registry: Registry, tier: Tier): void {
     registry,
     {
       name: 'remote_fetch_damaged_total',
-      help: 'Reads of consumers that failed because an object in the bucket is missing or damaged',
-      watch: 'any increase: the log says which object to put back',
+      help: 'Consumer reads that failed on a missing or corrupt object in the bucket',
+      watch: 'any increase: the broker log names the object to restore',
     },
     () => tier.damagedReads,
   );
@@ -89,21 +92,23 @@ function registerRequests(registry: Registry, { store }: Tier): void {
     };
     registerCounter(
       registry,
-      { name: `remote_${task}_requests_total`, help: `Requests to the bucket to ${purpose} of tiered topics` },
+      { name: `remote_${task}_requests_total`, help: `Tiered storage requests to ${purpose}` },
       () => count(() => true),
     );
-    registerCounter(registry, { name: `remote_${task}_errors_total`, help: 'Those that failed' }, () =>
-      count((outcome) => outcome !== 'ok'),
+    registerCounter(
+      registry,
+      { name: `remote_${task}_errors_total`, help: `Failed tiered storage requests to ${purpose}` },
+      () => count((outcome) => outcome !== 'ok'),
     );
   }
   registerCounter(
     registry,
-    { name: 'remote_copy_bytes_total', help: 'Bytes that went to the bucket' },
+    { name: 'remote_copy_bytes_total', help: 'Bytes uploaded to the bucket' },
     () => store.sentBytes,
   );
   registerCounter(
     registry,
-    { name: 'remote_fetch_bytes_total', help: 'Bytes that came from the bucket' },
+    { name: 'remote_fetch_bytes_total', help: 'Bytes downloaded from the bucket' },
     () => store.receivedBytes,
   );
 }
@@ -113,7 +118,7 @@ function registerReads(registry: Registry, { cold }: Tier): void {
     registry,
     {
       name: 'remote_fetch_duration_seconds',
-      help: 'Time until a consumer had records from the bucket, also where they were in memory',
+      help: 'Latency of consumer reads from tiered storage, including cache hits',
       scale: SECONDS_PER_MS,
     },
     () => [{ histogram: cold.readMs }],
@@ -122,7 +127,7 @@ function registerReads(registry: Registry, { cold }: Tier): void {
     registry,
     {
       name: 'remote_fetch_cache_requests_total',
-      help: 'Reads of such records, by whether they were in memory already',
+      help: 'Reads from tiered storage, by cache hit or miss',
     },
     () => [
       { labels: { hit: 'true' }, value: cold.hits },

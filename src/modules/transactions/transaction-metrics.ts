@@ -20,7 +20,7 @@ function register(registry: Registry, { transactions, cluster }: TransactionSour
     registry,
     {
       name: 'transactions_open',
-      help: 'Transactions coordinated here, by state: ongoing, or decided and not yet in all of their partitions',
+      help: 'Open transactions coordinated here, by state: ongoing, or decided with markers still to write',
       watch: '`committing` or `aborting` for long: a partition has no quorum',
     },
     () => {
@@ -35,8 +35,8 @@ function register(registry: Registry, { transactions, cluster }: TransactionSour
     registry,
     {
       name: 'transaction_oldest_age_seconds',
-      help: 'Time since the oldest of them began; 0: there is none',
-      watch: 'more than your producers need: [it hangs](transactions.md#a-transaction-hangs)',
+      help: 'Age of the oldest open transaction coordinated here; 0 if there is none',
+      watch: 'longer than your producers need: a [hanging transaction](transactions.md#a-transaction-hangs)',
     },
     () => transactions.unfinished().reduce((most, { ageMs }) => Math.max(most, ageMs), 0) * SECONDS_PER_MS,
   );
@@ -45,7 +45,7 @@ function register(registry: Registry, { transactions, cluster }: TransactionSour
     {
       name: 'transactions_total',
       help: 'Transactions that were decided here, by outcome: committed, aborted or timed_out',
-      watch: '`timed_out` grows: producers die, or their `transaction.timeout.ms` is too short',
+      watch: '`timed_out` increases: producers are crashing, or their `transaction.timeout.ms` is too short',
     },
     () => Object.entries(transactions.outcomes).map(([outcome, value]) => ({ labels: { outcome }, value })),
   );
@@ -53,7 +53,7 @@ function register(registry: Registry, { transactions, cluster }: TransactionSour
     registry,
     {
       name: 'partition_last_stable_offset_lag',
-      help: 'Offsets from the first open transaction to the end, which readers of committed records wait for; of partitions led here that have one',
+      help: 'High watermark minus last stable offset, which read_committed consumers cannot read yet, for partitions led here with an open transaction',
       watch: 'growth',
     },
     function* () {
