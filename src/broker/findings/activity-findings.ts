@@ -69,7 +69,8 @@ function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boole
       severity: 'warning',
       problem: `The disk of broker ${id} is slow`,
       cause: `${slowFlushes} flushes took more than ${SLOW_FLUSH_MS} ms in the last minute`,
-      consequence: 'Producers wait that long as soon as a second broker is slow or away',
+      consequence:
+        'Producers wait that long for the partitions that it leads, and for its other partitions once a second broker is slow or offline',
       remedy,
     };
   }
