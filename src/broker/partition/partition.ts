@@ -298,10 +298,6 @@ export class Partition implements PartitionLog {
     return this.#machine.log.unfitCopy?.sizeBytes;
   }
 
-  get segmentCount(): number {
-    return this.#machine.log.segments.length;
-  }
-
   get producerCount(): number {
     return this.#machine.producers.count;
   }

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1, 2 and 4 are the same on the wire.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { int16, int32, int64, string } from '../schema.ts';
 
 export const addOffsetsToTxnApi = defineApi({
@@ -23,6 +23,3 @@ export const addOffsetsToTxnApi = defineApi({
     errorCode: int16('0+'),
   },
 });
-
-export type AddOffsetsToTxnRequest = RequestOf<typeof addOffsetsToTxnApi>;
-export type AddOffsetsToTxnResponse = ResponseOf<typeof addOffsetsToTxnApi>;

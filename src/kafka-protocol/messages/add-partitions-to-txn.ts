@@ -5,7 +5,7 @@
  *  - 1 and 2 are the same on the wire. 4 and 5 are for Kafka's brokers among themselves; clients that take the highest
  *    version must not find them.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 
 export const addPartitionsToTxnApi = defineApi({
@@ -33,6 +33,3 @@ export const addPartitionsToTxnApi = defineApi({
     }),
   },
 });
-
-export type AddPartitionsToTxnRequest = RequestOf<typeof addPartitionsToTxnApi>;
-export type AddPartitionsToTxnResponse = ResponseOf<typeof addPartitionsToTxnApi>;

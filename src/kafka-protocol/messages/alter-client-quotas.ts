@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, float64, int16, int32, string, text } from '../schema.ts';
 
 export const alterClientQuotasApi = defineApi({
@@ -38,6 +38,3 @@ export const alterClientQuotasApi = defineApi({
     }),
   },
 });
-
-export type AlterClientQuotasRequest = RequestOf<typeof alterClientQuotasApi>;
-export type AlterClientQuotasResponse = ResponseOf<typeof alterClientQuotasApi>;

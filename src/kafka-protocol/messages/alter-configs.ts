@@ -4,7 +4,7 @@
  * Version notes:
  *  - 2 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 
 export const alterConfigsApi = defineApi({
@@ -33,6 +33,3 @@ export const alterConfigsApi = defineApi({
     }),
   },
 });
-
-export type AlterConfigsRequest = RequestOf<typeof alterConfigsApi>;
-export type AlterConfigsResponse = ResponseOf<typeof alterConfigsApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 can forbid that the number of replicas changes.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, string, text } from '../schema.ts';
 
 export const alterPartitionReassignmentsApi = defineApi({
@@ -38,6 +38,3 @@ export const alterPartitionReassignmentsApi = defineApi({
     }),
   },
 });
-
-export type AlterPartitionReassignmentsRequest = RequestOf<typeof alterPartitionReassignmentsApi>;
-export type AlterPartitionReassignmentsResponse = ResponseOf<typeof alterPartitionReassignmentsApi>;

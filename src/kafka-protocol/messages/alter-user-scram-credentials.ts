@@ -1,5 +1,5 @@
 /** AlterUserScramCredentials (key 51): creates, changes and deletes SCRAM users. The password stays with the client, which sends it salted. */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type RequestOf } from '../api.ts';
 import { array, bytes, int8, int16, int32, string, text } from '../schema.ts';
 
 export const alterUserScramCredentialsApi = defineApi({
@@ -31,4 +31,3 @@ export const alterUserScramCredentialsApi = defineApi({
 });
 
 export type AlterUserScramCredentialsRequest = RequestOf<typeof alterUserScramCredentialsApi>;
-export type AlterUserScramCredentialsResponse = ResponseOf<typeof alterUserScramCredentialsApi>;

@@ -7,7 +7,7 @@
  *  - The response header stays version 0 in every version, and a request of an unknown version is answered with error
  *    35 in a version 0 body: the client does not know yet what we speak.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';
 
 export const apiVersionsApi = defineApi({
@@ -49,6 +49,3 @@ export const apiVersionsApi = defineApi({
     zkMigrationReady: bool('3+', { default: false, ignorable: true, tag: 3 }),
   },
 });
-
-export type ApiVersionsRequest = RequestOf<typeof apiVersionsApi>;
-export type ApiVersionsResponse = ResponseOf<typeof apiVersionsApi>;

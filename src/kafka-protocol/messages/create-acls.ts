@@ -4,7 +4,7 @@
  * Version notes:
  *  - 0 has no patterns and is not served any more; 3 is the same on the wire as 2.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 
 export const createAclsApi = defineApi({
@@ -31,6 +31,3 @@ export const createAclsApi = defineApi({
     }),
   },
 });
-
-export type CreateAclsRequest = RequestOf<typeof createAclsApi>;
-export type CreateAclsResponse = ResponseOf<typeof createAclsApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 2 is flexible; 3 is the same on the wire.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, string, text } from '../schema.ts';
 
 export const createPartitionsApi = defineApi({
@@ -36,6 +36,3 @@ export const createPartitionsApi = defineApi({
     }),
   },
 });
-
-export type CreatePartitionsRequest = RequestOf<typeof createPartitionsApi>;
-export type CreatePartitionsResponse = ResponseOf<typeof createPartitionsApi>;

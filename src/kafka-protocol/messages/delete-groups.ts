@@ -4,7 +4,7 @@
  * Version notes:
  *  - 2 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 
 export const deleteGroupsApi = defineApi({
@@ -23,6 +23,3 @@ export const deleteGroupsApi = defineApi({
     }),
   },
 });
-
-export type DeleteGroupsRequest = RequestOf<typeof deleteGroupsApi>;
-export type DeleteGroupsResponse = ResponseOf<typeof deleteGroupsApi>;

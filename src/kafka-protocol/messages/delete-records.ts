@@ -4,7 +4,7 @@
  * Version notes:
  *  - 2 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 
 export const deleteRecordsApi = defineApi({
@@ -34,6 +34,3 @@ export const deleteRecordsApi = defineApi({
     }),
   },
 });
-
-export type DeleteRecordsRequest = RequestOf<typeof deleteRecordsApi>;
-export type DeleteRecordsResponse = ResponseOf<typeof deleteRecordsApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 0 has no patterns and is not served any more; 3 is the same on the wire as 2.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 
 export const describeAclsApi = defineApi({
@@ -39,5 +39,4 @@ export const describeAclsApi = defineApi({
   },
 });
 
-export type DescribeAclsRequest = RequestOf<typeof describeAclsApi>;
 export type DescribeAclsResponse = ResponseOf<typeof describeAclsApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 adds the kind of endpoint.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 
 export const describeClusterApi = defineApi({
@@ -32,6 +32,3 @@ export const describeClusterApi = defineApi({
     clusterAuthorizedOperations: int32('0+', { default: -2147483648 }),
   },
 });
-
-export type DescribeClusterRequest = RequestOf<typeof describeClusterApi>;
-export type DescribeClusterResponse = ResponseOf<typeof describeClusterApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 3 adds authorized operations; 4 static members; 5 is flexible; 6 an error and its message for an unknown group.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bool, bytes, int16, int32, string, text } from '../schema.ts';
 
 export const describeGroupsApi = defineApi({
@@ -38,5 +38,4 @@ export const describeGroupsApi = defineApi({
   },
 });
 
-export type DescribeGroupsRequest = RequestOf<typeof describeGroupsApi>;
 export type DescribeGroupsResponse = ResponseOf<typeof describeGroupsApi>;

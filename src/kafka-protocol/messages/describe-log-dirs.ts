@@ -4,7 +4,7 @@
  * Version notes:
  *  - 3 adds an error for the whole; 4 the size of the volume.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';
 
 export const describeLogDirsApi = defineApi({
@@ -42,6 +42,3 @@ export const describeLogDirsApi = defineApi({
     }),
   },
 });
-
-export type DescribeLogDirsRequest = RequestOf<typeof describeLogDirsApi>;
-export type DescribeLogDirsResponse = ResponseOf<typeof describeLogDirsApi>;

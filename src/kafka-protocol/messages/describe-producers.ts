@@ -1,5 +1,5 @@
 /** DescribeProducers (key 61): the producers that the leader of a partition remembers. */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string, text } from '../schema.ts';
 
 export const describeProducersApi = defineApi({
@@ -33,6 +33,3 @@ export const describeProducersApi = defineApi({
     }),
   },
 });
-
-export type DescribeProducersRequest = RequestOf<typeof describeProducersApi>;
-export type DescribeProducersResponse = ResponseOf<typeof describeProducersApi>;

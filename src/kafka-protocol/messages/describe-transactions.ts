@@ -1,5 +1,5 @@
 /** DescribeTransactions (key 65): what the coordinator knows of transactional ids. */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 
 export const describeTransactionsApi = defineApi({
@@ -28,5 +28,4 @@ export const describeTransactionsApi = defineApi({
   },
 });
 
-export type DescribeTransactionsRequest = RequestOf<typeof describeTransactionsApi>;
 export type DescribeTransactionsResponse = ResponseOf<typeof describeTransactionsApi>;

@@ -1,5 +1,5 @@
 /** DescribeUserScramCredentials (key 50): which users can log in with SCRAM, and with how many iterations; nothing that helps to guess a password. */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 
 export const describeUserScramCredentialsApi = defineApi({
@@ -25,6 +25,3 @@ export const describeUserScramCredentialsApi = defineApi({
     }),
   },
 });
-
-export type DescribeUserScramCredentialsRequest = RequestOf<typeof describeUserScramCredentialsApi>;
-export type DescribeUserScramCredentialsResponse = ResponseOf<typeof describeUserScramCredentialsApi>;

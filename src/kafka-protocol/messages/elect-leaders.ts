@@ -5,7 +5,7 @@
  *  - 1 adds the type of election and an error for the request as a whole.
  *  - 2 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 
 export const electLeadersApi = defineApi({
@@ -31,6 +31,3 @@ export const electLeadersApi = defineApi({
     }),
   },
 });
-
-export type ElectLeadersRequest = RequestOf<typeof electLeadersApi>;
-export type ElectLeadersResponse = ResponseOf<typeof electLeadersApi>;

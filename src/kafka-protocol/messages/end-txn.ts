@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1, 2 and 4 are the same on the wire; 5 returns the identity for the next transaction.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { bool, int16, int32, int64, string } from '../schema.ts';
 
 export const endTxnApi = defineApi({
@@ -25,6 +25,3 @@ export const endTxnApi = defineApi({
     producerEpoch: int16('5+', { default: -1, ignorable: true }),
   },
 });
-
-export type EndTxnRequest = RequestOf<typeof endTxnApi>;
-export type EndTxnResponse = ResponseOf<typeof endTxnApi>;

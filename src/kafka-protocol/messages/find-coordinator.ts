@@ -5,7 +5,7 @@
  *  - 1 adds the key type (0 group, 1 transaction); 4 asks for many keys at once and moves the answer into an array; 5
  *    and 6 are the same on the wire.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 
 export const findCoordinatorApi = defineApi({
@@ -35,6 +35,3 @@ export const findCoordinatorApi = defineApi({
     }),
   },
 });
-
-export type FindCoordinatorRequest = RequestOf<typeof findCoordinatorApi>;
-export type FindCoordinatorResponse = ResponseOf<typeof findCoordinatorApi>;

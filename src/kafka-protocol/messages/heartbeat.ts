@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 adds the throttle time; 3 static members; 4 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { int16, int32, string } from '../schema.ts';
 
 export const heartbeatApi = defineApi({
@@ -23,6 +23,3 @@ export const heartbeatApi = defineApi({
     errorCode: int16('0+'),
   },
 });
-
-export type HeartbeatRequest = RequestOf<typeof heartbeatApi>;
-export type HeartbeatResponse = ResponseOf<typeof heartbeatApi>;

@@ -5,7 +5,7 @@
  * Version notes:
  *  - 1 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 
 export const incrementalAlterConfigsApi = defineApi({
@@ -35,6 +35,3 @@ export const incrementalAlterConfigsApi = defineApi({
     }),
   },
 });
-
-export type IncrementalAlterConfigsRequest = RequestOf<typeof incrementalAlterConfigsApi>;
-export type IncrementalAlterConfigsResponse = ResponseOf<typeof incrementalAlterConfigsApi>;

@@ -5,7 +5,7 @@
  *  - 1 adds the rebalance timeout; 4 makes a member without id come again with the one it is given; 5 adds static
  *    members; 7 returns the protocol type; 8 adds a reason; 9 tells the leader to skip the assignment.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bool, bytes, int16, int32, string } from '../schema.ts';
 
 export const joinGroupApi = defineApi({
@@ -43,5 +43,4 @@ export const joinGroupApi = defineApi({
   },
 });
 
-export type JoinGroupRequest = RequestOf<typeof joinGroupApi>;
 export type JoinGroupResponse = ResponseOf<typeof joinGroupApi>;

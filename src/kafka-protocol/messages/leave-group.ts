@@ -4,7 +4,7 @@
  * Version notes:
  *  - 0-2 name one member; 3 names many, also static ones by instance id; 5 adds a reason.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 
 export const leaveGroupApi = defineApi({
@@ -32,5 +32,4 @@ export const leaveGroupApi = defineApi({
   },
 });
 
-export type LeaveGroupRequest = RequestOf<typeof leaveGroupApi>;
 export type LeaveGroupResponse = ResponseOf<typeof leaveGroupApi>;

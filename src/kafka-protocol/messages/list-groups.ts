@@ -4,7 +4,7 @@
  * Version notes:
  *  - 4 filters by state and returns it; 5 does the same with the type.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 
 export const listGroupsApi = defineApi({
@@ -27,6 +27,3 @@ export const listGroupsApi = defineApi({
     }),
   },
 });
-
-export type ListGroupsRequest = RequestOf<typeof listGroupsApi>;
-export type ListGroupsResponse = ResponseOf<typeof listGroupsApi>;

@@ -1,5 +1,5 @@
 /** ListPartitionReassignments (key 46): partitions that are on their way to other brokers. One version. */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, string, text } from '../schema.ts';
 
 export const listPartitionReassignmentsApi = defineApi({
@@ -30,6 +30,3 @@ export const listPartitionReassignmentsApi = defineApi({
     }),
   },
 });
-
-export type ListPartitionReassignmentsRequest = RequestOf<typeof listPartitionReassignmentsApi>;
-export type ListPartitionReassignmentsResponse = ResponseOf<typeof listPartitionReassignmentsApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 can ask for those that are open for some time only.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 
 export const listTransactionsApi = defineApi({
@@ -28,6 +28,3 @@ export const listTransactionsApi = defineApi({
     }),
   },
 });
-
-export type ListTransactionsRequest = RequestOf<typeof listTransactionsApi>;
-export type ListTransactionsResponse = ResponseOf<typeof listTransactionsApi>;

@@ -5,7 +5,7 @@
  *  - 1 has a commit timestamp for each partition; 2-4 a retention time; 6 adds leader epochs; 7 static members; 9 the
  *    epochs of the newer group protocol.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bound64, int16, int32, int64, string } from '../schema.ts';
 
 export const offsetCommitApi = defineApi({
@@ -42,5 +42,4 @@ export const offsetCommitApi = defineApi({
   },
 });
 
-export type OffsetCommitRequest = RequestOf<typeof offsetCommitApi>;
 export type OffsetCommitResponse = ResponseOf<typeof offsetCommitApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - Never became flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 
 export const offsetDeleteApi = defineApi({
@@ -33,5 +33,4 @@ export const offsetDeleteApi = defineApi({
   },
 });
 
-export type OffsetDeleteRequest = RequestOf<typeof offsetDeleteApi>;
 export type OffsetDeleteResponse = ResponseOf<typeof offsetDeleteApi>;

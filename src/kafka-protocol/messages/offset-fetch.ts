@@ -5,7 +5,7 @@
  *  - From 2 on null topics mean all of a group; 5 adds leader epochs; 7 asks for stable offsets only; 8 asks for many
  *    groups and moves the answer into an array; 9 adds member and epoch.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';
 
 export const offsetFetchApi = defineApi({
@@ -68,5 +68,4 @@ export const offsetFetchApi = defineApi({
   },
 });
 
-export type OffsetFetchRequest = RequestOf<typeof offsetFetchApi>;
 export type OffsetFetchResponse = ResponseOf<typeof offsetFetchApi>;

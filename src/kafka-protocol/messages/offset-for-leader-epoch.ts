@@ -4,7 +4,7 @@
  * Version notes:
  *  - 3 adds the replica id; 4 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 
 export const offsetForLeaderEpochApi = defineApi({
@@ -36,6 +36,3 @@ export const offsetForLeaderEpochApi = defineApi({
     }),
   },
 });
-
-export type OffsetForLeaderEpochRequest = RequestOf<typeof offsetForLeaderEpochApi>;
-export type OffsetForLeaderEpochResponse = ResponseOf<typeof offsetForLeaderEpochApi>;

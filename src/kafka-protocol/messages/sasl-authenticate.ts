@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 tells how long the session lasts until the client has to log in again; 2 is flexible.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { bytes, int16, int64, text } from '../schema.ts';
 
 export const saslAuthenticateApi = defineApi({
@@ -23,5 +23,4 @@ export const saslAuthenticateApi = defineApi({
   },
 });
 
-export type SaslAuthenticateRequest = RequestOf<typeof saslAuthenticateApi>;
 export type SaslAuthenticateResponse = ResponseOf<typeof saslAuthenticateApi>;

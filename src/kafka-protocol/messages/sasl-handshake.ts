@@ -4,7 +4,7 @@
  * Version notes:
  *  - After version 0 the tokens of the mechanism follow bare, each with its length in front; after 1 they are in SaslAuthenticate.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, string } from '../schema.ts';
 
 export const saslHandshakeApi = defineApi({
@@ -20,5 +20,4 @@ export const saslHandshakeApi = defineApi({
   },
 });
 
-export type SaslHandshakeRequest = RequestOf<typeof saslHandshakeApi>;
 export type SaslHandshakeResponse = ResponseOf<typeof saslHandshakeApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 3 adds static members; 5 states protocol type and name in both directions.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bytes, int16, int32, string } from '../schema.ts';
 
 export const syncGroupApi = defineApi({
@@ -33,5 +33,4 @@ export const syncGroupApi = defineApi({
   },
 });
 
-export type SyncGroupRequest = RequestOf<typeof syncGroupApi>;
 export type SyncGroupResponse = ResponseOf<typeof syncGroupApi>;

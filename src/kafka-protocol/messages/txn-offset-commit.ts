@@ -4,7 +4,7 @@
  * Version notes:
  *  - 2 adds leader epochs; 3 says which member of which generation commits; 4 and 5 are the same on the wire.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 
 export const txnOffsetCommitApi = defineApi({
@@ -42,5 +42,4 @@ export const txnOffsetCommitApi = defineApi({
   },
 });
 
-export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommitApi>;
 export type TxnOffsetCommitResponse = ResponseOf<typeof txnOffsetCommitApi>;

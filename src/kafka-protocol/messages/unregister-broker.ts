@@ -1,5 +1,5 @@
 /** UnregisterBroker (key 64): takes a broker that is gone for good out of the cluster's metadata. One version. */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { int16, int32, text } from '../schema.ts';
 
 export const unregisterBrokerApi = defineApi({
@@ -14,6 +14,3 @@ export const unregisterBrokerApi = defineApi({
     errorMessage: text('0+', { nullable: '0+' }),
   },
 });
-
-export type UnregisterBrokerRequest = RequestOf<typeof unregisterBrokerApi>;
-export type UnregisterBrokerResponse = ResponseOf<typeof unregisterBrokerApi>;

@@ -4,7 +4,7 @@
  * Version notes:
  *  - 1 says by a type, not by a flag, that versions may go down, and can only validate.
  */
-import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
+import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 
 export const updateFeaturesApi = defineApi({
@@ -33,6 +33,3 @@ export const updateFeaturesApi = defineApi({
     }),
   },
 });
-
-export type UpdateFeaturesRequest = RequestOf<typeof updateFeaturesApi>;
-export type UpdateFeaturesResponse = ResponseOf<typeof updateFeaturesApi>;

@@ -127,7 +127,7 @@ export class Checkpointer {
   }
 
   #write(replica: GroupReplica, checkpoint: StateCheckpoint): void {
-    const { storage, metrics, nowMs } = this.#context;
+    const { storage, metrics } = this.#context;
     const { index, term } = checkpoint;
     assert(index <= replica.appliedIndex, 'A checkpoint holds what was applied');
     assert(storage.termAt(replica.replicaId, index) === term, 'A checkpoint names the term of its last entry');
@@ -138,7 +138,6 @@ export class Checkpointer {
       if (!replica.removed) replica.stateMachine.checkpointDurable?.(index);
     });
     replica.checkpointIndex = index;
-    replica.checkpointedMs = nowMs;
     replica.membershipHistory.checkpointed(index);
     metrics.checkpoints++;
     const firstIndex = storage.firstIndex(replica.replicaId);

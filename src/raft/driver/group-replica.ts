@@ -55,7 +55,6 @@ export class GroupReplica implements RaftGroup, Deadline {
   checkpointing = false;
   checkpointRequested = false;
   checkpointIndex: LogIndex = logIndex(0);
-  checkpointedMs = 0;
   removed = false;
   /** `campaign` was called before the core existed. */
   campaignOnStart = false;
@@ -77,7 +76,6 @@ export class GroupReplica implements RaftGroup, Deadline {
   #readsWaitingForApply: ReadWaitingForApply[] = [];
   transfer: LeadershipTransfer | undefined;
   change: MembershipChange | undefined;
-  leadershipQueued = false;
   /** The term in which this replica leads, as last seen by the driver. Used to detect won and lost leaderships. */
   ledTerm: Term | undefined;
   /** The leader's commit index that a barred replica must reach (repair-watch.ts). */

@@ -45,10 +45,6 @@ export class PendingProposals {
     return this.#bytes;
   }
 
-  get hasQueued(): boolean {
-    return this.#queued.size > 0;
-  }
-
   get isAwaitingFlushes(): boolean {
     return this.#awaitingFlushes.size > 0;
   }
