@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: measures Flotilla, alone or in turns with another system, with named workloads; prints ratio tables in Markdown, writes JSON and pictures. It starts and wipes its clusters
- * itself, in a directory and on ports of their own. `--list` shows the workloads, docs/performance.md how its figures are to be read.
+ * itself, in a directory and on ports of their own. `--list` shows the workloads, docs/internals/benchmarking.md how its figures are to be read.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';

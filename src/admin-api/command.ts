@@ -15,7 +15,7 @@ export interface AdminCommand<Shape extends OptionShape = OptionShape, Result = 
   readonly at: At;
   /** The permission: on the cluster, or on the request's topic. Commands that alter something are audited. */
   readonly needs: 'describe' | 'alter' | 'readTopic' | 'alterTopic';
-  /** It may take longer than a client waits. The broker then responds with `{ isDone: false }`, and the client retries. */
+  /** It may outlast a request. The broker then responds with `{ isDone: false }`, and the client retries. */
   readonly isLong?: boolean;
   readonly options: Shape;
   /** Only its type matters: write `as<Result>()`. */

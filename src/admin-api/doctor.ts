@@ -46,7 +46,7 @@ export interface BrokerStatus extends HttpStatus {
 
 export interface RegisteredBroker {
   readonly id: number;
-  /** Of its first listener. */
+  /** The address of its first listener. */
   readonly host: string;
   readonly port: number;
   /** It holds replicas or votes on the metadata, so its absence costs something. */

@@ -2,7 +2,7 @@
 export interface Finding {
   /** For scripts, alerts and pages: it never changes its meaning. */
   readonly code: string;
-  /** critical: records are refused or may be lost. warning: they will be if one more thing happens. notice: good to know. */
+  /** `critical`: records are rejected or may be lost. `warning`: one more failure would cause that. */
   readonly severity: 'critical' | 'warning' | 'notice';
   /** With the names of topics and brokers. */
   readonly problem: string;

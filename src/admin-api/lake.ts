@@ -50,13 +50,13 @@ export interface ExportStatus {
   /** Where the table is; undefined before it was opened. */
   readonly location: string | undefined;
   readonly state: 'running' | 'paused' | 'failing';
-  /** Of the last attempt, if that failed: for people. */
+  /** Why the last attempt failed, if it did. */
   readonly problem: string | undefined;
   readonly next: ReadonlyMap<number, number>;
   readonly lagRecords: number;
   /** How old the oldest record may be that is not in the table; 0 if all are, as of a recent cycle. */
   readonly lagMs: number;
-  /** Everything that was acknowledged before is in the table, milliseconds since 1970; undefined before the first commit. */
+  /** The table has everything acknowledged before this time. Undefined before the first commit. */
   readonly completeUntilMs: number | undefined;
 }
 
@@ -90,12 +90,12 @@ export interface VerifiedPartition {
   readonly empty: number;
   /** Records whose rows or rejects were deleted by other engines. */
   readonly deleted: number;
-  /** Of the rows, rejects and deleted ones, those of topics that had the same name before. */
+  /** How many of `rows`, `rejects` and `deleted` belong to earlier topics with the same name. */
   readonly earlier: number;
   /** Rows whose offset is there already. */
   readonly duplicates: number;
   readonly missing: number;
-  /** Others deleted some rows, but fewer than are missing: so many of these may be among them, and which ones nobody knows. */
+  /** Other engines deleted this many rows, which may be among the missing ones. */
   readonly perhapsDeleted: number;
   /** Some of the missing offsets, or of the deleted ones if none are missing. */
   readonly gaps: readonly { readonly from: number; readonly to: number }[];

@@ -1,7 +1,7 @@
 /**
- * The broker's process, which the command `flotilla-broker FILE.properties` (flotilla-broker.ts) starts. Reads the properties, locks the data directory, runs one broker, and decides how the process ends.
+ * The broker's process: reads the properties, locks the data directory, runs one broker and sets the exit code.
  *
- * Exit codes: 0 after a graceful stop, 1 if something broke while running, 2 if the broker must not start as it is configured. The last line says why.
+ * That is 0 after a graceful stop, 1 after a failure, and 2 if it cannot start as configured. The last line says why.
  */
 
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The third phase of the start: recovers the replicas, connects to the other brokers and starts the background work. */
+/** The third phase of the start: recovers the replicas, connects to the peers and starts the background work. */
 
 import { introduceToAll, introductionTask, PeerDirectory } from '../broker/cluster/peer-directory.ts';
 import { encodeReplicaDescriptor } from '../broker/cluster/replica-descriptor.ts';

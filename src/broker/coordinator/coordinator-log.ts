@@ -1,5 +1,5 @@
 /**
- * What every coordinator does with the replicated log under it: says whether it may answer now, makes a command durable before it is answered, and confirms by a quorum that what it read is not old.
+ * A coordinator's log. A command is durable before its response, and a quorum confirms that a read is current.
  * Speaks Kafka's error codes for coordinators.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -39,7 +39,8 @@ export class CoordinatorLog {
   }
 
   /**
-   * To be called on every change of leadership or readiness. `loaded` when this broker begins to coordinate, with the state of all earlier coordinators applied; `lost` when it ends: all that is parked has to be
+   * Call it on every change of leadership or readiness. `loaded` runs when this broker becomes the coordinator and has
+   * applied the state of its predecessors. `lost` runs when that ends, and all waiting requests must then be
    * answered with NOT_COORDINATOR.
    */
   leadershipChanged(loaded: () => void, lost: () => void): void {
@@ -55,7 +56,9 @@ export class CoordinatorLog {
     return this.#isLoaded && this.#log.isReady ? ErrorCode.NONE : ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
   }
 
-  /** Calls back once it is applied, with what applying it answers, or can no longer be made durable here. `tooLarge` answers what can never be written, so that it is not asked for again. */
+  /**
+   * Calls back with the result of apply, or an error. `tooLarge` is the non-retriable code for an oversized command.
+   */
   propose<Result = ErrorCode>(
     command: Uint8Array,
     tooLarge: ErrorCode,

@@ -3,7 +3,7 @@ import { partitionOf } from './partition-of.ts';
 
 describe('partitionOf()', () => {
   it('agrees with Java', () => {
-    // "polygenelubricants".hashCode() is Integer.MIN_VALUE, whose absolute value Kafka takes as 0; the others are from Java's own hashCode.
+    // The values are from Java. "polygenelubricants" hashes to Integer.MIN_VALUE, which Kafka maps to 0.
     expect(partitionOf('polygenelubricants', 50)).toBe(0);
     expect(partitionOf('my-group', 50)).toBe(1_906_497_762 % 50);
     expect(partitionOf('ünïcode-группа', 50)).toBe(488_259_741 % 50);

@@ -8,7 +8,7 @@ export interface SnapshotFormat<Item> {
   encode(items: readonly Item[]): Uint8Array;
 }
 
-/** The bytes of `format.encode(items)`, made piece by piece: all at once may keep a broker busy until it loses its leaderships. */
+/** `format.encode(items)` in pieces. Encoding all at once can block a broker until it loses its leaderships. */
 export function* snapshotPieces<Item>(items: readonly Item[], format: SnapshotFormat<Item>): Generator<Uint8Array> {
   const { version, isFlexible, itemsPerPiece } = format;
   const headerOf = (count: number): Uint8Array => {

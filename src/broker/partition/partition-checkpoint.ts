@@ -2,7 +2,7 @@
  * What a partition's checkpoint says, and its bytes: the payload of the WAL's checkpoint frame.
  *
  *     payload = version int8 (0) | replicaId int64 | index int64 | term int64 | where int8 | state
- *     where 0: state bytes follow · where 1: name length int8, name, length int32, CRC-32C uint32 of the state file
+ *     where 0: state bytes follow · where 1: name length int16, name, length int32, CRC-32C uint32 of the state file
  *     state = log start int64 | log end int64 | timeMs int64 | epochs | producers | segments | extension state
  *             | exported int64, if anything was, which takes feature level 3; -1 if that is not so, but the next part follows
  *             | how far it is compacted, if it is, see compaction/compaction-state.ts | up to where this replica has done so int64 int64

@@ -1,4 +1,4 @@
-/** Decides which followers a leader counts for CheckQuorum (L1) and for the ISR (L7). */
+/** Decides which followers a leader counts for CheckQuorum and for the ISR. */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { isQuorum } from '../core/quorum.ts';
 import type { DriverContext } from './driver-context.ts';

@@ -2,7 +2,7 @@
  * Decodes peer messages and routes each item to its core, or to liveness, requests or catch-ups.
  *
  * Everything is validated here. A message must decode completely. A Raft message must come from the store that the
- * membership names for its sender. Entries must match their leader's checksum (W8) and fit the memory budget (L3).
+ * membership names for its sender. Entries must match their leader's checksum and fit the memory budget.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import type { RaftMessage } from '../core/types.ts';

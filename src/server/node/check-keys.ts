@@ -1,4 +1,4 @@
-/** Looks at the keys and passwords of a configuration before anything else starts: the listeners that need them open last. */
+/** Checks keys and passwords before anything starts, because the listeners that need them open last. */
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { definitionOf } from '../../broker/config/broker-property.ts';
 import { RAFT_LISTENER } from '../../broker/config/listener.ts';
@@ -8,7 +8,7 @@ import { clientAddress } from '../../broker/network/client-address.ts';
 import { exposedFiles } from '../../node/disk/exposed-files.ts';
 import { pathsOf, readTlsMaterial, TlsFilesError } from '../../node/tls/tls-material.ts';
 
-/** Resolves with warnings. Rejects with {@link TlsFilesError} if keys can not be used, or anybody can replace them. */
+/** Returns warnings. Throws a {@link TlsFilesError} if a key is unusable or world-writable. */
 export async function checkKeys(config: BrokerConfig, propertiesFile: string): Promise<string[]> {
   const listeners = [...config.listeners.map((listener) => clientAddress(config, listener)), httpAddress(config)];
   const settings = listeners.flatMap(({ tls }) => (tls === undefined ? [] : [tls]));

@@ -1,4 +1,4 @@
-/** The REST catalog that a broker's properties name, with whom it is asked as, and the stores that it puts tables into. */
+/** Opens the configured REST catalog, with its credentials and the object stores of its tables. */
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { storeSettings } from '../../broker/config/store-settings.ts';
 import type { Catalog } from '../../iceberg/catalog.ts';
@@ -20,7 +20,7 @@ import { type AwsSurroundings, findAwsAccess } from '../../node/s3/find-aws-acce
 import type { HttpClient } from '../../std/http-client.ts';
 import { type ObjectStore, ObjectStoreError } from '../../std/object-store.ts';
 
-/** Of one request; some catalogs write and check files before they answer. */
+/** The timeout of one request. Some catalogs write and check files before they respond. */
 const REQUEST_TIMEOUT_MS = 20_000;
 
 export async function openCatalog(config: BrokerConfig, uri: string, surroundings: AwsSurroundings): Promise<Catalog> {

@@ -65,7 +65,7 @@ export const misdirectedWrite: Damage = (disk, random) => {
 
 /**
  * Files of the WAL but for the one in which the log ends, and one that may have been begun behind it. A last flush of which nothing is left, or older bytes in its place, looks as if it had never been
- * written: no log can tell without a second place that remembers (docs/wal-format.md, the window that remains).
+ * written: no log can tell without a second place that remembers (docs/internals/wal-format.md).
  */
 function olderSegments(disk: SimulatedDisk): string[] {
   const sequenceOf = (path: string): number => Buffer.from(disk.readBytes(path, SEQUENCE_OFFSET, 4)).readUInt32LE(0);

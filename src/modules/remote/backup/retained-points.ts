@@ -13,7 +13,7 @@ export interface RetentionRules {
   readonly step: number;
 }
 
-/** Four hours with all points, then about one an hour. */
+/** On a busy cluster with the default interval, every 128th point is about one an hour. */
 export const POINTS_KEPT: Omit<RetentionRules, 'retentionMs'> = {
   recentPoints: 256,
   recentMs: 4 * 3_600_000,
