@@ -151,29 +151,25 @@ export class AppendSender {
     const { generation, peer } = stream;
     stream.reading = true;
     peer.appendReads++;
-    reading.then(
-      (entries) =>
-        this.#context.enqueue(() => {
-          stream.reading = false;
-          peer.appendReads--;
-          for (const waiting of peer.appendWaiting) waiting.wake();
-          peer.appendWaiting.clear();
-          if (peer.link === undefined || stream.replica.removed) return;
-          const current = stream.generation === generation && stream.isCurrent(term);
-          if (current && entries.length > 0) {
-            for (const entry of entries) {
-              if (!isEntryIntact(stream.replica.groupId, entry)) {
-                throw new Error(`Entry ${entry.index} of group ${stream.replica.groupId} was read back damaged`);
-              }
+    const done = (entries: readonly Entry[]): void =>
+      this.#context.enqueue(() => {
+        stream.reading = false;
+        peer.appendReads--;
+        for (const waiting of peer.appendWaiting) waiting.wake();
+        peer.appendWaiting.clear();
+        if (peer.link === undefined || stream.replica.removed) return;
+        const current = stream.generation === generation && stream.isCurrent(term);
+        if (current && entries.length > 0) {
+          for (const entry of entries) {
+            if (!isEntryIntact(stream.replica.groupId, entry)) {
+              throw new Error(`Entry ${entry.index} of group ${stream.replica.groupId} was read back damaged`);
             }
-            stream.queue.backlog.push(this.#writeEntries(stream, undefined, entries).seal());
           }
-          if (stream.range !== undefined) stream.wake();
-        }),
-      (error: unknown) => {
-        if (!stream.replica.removed) this.#context.fail(error);
-      },
-    );
+          stream.queue.backlog.push(this.#writeEntries(stream, undefined, entries).seal());
+        }
+        if (stream.range !== undefined) stream.wake();
+      });
+    reading.then(done, (error: unknown) => (stream.replica.removed ? done([]) : this.#context.fail(error)));
   }
 
   /** The follower's next entry has left the WAL. Tells the core, which then requests a catch-up. */

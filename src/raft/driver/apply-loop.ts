@@ -110,7 +110,8 @@ export class ApplyLoop {
     entries.then(
       (read) => this.#context.enqueue(() => this.#readDone(replica, read)),
       (error: unknown) => {
-        if (!replica.removed) this.#context.fail(error);
+        if (replica.removed) this.#context.enqueue(() => this.#readDone(replica, []));
+        else this.#context.fail(error);
       },
     );
     return { bytes: 0, entries: 0 };
