@@ -38,10 +38,6 @@ class Blobs implements PartitionExtension {
   restoreState(bytes: Uint8Array): void {
     this.blobs = new Map(bytes.length === 0 ? [] : JSON.parse(Buffer.from(bytes).toString()));
   }
-
-  leadershipChanged(): void {
-    this.leaderships++;
-  }
 }
 
 async function withBlobs(options: ConstructorParameters<typeof PartitionFixture>[0] = {}) {
@@ -62,6 +58,7 @@ async function withBlobs(options: ConstructorParameters<typeof PartitionFixture>
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
     partition: 3,
     settings: () => ({}) as TopicSettings,
+    onLeadershipChanged: () => made.at(-1)!.leaderships++,
   });
   const propose = (text: string): unknown => {
     let result: unknown;
