@@ -15,6 +15,7 @@ const REGRESSIONS: readonly (readonly [seed: number, found: string])[] = [
   [800034, 'idempotence: a batch that timed out twice was called out of order, as more than five had come behind it'],
   [900548, 'metadata: a restart before the deletion was known committed created a removed replica again, empty'],
   [802697, 'the simulation: bytes that arrived right after a pause overtook those from during it'],
+  [23317, 'the simulation: it wiped two voters after a drain had shrunk the metadata quorum to three'],
   [16, 'the simulation: a table could not be compared after another engine had merged files of it'],
 ];
 /** Most of it is the first run of the code; a machine that does other things, too, takes its time. */

@@ -1,9 +1,12 @@
 /** Whose stores are lost or lie. Never more at a time than a minority of every group: beyond that nobody can promise anything. */
+
+import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { type ClusterFault, type ClusterPlan, minorityOf } from './cluster-plan.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 
 export interface StoreLossesOptions {
   readonly plan: ClusterPlan;
+  readonly nodes: readonly SimulatedNode[];
   /** All replicas of everything are whole. */
   readonly isSettled: () => boolean;
 }
@@ -52,7 +55,19 @@ export class StoreLosses {
   /** What the others lack does not matter: one of a majority is left that has it. */
   mayLose(node: SimulatedNode): boolean {
     if (!this.#wasWhole || this.#damaged.has(node) || this.#lost.has(node)) return false;
-    return this.#damaged.size + this.#lost.size < minorityOf(this.#options.plan);
+    return this.#damaged.size + this.#lost.size < minorityOf(this.#options.plan) && this.#keepsMetadataQuorum(node);
+  }
+
+  /** Draining one of five brokers shrinks the metadata quorum to three, which survives only one loss. */
+  #keepsMetadataQuorum(next: SimulatedNode): boolean {
+    const gone = new Set([...this.#damaged, ...this.#lost, next].map(({ brokerId }) => brokerId));
+    return (
+      gone.size === 1 ||
+      this.#options.nodes.every(({ driver }) => {
+        const voters = driver?.get(METADATA_GROUP_ID)?.membership.voters ?? [];
+        return voters.length === 0 || 2 * voters.filter(({ brokerId }) => gone.has(brokerId)).length < voters.length;
+      })
+    );
   }
 
   /** Nothing is lost yet, so that anybody's store may be. */
