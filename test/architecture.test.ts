@@ -158,9 +158,9 @@ describe('source tree', () => {
     expect([MAY_IMPORT, BROKER_MAY_IMPORT, MODULE_MAY_IMPORT].flatMap(inCircles)).toEqual([]);
   });
 
-  it('has no circle between files, not even of types, except around the context of the Raft driver', () => {
+  it('has no circle between files, not even of types', () => {
     const imports = Object.fromEntries(files.map((file) => [file.path, importsOf(file)]));
-    expect(inCircles(imports).filter((path) => !path.startsWith('src/raft/driver/'))).toEqual([]);
+    expect(inCircles(imports)).toEqual([]);
   });
 
   it('keeps the Raft core pure: it imports its own files, std, and types of the WAL only', () => {

@@ -12,13 +12,13 @@ import { type LogIndex, logIndex, type Term } from '../../std/brands.ts';
 import type { Entry } from '../../wal/replica-storage.ts';
 import type { AppendRange } from '../core/types.ts';
 import { CHANNEL } from '../transport.ts';
-import type { AppendStream } from './append-stream.ts';
+import type { AppendQueue, AppendStream } from './append-stream.ts';
 import type { ControlSender } from './control-sender.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
 import type { DriverContext } from './driver-context.ts';
 import { isEntryIntact } from './entry-checksum.ts';
 import { cutMessage, sizeOf } from './message-parts.ts';
-import type { AppendQueue, Peer } from './peer.ts';
+import type { Peer } from './peer.ts';
 import { startPeerMessage, writeRaftMessage } from './peer-codec.ts';
 import type { WireWriter } from './wire.ts';
 
@@ -162,7 +162,7 @@ export class AppendSender {
         if (current && entries.length > 0) {
           for (const entry of entries) {
             if (!isEntryIntact(stream.replica.groupId, entry)) {
-              throw new Error(`Entry ${entry.index} of group ${stream.replica.groupId} was read back damaged`);
+              throw new Error(`Entry ${entry.index} of group ${stream.replica.groupId} is corrupt on disk`);
             }
           }
           stream.queue.backlog.push(this.#writeEntries(stream, undefined, entries).seal());
@@ -178,8 +178,8 @@ export class AppendSender {
     const { replica, follower } = stream;
     this.#context.enqueue(() => {
       if (replica.removed) return;
-      this.#context.step(replica, { kind: 'compacted', firstIndex });
-      this.#context.step(replica, { kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
+      replica.step({ kind: 'compacted', firstIndex });
+      replica.step({ kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
     });
   }
 }

@@ -8,15 +8,32 @@ import { assert } from '../../std/assert.ts';
 import { type LogIndex, METADATA_GROUP_ID, type ReplicaId, type Term } from '../../std/brands.ts';
 import type { Entry } from '../../wal/replica-storage.ts';
 import type { AppendEntries, AppendRange } from '../core/types.ts';
+import type { LinkInfo } from '../transport.ts';
 import { payloadBytes } from './entry-checksum.ts';
 import { Fifo } from './fifo.ts';
-import type { GroupReplica } from './group-replica.ts';
-import type { AppendQueue, Peer } from './peer.ts';
+import type { ReplicaView } from './replica-view.ts';
+
+/** Entries that wait for one channel of a link. */
+export interface AppendQueue {
+  /** Streams of groups led here that have something to send, the longest waiting first. */
+  readonly streams: Set<AppendStream>;
+  /** Messages that are built and not sent yet. */
+  readonly backlog: (readonly Uint8Array[])[];
+}
+
+/** The part of a peer that its streams share. */
+export interface AppendTarget {
+  readonly link: LinkInfo | undefined;
+  readonly partitionQueue: AppendQueue;
+  readonly metadataQueue: AppendQueue;
+  readonly appendWaiting: Set<AppendStream>;
+  appendReads: number;
+}
 
 export class AppendStream {
-  readonly replica: GroupReplica;
+  readonly replica: ReplicaView;
   readonly follower: ReplicaId;
-  readonly peer: Peer;
+  readonly peer: AppendTarget;
   readonly queue: AppendQueue;
   #range: AppendRange | undefined;
   /** Incremented when the range is replaced or dropped, so that a stale read is not sent. */
@@ -25,7 +42,7 @@ export class AppendStream {
   readonly #inFlight = new Fifo<{ readonly lastIndex: LogIndex; readonly bytes: number }>();
   inFlightBytes = 0;
 
-  constructor(replica: GroupReplica, follower: ReplicaId, peer: Peer) {
+  constructor(replica: ReplicaView, follower: ReplicaId, peer: AppendTarget) {
     this.replica = replica;
     this.follower = follower;
     this.peer = peer;
@@ -65,7 +82,7 @@ export class AppendStream {
   /** Builds the message for `entries` and removes them from the range. Without entries, consumes the empty range. */
   take(entries: readonly Entry[]): AppendEntries {
     const range = this.#range;
-    assert(range !== undefined, 'Nothing waits to be sent');
+    assert(range !== undefined, 'No range is waiting to be sent');
     const last = entries[entries.length - 1];
     assert(last === undefined || entries[0]!.index === range.prevIndex + 1, 'Entries must continue what was sent');
     const { from, to, term, prevIndex, prevTerm, commitIndex, probe } = range;

@@ -1,74 +1,10 @@
-/** The state that the driver's parts share, one per broker. Only raft-driver.ts runs passes. */
-import type { BrokerId, GroupId, Lsn, ReplicaId } from '../../std/brands.ts';
-import type { Clock } from '../../std/environment.ts';
-import type { Log } from '../../std/log.ts';
-import type { ReplicaStorage } from '../../wal/replica-storage.ts';
-import type { Effects, RaftEvent } from '../core/types.ts';
-import type { Channel, Transport } from '../transport.ts';
-import type { DeadlineHeap } from './deadline-heap.ts';
-import type { GroupReplica } from './group-replica.ts';
-import type { Peer } from './peer.ts';
-import type { PeerItem } from './peer-codec.ts';
-import type { RaftDriverConfig } from './raft-driver-config.ts';
-import type { RaftDriverMetrics } from './raft-driver-metrics.ts';
+/** The state that the driver's parts share, one per broker. */
+import type { GroupId, ReplicaId } from '../../std/brands.ts';
+import type { GroupReplica, ReplicaHost } from './group-replica.ts';
 
-export interface DriverContext {
-  readonly brokerId: BrokerId;
-  /** Hex. */
-  readonly storeId: string;
-  readonly config: RaftDriverConfig;
-  readonly clock: Clock;
-  readonly storage: ReplicaStorage;
-  readonly transport: Transport;
-  readonly metrics: RaftDriverMetrics;
-  readonly log: Log;
-  readonly deadlines: DeadlineHeap;
-  readonly peers: ReadonlyMap<BrokerId, Peer>;
+export interface DriverContext extends ReplicaHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly replicasById: ReadonlyMap<ReplicaId, GroupReplica>;
-  /** Driver time. */
-  readonly nowMs: number;
-  /** The broker refuses proposals because its disk is nearly full. */
-  readonly diskFull: boolean;
-  /** Bytes proposed here and not yet applied, over all groups. */
-  proposedBytes: number;
-  /** Bytes received from leaders and not yet flushed, over all groups. */
-  readonly receivedBytes: number;
-
-  /** How full the WAL is: un-checkpointed entries as a share of its limit, or how far it has grown beyond it. */
-  readonly walShare: number;
-  /** Appends from other leaders must wait for space that is already being freed. */
-  readonly isWalFull: boolean;
-
-  /** The largest entry payload that all brokers of the cluster accept. */
-  readonly entryBytesMax: number;
-  /**
-   * Whether an entry above {@link entryBytesMax} is definitely too large. A broker that just started, or was
-   * partitioned, may not know yet that the cluster's feature level allows it.
-   */
-  isNeverTaken(bytes: number): Promise<boolean>;
-  /** Whether a proposal of this size fits the broker's in-flight budget and its WAL. */
-  hasRoomFor(bytes: number): boolean;
-  /** Calls back once, in a pass in which there is room for proposals. */
-  whenRoom(callback: () => void): void;
-  /** A pass runs once all pending input was read. */
-  schedule(): void;
-  /** Runs `task` in the next pass. Cores may be stepped only within a pass. */
-  enqueue(task: () => void): void;
-  /** Steps a core and carries out its effects. Within a pass. */
-  step(replica: GroupReplica, event: RaftEvent): Effects;
   /** Rechecks whether the replica follows its announced leader, for changes that no step reports. Within a pass. */
   reviewFollowing(replica: GroupReplica): void;
-  /** Adds a linearizable read to the next confirmation round. Within a pass. */
-  requestRead(replica: GroupReplica, requestId: number): void;
-  /** Runs `done` once everything up to `lsn` is flushed, in a pass. */
-  afterFlush(lsn: Lsn, done: () => void): void;
-  /** Adds to this pass's control message for a peer. Dropped if its link is down. */
-  sendControl(peer: Peer, item: PeerItem): void;
-  /** Sends a message of its own; false if there is no room, see Transport.send. */
-  sendItem(peer: Peer, channel: Channel, item: PeerItem): boolean;
-  /** Closes a link that is stuck or delivers invalid data. */
-  resetLink(peer: Peer, reason: string): void;
-  /** Stops the broker. */
-  fail(error: unknown): void;
 }

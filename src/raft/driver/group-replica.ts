@@ -1,5 +1,5 @@
 /**
- * One local replica of a group: its core, its state machine and the state between them. Implements {@link RaftGroup},
+ * One local replica of a group: its core, its state machine and the state between them. Implements `RaftGroup`,
  * whose methods defer any step of the core to the driver's next pass.
  */
 import { assert } from '../../std/assert.ts';
@@ -7,17 +7,18 @@ import { type BrokerId, type GroupId, type LogIndex, logIndex, type ReplicaId, t
 import { ENTRY_KIND, type ReplicaDamage } from '../../wal/replica-storage.ts';
 import { allMembers, allVoters } from '../core/membership.ts';
 import type { RaftCore } from '../core/raft-core.ts';
-import type { ConfirmedRead, Member, Membership, ReplicaProgress, Role } from '../core/types.ts';
-import type { GroupSeed, ProposalOptions, ProposalOutcome, RaftGroup } from '../raft-group.ts';
+import type { ConfirmedRead, Effects, Member, Membership, RaftEvent, ReplicaProgress, Role } from '../core/types.ts';
+import type { GroupSeed, ProposalOptions, ProposalOutcome } from '../raft-group.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { AppendStream } from './append-stream.ts';
 import { type Deadline, DeadlineTimer } from './deadline-heap.ts';
-import type { DriverContext } from './driver-context.ts';
+import type { DriverServices } from './driver-services.ts';
 import { activeReplicas, hasQuorumWithSpace, inSyncBrokers } from './in-sync.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import { MembershipChange } from './membership-change.ts';
 import { MembershipHistory } from './membership-history.ts';
 import { PendingProposals } from './pending-proposals.ts';
+import type { ReplicaView } from './replica-view.ts';
 import { Withholding } from './withholding.ts';
 
 /** The interval at which the first candidate of a new group repeats its pre-vote. */
@@ -28,10 +29,17 @@ interface ReadWaitingForApply {
   readonly done: (confirmed: boolean) => void;
 }
 
-export class GroupReplica implements RaftGroup, Deadline {
+export interface ReplicaHost extends DriverServices {
+  /** Steps a core and carries out its effects. Within a pass. */
+  step(replica: GroupReplica, event: RaftEvent): Effects;
+  /** Adds a linearizable read to the next confirmation round. Within a pass. */
+  requestRead(replica: GroupReplica, requestId: number): void;
+}
+
+export class GroupReplica implements ReplicaView, Deadline {
   readonly groupId: GroupId;
   readonly replicaId: ReplicaId;
-  readonly #context: DriverContext;
+  readonly #context: ReplicaHost;
   #stateMachine: StateMachine | undefined;
   /** Undefined until the state is restored, and forever if corruption may have lost a vote or term. */
   #core: RaftCore | undefined;
@@ -82,7 +90,7 @@ export class GroupReplica implements RaftGroup, Deadline {
   repairTarget: { readonly term: Term; readonly index: LogIndex } | undefined;
 
   constructor(
-    context: DriverContext,
+    context: ReplicaHost,
     groupId: GroupId,
     replicaId: ReplicaId,
     membership: Membership,
@@ -228,7 +236,7 @@ export class GroupReplica implements RaftGroup, Deadline {
       payload,
       payloadChecksum,
     }));
-    const effects = this.#context.step(this, { kind: 'propose', nowMs: this.#context.nowMs, entries });
+    const effects = this.step({ kind: 'propose', nowMs: this.#context.nowMs, entries });
     if (effects.proposed === undefined) {
       this.proposals.refuse(proposals, 'notLeader');
       return;
@@ -260,7 +268,7 @@ export class GroupReplica implements RaftGroup, Deadline {
   campaignNow(): void {
     const core = this.#core;
     if (this.removed || core === undefined) return;
-    this.#context.step(this, { kind: 'campaign', nowMs: this.#context.nowMs });
+    this.step({ kind: 'campaign', nowMs: this.#context.nowMs });
     if (core.term > 0 || core.leaderId !== 0) return;
     this.#campaigns++;
     if (this.#campaigns * CAMPAIGN_AGAIN_MS >= 2 * this.#context.config.electionTimeoutMs) return;
@@ -280,8 +288,12 @@ export class GroupReplica implements RaftGroup, Deadline {
     });
   }
 
+  step(event: RaftEvent): Effects {
+    return this.#context.step(this, event);
+  }
+
   due(nowMs: number): void {
-    this.#context.step(this, { kind: 'time', nowMs });
+    this.step({ kind: 'time', nowMs });
   }
 
   brokerOf(replicaId: ReplicaId): BrokerId | undefined {

@@ -1,16 +1,16 @@
 /** Decides which followers a leader counts for CheckQuorum and for the ISR. */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { isQuorum } from '../core/quorum.ts';
-import type { DriverContext } from './driver-context.ts';
-import type { GroupReplica } from './group-replica.ts';
+import type { DriverServices } from './driver-services.ts';
+import type { ReplicaView } from './replica-view.ts';
 
 /** A live peer counts as following until it reports an exception, even before it has seen the announcement. */
-function isFollowing(context: DriverContext, replica: GroupReplica, brokerId: BrokerId): boolean {
+function isFollowing(context: DriverServices, replica: ReplicaView, brokerId: BrokerId): boolean {
   const peer = context.peers.get(brokerId);
   return peer?.fit === true && !peer.exceptions.has(replica.groupId);
 }
 
-export function activeReplicas(context: DriverContext, replica: GroupReplica): ReadonlySet<ReplicaId> {
+export function activeReplicas(context: DriverServices, replica: ReplicaView): ReadonlySet<ReplicaId> {
   const active = new Set<ReplicaId>([replica.replicaId]);
   for (const [brokerId, replicaId] of replica.members) {
     if (isFollowing(context, replica, brokerId)) active.add(replicaId);
@@ -19,7 +19,7 @@ export function activeReplicas(context: DriverContext, replica: GroupReplica): R
 }
 
 /** Can the group do without the brokers whose disks are full? */
-export function hasQuorumWithSpace(context: DriverContext, replica: GroupReplica): boolean {
+export function hasQuorumWithSpace(context: DriverServices, replica: ReplicaView): boolean {
   const having = new Set<ReplicaId>(context.diskFull ? [] : [replica.replicaId]);
   for (const [brokerId, replicaId] of replica.members) {
     if (isFollowing(context, replica, brokerId) && !context.peers.get(brokerId)!.diskFull) having.add(replicaId);
@@ -28,7 +28,7 @@ export function hasQuorumWithSpace(context: DriverContext, replica: GroupReplica
 }
 
 /** The ISR, if leader: itself and the voters that follow, get entries and are within replica.lag.time.max.ms. */
-export function inSyncBrokers(context: DriverContext, replica: GroupReplica): readonly BrokerId[] {
+export function inSyncBrokers(context: DriverServices, replica: ReplicaView): readonly BrokerId[] {
   const { core } = replica;
   if (core === undefined || core.role !== 'leader') return [];
   const inSync: BrokerId[] = [];
@@ -46,7 +46,7 @@ export function inSyncBrokers(context: DriverContext, replica: GroupReplica): re
 }
 
 /** A lagging voter can drop out of the ISR without any event, so its group needs periodic checks. */
-export function hasLaggards(replica: GroupReplica): boolean {
+export function hasLaggards(replica: ReplicaView): boolean {
   const { core } = replica;
   if (core === undefined || core.role !== 'leader') return false;
   for (const progress of core.progress()) if (progress.voter && progress.matchIndex < core.lastIndex) return true;

@@ -4,16 +4,16 @@
  */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
-import type { DriverContext } from './driver-context.ts';
-import type { GroupReplica } from './group-replica.ts';
+import type { DriverServices } from './driver-services.ts';
+import type { ReplicaView } from './replica-view.ts';
 
 export class LeadershipTransfer {
-  readonly #context: DriverContext;
-  readonly #replica: GroupReplica;
+  readonly #context: DriverServices;
+  readonly #replica: ReplicaView;
   readonly #done: (moved: boolean) => void;
   readonly #timer: DeadlineTimer;
 
-  private constructor(context: DriverContext, replica: GroupReplica, done: (moved: boolean) => void) {
+  private constructor(context: DriverServices, replica: ReplicaView, done: (moved: boolean) => void) {
     this.#context = context;
     this.#replica = replica;
     this.#done = done;
@@ -22,8 +22,8 @@ export class LeadershipTransfer {
 
   /** Within a pass. */
   static start(
-    context: DriverContext,
-    replica: GroupReplica,
+    context: DriverServices,
+    replica: ReplicaView,
     target: BrokerId | undefined,
     done: (moved: boolean) => void,
   ): void {
@@ -32,7 +32,7 @@ export class LeadershipTransfer {
     const transfer = new LeadershipTransfer(context, replica, done);
     replica.transfer = transfer;
     context.deadlines.schedule(transfer.#timer, context.nowMs + 2 * context.config.electionTimeoutMs);
-    const effects = context.step(replica, { kind: 'transferLeadership', nowMs: context.nowMs, target: replicaId });
+    const effects = replica.step({ kind: 'transferLeadership', nowMs: context.nowMs, target: replicaId });
     if (effects.refusal !== undefined) transfer.end(false);
   }
 
@@ -47,8 +47,8 @@ export class LeadershipTransfer {
 
 /** The requested or most caught-up voter on a fit broker. Brokers with a full disk are the last resort. */
 function chooseTarget(
-  context: DriverContext,
-  replica: GroupReplica,
+  context: DriverServices,
+  replica: ReplicaView,
   target: BrokerId | undefined,
 ): ReplicaId | undefined {
   if (replica.role !== 'leader' || replica.removed) return undefined;

@@ -55,7 +55,7 @@ export class Leading {
       this.#due.add(replica);
       if (!hasLaggards(replica)) this.#watched.delete(replica);
     }
-    if (this.#context.diskFull) giveLeadershipsAway(this.#context);
+    if (this.#context.diskFull) giveLeadershipsAway(this.#context, this.#context.replicas.values());
     const { peers } = this.#context;
     let sent = this.#list.sequence;
     for (const peer of peers.values()) if (peer.fullSent && peer.sentSequence < sent) sent = peer.sentSequence;

@@ -6,16 +6,16 @@
 import { majority } from '../core/quorum.ts';
 import type { Member, Membership } from '../core/types.ts';
 import { DeadlineTimer } from './deadline-heap.ts';
-import type { DriverContext } from './driver-context.ts';
-import type { GroupReplica } from './group-replica.ts';
+import type { DriverServices } from './driver-services.ts';
 import { activeReplicas } from './in-sync.ts';
+import type { ReplicaView } from './replica-view.ts';
 
 /** The interval for retrying a rejected step and checking the new members' progress. */
 const RETRY_MS = 50;
 
 export class MembershipChange {
-  readonly #context: DriverContext;
-  readonly #replica: GroupReplica;
+  readonly #context: DriverServices;
+  readonly #replica: ReplicaView;
   readonly #target: readonly Member[];
   readonly #learners: readonly Member[];
   readonly #done: (changed: boolean) => void;
@@ -28,8 +28,8 @@ export class MembershipChange {
   #progressMs: number;
 
   private constructor(
-    context: DriverContext,
-    replica: GroupReplica,
+    context: DriverServices,
+    replica: ReplicaView,
     target: readonly Member[],
     learners: readonly Member[],
     done: (changed: boolean) => void,
@@ -47,8 +47,8 @@ export class MembershipChange {
 
   /** Within a pass. */
   static start(
-    context: DriverContext,
-    replica: GroupReplica,
+    context: DriverServices,
+    replica: ReplicaView,
     target: readonly Member[],
     learners: readonly Member[],
     done: (changed: boolean) => void,
@@ -73,7 +73,7 @@ export class MembershipChange {
     const next = this.#next();
     if (next === undefined) return;
     // Refused while another configuration is pending: the timer tries again.
-    this.#context.step(replica, { kind: 'changeMembership', nowMs: this.#context.nowMs, membership: next });
+    replica.step({ kind: 'changeMembership', nowMs: this.#context.nowMs, membership: next });
   }
 
   end(changed: boolean): void {

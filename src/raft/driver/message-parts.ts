@@ -6,8 +6,7 @@
  */
 
 import { LEVEL } from '../../std/feature-level.ts';
-import { type LinkInfo, MESSAGE_BYTES_MAX } from '../transport.ts';
-import type { DriverContext } from './driver-context.ts';
+import { type LinkInfo, MESSAGE_BYTES_MAX, type Transport } from '../transport.ts';
 import type { RaftDriverConfig } from './raft-driver-config.ts';
 import { WireError, WireReader, WireWriter } from './wire.ts';
 
@@ -15,13 +14,18 @@ const PART_VERSION = 2;
 /** A message's overhead around one entry or response of the maximum size. */
 const MESSAGE_OVERHEAD_BYTES_MAX = 64 * 1024;
 
+interface SizeLimits {
+  readonly transport: Transport;
+  readonly config: RaftDriverConfig;
+}
+
 export interface MessageSizes {
   /** Before splitting. */
   readonly messageBytesMax: number;
   readonly partBytes: number;
 }
 
-export function messageSizes({ featureLevel }: LinkInfo, { transport, config }: DriverContext): MessageSizes {
+export function messageSizes({ featureLevel }: LinkInfo, { transport, config }: SizeLimits): MessageSizes {
   const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
   if (featureLevel < LEVEL.largeEntries) {
     return { messageBytesMax: frameBytesMax, partBytes: Number.POSITIVE_INFINITY };
@@ -35,7 +39,7 @@ export function largestMessageBytes(config: RaftDriverConfig): number {
 }
 
 /** The largest entry payload below {@link LEVEL.largeEntries}, where a message cannot be split. */
-export function wholeEntryBytesMax({ transport, config }: Pick<DriverContext, 'transport' | 'config'>): number {
+export function wholeEntryBytesMax({ transport, config }: SizeLimits): number {
   const frameBytesMax = transport.messageBytesMax ?? MESSAGE_BYTES_MAX;
   return Math.min(config.releasedEntryBytesMax, frameBytesMax - config.appendMessageBytes - MESSAGE_OVERHEAD_BYTES_MAX);
 }
@@ -85,7 +89,7 @@ export class PartialMessage {
     this.#bytes ??= Buffer.allocUnsafeSlow(totalBytes);
     const isNext = totalBytes === this.#bytes.length && offset === this.#received;
     if (!isNext || content.length === 0 || offset + content.length > totalBytes) {
-      throw new WireError(`A part at ${offset} of ${totalBytes} bytes is not the one that follows`);
+      throw new WireError(`A part at ${offset} of ${totalBytes} bytes is out of order`);
     }
     this.#bytes.set(content, offset);
     this.#received += content.length;

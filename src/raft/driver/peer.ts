@@ -6,7 +6,7 @@
  */
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { LinkInfo } from '../transport.ts';
-import type { AppendStream } from './append-stream.ts';
+import type { AppendQueue, AppendStream, AppendTarget } from './append-stream.ts';
 import { Fifo } from './fifo.ts';
 import { type MessageSizes, PartialMessage } from './message-parts.ts';
 import type { Announcement } from './peer-codec.ts';
@@ -14,15 +14,7 @@ import { startPeerMessage } from './peer-codec.ts';
 import { StartHistory } from './start-history.ts';
 import type { WireWriter } from './wire.ts';
 
-/** Entries that wait for one channel of a link. */
-export interface AppendQueue {
-  /** Streams of groups led here that have something to send, the longest waiting first. */
-  readonly streams: Set<AppendStream>;
-  /** Messages that are built and not sent yet. */
-  readonly backlog: (readonly Uint8Array[])[];
-}
-
-export class Peer {
+export class Peer implements AppendTarget {
   readonly brokerId: BrokerId;
   link: LinkInfo | undefined;
   /** The peer's latest known start counter. */

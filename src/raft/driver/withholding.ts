@@ -6,10 +6,10 @@
  * If no quorum has space, client writes are rejected, and all followers get the entries of retention and deletions.
  */
 import { type BrokerId, type LogIndex, METADATA_GROUP_ID, type ReplicaId } from '../../std/brands.ts';
-import type { DriverContext } from './driver-context.ts';
-import type { GroupReplica } from './group-replica.ts';
+import type { DriverServices } from './driver-services.ts';
 import { hasQuorumWithSpace, inSyncBrokers } from './in-sync.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
+import type { ReplicaView } from './replica-view.ts';
 
 interface Withheld {
   /** The size of the leader's state when the follower got its last entry. */
@@ -19,11 +19,11 @@ interface Withheld {
 }
 
 export class Withholding {
-  readonly #context: DriverContext;
-  readonly #replica: GroupReplica;
+  readonly #context: DriverServices;
+  readonly #replica: ReplicaView;
   readonly #followers = new Map<BrokerId, Withheld>();
 
-  constructor(context: DriverContext, replica: GroupReplica) {
+  constructor(context: DriverServices, replica: ReplicaView) {
     this.#context = context;
     this.#replica = replica;
   }
@@ -80,13 +80,13 @@ export class Withholding {
   }
 
   #goOn(follower: ReplicaId): void {
-    this.#context.step(this.#replica, { kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
+    this.#replica.step({ kind: 'peerReset', nowMs: this.#context.nowMs, replica: follower });
   }
 }
 
 /** Hands leaderships to brokers with space while this disk is full. Within a pass; the next review retries. */
-export function giveLeadershipsAway(context: DriverContext): void {
-  for (const replica of context.replicas.values()) {
+export function giveLeadershipsAway(context: DriverServices, replicas: Iterable<ReplicaView>): void {
+  for (const replica of replicas) {
     if (replica.role !== 'leader' || replica.transfer !== undefined) continue;
     const hasSuccessor = inSyncBrokers(context, replica).some(
       (broker) => broker !== context.brokerId && context.peers.get(broker)?.diskFull === false,
@@ -95,7 +95,7 @@ export function giveLeadershipsAway(context: DriverContext): void {
   }
 }
 
-function isAnyFull({ peers }: DriverContext): boolean {
+function isAnyFull({ peers }: DriverServices): boolean {
   for (const { diskFull } of peers.values()) if (diskFull) return true;
   return false;
 }
