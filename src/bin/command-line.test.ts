@@ -10,9 +10,9 @@ describe('parseCommandLine()', () => {
     [['--help'], { kind: 'help' }],
     [['-h'], { kind: 'help' }],
     [['--version'], { kind: 'version' }],
-    [[], { kind: 'refused', reason: 'No file is given' }],
-    [['--check'], { kind: 'refused', reason: 'No file is given' }],
-    [['a', 'b'], { kind: 'refused', reason: 'Several files are given' }],
+    [[], { kind: 'refused', reason: 'The properties file is missing' }],
+    [['--check'], { kind: 'refused', reason: 'The properties file is missing' }],
+    [['a', 'b'], { kind: 'refused', reason: 'Only one properties file is allowed' }],
   ])('%j', (args, command) => expect(parseCommandLine(args)).toEqual(command));
 
   test('names an unknown option', () => {

@@ -3,14 +3,14 @@ import { parseArgs } from 'node:util';
 
 export const USAGE = `Usage: flotilla-broker [--check] FILE.properties
 
-Runs one broker, configured by a file of properties (docs/configuration.md lists them).
+Runs one broker, configured by a properties file (see docs/configuration.md).
 
-  --check    says what is wrong with the file, and starts nothing
+  --check    validates the file without starting the broker
   --version  prints the version
-  --help     prints this
+  --help     prints this help
 
-Signals: TERM, INT and QUIT stop it gracefully, HUP reads log.level and changed certificates again.
-Exit codes: 0 after a graceful stop, 1 if something broke while it ran, 2 if it must not start as it is configured.
+Signals: TERM, INT and QUIT stop it gracefully, HUP reloads log.level and changed certificates.
+Exit codes: 0 after a graceful stop, 1 after a failure, 2 if it cannot start with this configuration.
 `;
 
 export type Command =
@@ -30,7 +30,10 @@ export function parseCommandLine(args: readonly string[]): Command {
     if (values.version) return { kind: 'version' };
     const [path, ...rest] = positionals;
     if (path !== undefined && rest.length === 0) return { kind: values.check ? 'check' : 'run', path };
-    return { kind: 'refused', reason: path === undefined ? 'No file is given' : 'Several files are given' };
+    return {
+      kind: 'refused',
+      reason: path === undefined ? 'The properties file is missing' : 'Only one properties file is allowed',
+    };
   } catch (error) {
     return { kind: 'refused', reason: (error as Error).message };
   }

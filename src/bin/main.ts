@@ -69,7 +69,7 @@ async function check(path: string): Promise<void> {
     warnings.push(`The data directory ${directory} was not checked: ${messageOf(error)}`);
   });
   for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
-  process.stdout.write(`${path} is correct: broker ${config['node.id']} with its data in ${directory}\n`);
+  process.stdout.write(`${path} is valid: broker ${config['node.id']} with its data in ${directory}\n`);
 }
 
 /** Before anything in it is locked or made private: it may be somebody's project or home. */
@@ -94,7 +94,7 @@ async function run(path: string): Promise<void> {
     try {
       auditFile?.reopen();
     } catch (error) {
-      log.error(`The audit log goes on in its old file: ${messageOf(error)}`);
+      log.error(`Cannot reopen the audit log; still writing to the old file: ${messageOf(error)}`);
     }
   });
   for (const warning of await checkKeys(config, path)) log.warn(warning);
@@ -105,7 +105,7 @@ async function run(path: string): Promise<void> {
   }
   if (process.env.UV_THREADPOOL_SIZE === undefined) {
     log.warn(
-      `Node has ${threadPoolSize()} threads for files and names, so flushes may wait for a name server. Start the command flotilla-broker, or set UV_THREADPOOL_SIZE=${THREAD_POOL_SIZE}`,
+      `Node has ${threadPoolSize()} threads for file access and DNS, so flushes may wait for a name server. Start the broker with flotilla-broker, or set UV_THREADPOOL_SIZE=${THREAD_POOL_SIZE}`,
     );
   }
   const descriptorLimit = descriptorsMax();
@@ -113,7 +113,7 @@ async function run(path: string): Promise<void> {
   const directory = dataDirectory(config['log.dirs']);
   await checkDirectory(directory, config);
   const lock = await DirectoryLock.acquire(directory);
-  log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Flotilla ${VERSION} starts`);
+  log.info({ version: VERSION, runtime: process.version, pid: process.pid }, `Starting Flotilla ${VERSION}`);
   if (lock.warning !== undefined) log.warn(lock.warning);
   let isEnding = false;
   const end = (code: number, fields: object, message: string): void => {
@@ -126,12 +126,13 @@ async function run(path: string): Promise<void> {
     process.exit(code);
   };
   const fail = (error: unknown): void =>
-    end(exitCodeOf(error), factsOf(error), `The broker stops: ${messageOf(error)}`);
+    end(exitCodeOf(error), factsOf(error), `The broker is stopping: ${messageOf(error)}`);
   process.on('uncaughtException', fail);
   process.on('unhandledRejection', fail);
 
   const open = await makePrivate(directory);
-  if (open.length > 0) log.warn({ paths: open.slice(0, 10) }, 'Others on this machine may have access to the data');
+  if (open.length > 0)
+    log.warn({ paths: open.slice(0, 10) }, 'Other users of this machine may have access to the data');
   const machine = await openNodeMachine(config, {
     descriptors,
     log,
@@ -150,8 +151,11 @@ async function run(path: string): Promise<void> {
   const stop = (signal: string): void => {
     if (isStopping) return;
     isStopping = true;
-    log.info({ signal }, 'Stopping: leaderships move away first');
-    setTimeout(() => fail(new Error(`It did not stop within ${STOP_TIMEOUT_MS} ms`)), STOP_TIMEOUT_MS).unref();
+    log.info({ signal }, 'Handing over leaderships before stopping');
+    setTimeout(
+      () => fail(new Error(`The shutdown did not finish within ${STOP_TIMEOUT_MS} ms`)),
+      STOP_TIMEOUT_MS,
+    ).unref();
     broker
       .stop()
       .then(() => lock.release())
@@ -172,7 +176,7 @@ function openAuditFile(config: BrokerConfig): LogFile | undefined {
   try {
     return path === undefined ? undefined : new LogFile(path);
   } catch (error) {
-    throw new RefusedStartError(`Property audit.log.file=${path} can not be written: ${messageOf(error)}`);
+    throw new RefusedStartError(`Property audit.log.file=${path} cannot be written: ${messageOf(error)}`);
   }
 }
 
@@ -190,15 +194,14 @@ function heedSignals(log: Logger, path: string, reload: (config: BrokerConfig | 
       log.level = config['log.level'];
       log.info(
         { 'log.level': log.level },
-        'SIGHUP: log.level, users of PLAIN and changed certificates are read again; all else in the file holds from the next start on',
+        'SIGHUP: reloading log.level, PLAIN users and changed certificates; other properties need a restart',
       );
     } catch (error) {
-      log.warn(`SIGHUP: nothing changes but certificates. ${messageOf(error)}`);
+      log.warn(`SIGHUP: reloading only the certificates. ${messageOf(error)}`);
     }
     reload(config);
   });
-  for (const signal of ['SIGUSR1', 'SIGUSR2'])
-    process.on(signal, () => log.warn(`${signal} means nothing to a broker`));
+  for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => log.warn(`Ignoring ${signal}`));
 }
 
 function readConfig(path: string): { config: BrokerConfig; warnings: string[] } {
@@ -206,7 +209,7 @@ function readConfig(path: string): { config: BrokerConfig; warnings: string[] } 
   try {
     file = readFileSync(path);
   } catch (error) {
-    throw new RefusedStartError(`The properties file can not be read: ${messageOf(error)}`);
+    throw new RefusedStartError(`Cannot read the properties file: ${messageOf(error)}`);
   }
   return parseBrokerConfig(file, { readFile: (name) => readFileSync(name, 'utf8'), environment: process.env });
 }
@@ -215,13 +218,13 @@ function readDescriptorShares(limit: number, config: BrokerConfig, log: Logger):
   const shares = shareDescriptors(limit, config);
   if (shares === undefined) {
     throw new RefusedStartError(
-      `The process may have ${limit} files and connections open, too few for its WAL and its clients. Raise the limit (ulimit -n), best to 65536 or more`,
+      `The limit of ${limit} open files is too low for the WAL and clients. Raise it (ulimit -n), ideally to 65536 or more`,
     );
   }
   const wanted = config['max.connections'];
   if (shares.clientConnections < wanted) {
     log.warn(
-      `max.connections=${wanted} is more than there is room for: ${shares.clientConnections} clients may connect, because the process may have ${limit} files and connections open (ulimit -n)`,
+      `max.connections=${wanted} cannot be reached: only ${shares.clientConnections} clients may connect, because the limit of open files is ${limit} (ulimit -n)`,
     );
   }
   return shares;

@@ -39,14 +39,14 @@ export async function serveConsole(options: ConsoleOptions): Promise<RunningCons
   const server = await serveSite(app.fetch, options).catch(({ code }: NodeJS.ErrnoException) => {
     const problem =
       code === 'EADDRINUSE'
-        ? 'is taken: give another --port'
+        ? 'is in use: choose another --port'
         : `cannot be listened on (${code}): check --host and --port`;
     throw new Error(`${addressOf(options)} ${problem}`);
   });
   const risk =
     mechanism === undefined
-      ? `It has no login: whoever reaches it can read${readOnly ? '' : ' and delete'} records`
-      : 'Passwords reach it unencrypted, unless a proxy with TLS is the only way to it';
+      ? `It has no authentication: anyone who can reach it can read${readOnly ? '' : ' and delete'} records`
+      : 'Passwords reach it unencrypted, unless it is reachable only through a TLS proxy';
   return {
     url: urls[0]?.origin ?? `http://${addressOf({ host, port: server.port })}`,
     warning: isLoopback(host) ? undefined : risk,

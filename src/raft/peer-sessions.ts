@@ -21,5 +21,5 @@ export interface PeerSessions {
 export function refuseStart(start: StoreStart, highest: StoreStart | undefined): string | undefined {
   if (highest === undefined || start.session > highest.session) return undefined;
   if (start.session === highest.session && start.incarnation === highest.incarnation) return undefined;
-  return `its start counter is ${start.session}, but start ${highest.session} of the same store was seen before: the store was restored from an old copy`;
+  return `its start counter is ${start.session}, but start ${highest.session} was seen before: the directory was restored from an old copy`;
 }

@@ -160,7 +160,7 @@ export class BrokerInstance {
     return {
       status: 503,
       contentType: 'text/plain',
-      body: `${this.#membership?.formation.obstacle ?? 'It is starting'}\n`,
+      body: `${this.#membership?.formation.obstacle ?? 'The broker is starting'}\n`,
     };
   }
 }

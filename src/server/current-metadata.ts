@@ -57,7 +57,10 @@ export function suspendWhileStale(
     maxMs,
     onChange: (isStale) => {
       if (isStale)
-        log.error({ 'authorizer.stale.max.ms': maxMs }, 'Serving no clients: users and ACLs may be out of date');
+        log.error(
+          { 'authorizer.stale.max.ms': maxMs },
+          'Not serving clients, because users and ACLs may be out of date',
+        );
       else log.info({}, 'Serving clients again');
       listener.suspend(isStale);
     },

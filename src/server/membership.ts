@@ -81,7 +81,7 @@ export class Membership {
     // The WAL exists before the directory is bound to a cluster, so a bound directory without a WAL has lost it.
     const [wal] = await Promise.all([this.#openWal(), introduceToAll(known, this.introduce)]);
     const formed = await formation.run();
-    log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Member of the cluster');
+    log.info({ clusterId: formed.clusterId, kind: formed.kind, session: store.session }, 'Joined the cluster');
     const disagreement = voterListProblem(voters, formed.initialVoters);
     if (disagreement !== undefined) log.warn({}, disagreement);
     return { id, membership: this, formed, wal };
@@ -91,7 +91,7 @@ export class Membership {
     try {
       await this.formation.introduce(place);
     } catch (error) {
-      await (error instanceof StoreRetiredError ? this.condemn('the cluster has gone on without it') : this.#condemned);
+      await (error instanceof StoreRetiredError ? this.condemn('the cluster has retired it') : this.#condemned);
       throw error;
     }
   };

@@ -13,7 +13,7 @@ describe('crc32cShifted()', () => {
     );
   });
 
-  it('takes any seed for a part that came before', () => {
+  it('accepts any seed as the checksum of a preceding part', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 700, size: 'max' }), fc.nat(0xffff_ffff), (bytes, seed) => {
         expect((crc32cShifted(seed, bytes.length) ^ crc32c(bytes)) >>> 0).toBe(crc32c(bytes, seed));

@@ -15,7 +15,7 @@ export function checkObjectKey(key: string): void {
 
 function problemOf(key: string): string | undefined {
   if (key === '') return 'is empty';
-  if (UNFIT.test(key)) return 'has control characters, or halves of characters';
+  if (UNFIT.test(key)) return 'has control characters or unpaired surrogates';
   if (Buffer.byteLength(key) > KEY_BYTES_MAX) return `is longer than ${KEY_BYTES_MAX} bytes`;
   if (key.split('/').some((part) => part === '' || part === '.' || part === '..')) {
     return "has a part between slashes that is empty, '.' or '..'";

@@ -11,5 +11,5 @@ export function resolveRange(range: ByteRange | undefined, size: number): { from
 
 export function checkRange({ from, to }: ByteRange): void {
   assert(Number.isSafeInteger(from) && (to === undefined || Number.isSafeInteger(to)), `Not a range: ${from} to ${to}`);
-  assert(to === undefined || from >= 0, 'A range that counts from the end goes up to the end');
+  assert(to === undefined || from >= 0, 'A range that counts from the end must not have an end');
 }

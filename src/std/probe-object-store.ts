@@ -18,12 +18,12 @@ export async function probeObjectStore(store: ObjectStore, options: ProbeOptions
   const key = `${options.prefix}.flotilla-probe-${toHex(options.random.bytes(8))}`;
   const contents = [new Uint8Array([1]), new Uint8Array([2, 2])];
   const refuse = (why: string): never => {
-    throw new ObjectStoreError('refused', `${store.location} can not be used: ${why}`);
+    throw new ObjectStoreError('refused', `${store.location} cannot be used: ${why}`);
   };
   try {
     const outcomes = [await store.create(key, [contents[0]!]), await store.create(key, [contents[1]!])];
     const size = await store.sizeOf(key);
-    if (outcomes[0] !== 'created') refuse('it says that a new object had been there before');
+    if (outcomes[0] !== 'created') refuse('it reports that a new object already existed');
     if (size !== 1 && size !== 2) refuse('it accepts objects and does not keep them. Is s3.endpoint an S3 server?');
     if (outcomes[1] !== 'exists' || size !== 1) {
       refuse(

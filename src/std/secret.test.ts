@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 import { Secret } from './secret.ts';
 
-test('Secret shows its text only to who asks for it', () => {
+test('Secret exposes its text only through reveal()', () => {
   const secret = new Secret('hush');
   const around = { password: secret, all: [secret] };
   const shown = [

@@ -70,7 +70,7 @@ export class SeededRandom implements Random {
   }
 
   pick<T>(items: readonly T[]): T {
-    assert(items.length > 0, 'Cannot pick from nothing');
+    assert(items.length > 0, 'Cannot pick from an empty list');
     return items[this.below(items.length)] as T;
   }
 

@@ -1,11 +1,11 @@
 import { ObjectStoreError, type ObjectStoreErrorKind } from './object-store.ts';
 
 const ADVICE: Readonly<Record<ObjectStoreErrorKind | 'full', string>> = {
-  unavailable: 'It goes on by itself once the store answers',
-  full: 'It is full, or its quota is used up: give it more room, or keep less in topics (retention.ms, retention.bytes) and in the backup (backup.keep.deleted.ms). It goes on by itself then',
+  unavailable: 'Work resumes automatically once the object store responds',
+  full: 'The object store is full or over its quota. Enlarge it, or shorten the retention of topics (retention.ms, retention.bytes) and of the backup (backup.keep.deleted.ms). Work then resumes automatically',
   denied:
-    'Look at the credentials (s3.*) and their rights: creating, reading and listing objects, and deleting them if old ones are to be removed. If the bucket demands encryption, set s3.sse.type',
-  refused: 'Look at remote.storage.url and s3.*',
+    'Check the credentials (s3.*) and their permissions to create, read and list objects, and to delete expired ones. If the bucket requires encryption, set s3.sse.type',
+  refused: 'Check remote.storage.url and s3.*',
 };
 
 export function storeAdvice({ kind, isFull }: Pick<ObjectStoreError, 'kind' | 'isFull'>): string {

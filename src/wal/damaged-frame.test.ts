@@ -52,8 +52,8 @@ const behind = (wal: Wal) => wal.appendEntries(R1, makeEntries(101, 3, { term: 4
 const behindOwn = (wal: Wal) => wal.appendEntries(R1, makeEntries(6, 2, { term: 4 }), hint);
 const VOTE = { currentTerm: 4, votedFor: R2 };
 
-describe('A damaged frame in the WAL', () => {
-  it('that made an installed state current leaves its replica without state, but with its vote, whatever follows', async () => {
+describe('A corrupt frame in the WAL', () => {
+  it('that installed a snapshot leaves its replica with its vote but without state, whatever follows', async () => {
     for (const following of [[], [behind], [behind, (wal: Wal) => wal.truncate(R1, logIndex(102))]]) {
       const { fixture, flushAt } = await life(install, ...following);
       damageBody(fixture, flushAt(1));
@@ -74,7 +74,7 @@ describe('A damaged frame in the WAL', () => {
     }
   });
 
-  it('that made an installed state current is no matter once a later checkpoint is whole', async () => {
+  it('that installed a snapshot is harmless once a later checkpoint is intact', async () => {
     const later = { index: logIndex(102), term: term(4), payload: Uint8Array.of(8) };
     const { fixture, flushAt } = await life(install, behind, (wal) => wal.setCheckpoint(R1, later));
     damageBody(fixture, flushAt(1));
@@ -83,7 +83,7 @@ describe('A damaged frame in the WAL', () => {
     expect((await readAll(fixture, wal, R1, 103)).map(plain)).toEqual(makeEntries(103, 1, { term: 4 }).map(plain));
   });
 
-  it('that was a checkpoint of the own log leaves the one before it, and all entries', async () => {
+  it('that held a local checkpoint falls back to the previous checkpoint, with all entries', async () => {
     const first = { index: logIndex(2), term: term(3), payload: Uint8Array.of(1) };
     const second = { index: logIndex(4), term: term(3), payload: Uint8Array.of(2) };
     const { fixture, flushAt } = await life(
@@ -99,7 +99,7 @@ describe('A damaged frame in the WAL', () => {
     expect((await readAll(fixture, wal, R1, 3)).map(({ index }) => index)).toEqual([3, 4, 5, 6, 7]);
   });
 
-  it('that said why a state was lost does not bring that state back', async () => {
+  it('that recorded the loss of a state does not bring that state back', async () => {
     const { fixture, flushAt } = await life(
       (wal) => wal.lose(R1, 'The disk ate it, and more of it than anybody would have thought possible'),
       (wal) => wal.appendEntries(R1, makeEntries(1, 2, { term: 1 }), hint),
@@ -109,7 +109,7 @@ describe('A damaged frame in the WAL', () => {
     expect(recovered).toMatchObject([{ hardState: VOTE, lastIndex: 2, damage: { kind: 'entries', fromIndex: 1 } }]);
   });
 
-  it('that had a vote is not forgotten because an earlier damage was repaired behind it', async () => {
+  it('that held a vote is still reported when a later frame marks earlier corruption as repaired', async () => {
     const { fixture, flushAt } = await life(
       (wal) => wal.setHardState(R1, { currentTerm: term(9), votedFor: R2 }),
       (wal) => wal.repaired(R1),
@@ -118,7 +118,7 @@ describe('A damaged frame in the WAL', () => {
     expect((await fixture.open()).recovered).toMatchObject([{ damage: { kind: 'identity' } }]);
   });
 
-  it('does not hide that the flush behind it, the last one, cannot be read at all', async () => {
+  it('does not hide that the following, last flush is unreadable', async () => {
     const { fixture, flushAt } = await life(behindOwn, (wal) =>
       wal.setHardState(R1, { currentTerm: term(9), votedFor: R2 }),
     );
@@ -129,7 +129,7 @@ describe('A damaged frame in the WAL', () => {
     expect(recovered).toMatchObject([{ damage: { kind: 'identity' } }]);
   });
 
-  it('anywhere in a random life never stops a start, and hides nothing that was flushed', async () => {
+  it('anywhere in a random workload never prevents a start or hides flushed data', async () => {
     const counts = { whole: 0, entries: 0, identity: 0, store: 0 };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       const random = new SeededRandom(seed);

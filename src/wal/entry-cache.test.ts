@@ -5,7 +5,7 @@ import { EntryCache } from './entry-cache.ts';
 const indexes = (entries: readonly { index: number }[] | undefined) => entries?.map((entry) => entry.index);
 
 describe('EntryCache', () => {
-  it('answers for a contiguous tail, cut by index and bytes, at least one entry', () => {
+  it('returns a contiguous range, limited by index and bytes, with at least one entry', () => {
     const cache = new EntryCache(1e9);
     cache.append(1, makeEntries(5, 10, { bytes: 100 }), 1);
     expect(indexes(cache.read(1, 7, 9, 1e9))).toEqual([7, 8, 9]);
@@ -29,7 +29,7 @@ describe('EntryCache', () => {
     expect([cache.firstIndex(1), cache.firstIndex(2)]).toEqual([5, 5]);
   });
 
-  it('evicts what has served although there is room, but nothing unflushed', () => {
+  it('evicts entries that are no longer needed, unless they are unflushed', () => {
     const cache = new EntryCache(1e9);
     cache.append(1, makeEntries(1, 4), 1);
     cache.append(1, makeEntries(5, 4), 2);
@@ -41,7 +41,7 @@ describe('EntryCache', () => {
     expect(cache.bytes).toBe(0);
   });
 
-  it('still finds its oldest entries after thousands of younger ones have served', () => {
+  it('still finds its oldest entries after thousands of newer ones were evicted', () => {
     const cache = new EntryCache(1e9);
     cache.append(1, makeEntries(1, 1), 1);
     for (let index = 1; index <= 5000; index++) {
@@ -55,7 +55,7 @@ describe('EntryCache', () => {
     expect(cache.bytes).toBe(0);
   });
 
-  it('keeps unflushed entries that stand where older flushed ones were truncated', () => {
+  it('keeps unflushed entries that replaced truncated flushed ones', () => {
     const cache = new EntryCache(0);
     cache.append(1, makeEntries(1, 10), 1);
     cache.truncate(1, 4);

@@ -39,7 +39,7 @@ function seal(payload: Uint8Array, position: number, segmentBytes: number, cuts:
 }
 
 describe('FlushBuffer', () => {
-  it('gives back any payload, from the flush itself and from originals in memory', () => {
+  it('round-trips any payload, both from the flush and from the originals in memory', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 90_000 }), fc.nat(), fc.nat(6), (length, seed, pieces) => {
         const random = new SeededRandom(seed);
@@ -69,7 +69,7 @@ describe('FlushBuffer', () => {
     );
   });
 
-  it('is the same, whoever checksummed its parts', () => {
+  it('produces the same bytes with precomputed checksums', () => {
     const payload = new SeededRandom(1).bytes(70_000);
     const { segment } = seal(payload, BLOCK_BYTES, 128 * 1024);
     // Inside a stamp, on a sector boundary, and twice at one position.
@@ -91,7 +91,7 @@ describe('FlushBuffer', () => {
     }
   });
 
-  it('does not validate at another position, in another life or for another store', () => {
+  it('does not validate at another position, in a reused segment or for another data directory', () => {
     const { stamps, segment } = seal(new Uint8Array(1000), BLOCK_BYTES, 64 * 1024);
     const moved = new Uint8Array(segment.length);
     moved.set(segment.subarray(BLOCK_BYTES, 2 * BLOCK_BYTES), 3 * BLOCK_BYTES);

@@ -40,7 +40,7 @@ describe('classifyUnfinished()', () => {
     expect(table.get('damage')).toHaveLength(96 - 4 - 16);
   });
 
-  it('never calls torn what was followed, what has a damaged stamp, or what has all its sectors', () => {
+  it('never classifies a flush as torn if another follows it, a stamp is corrupt, or all sectors are present', () => {
     for (const evidence of cases) {
       const isTorn = classifyUnfinished(evidence) === 'torn';
       if (evidence.followed !== 'no' || evidence.damaged || evidence.header === 'broken') expect(isTorn).toBe(false);

@@ -188,10 +188,7 @@ export class Flusher {
     const extent = flushExtent(frameBytes);
     for (let rolls = 0; this.#position + extent > this.#segment.sizeBytes; rolls++) {
       // A table that fills a segment would need a table in the next one, and so on.
-      assert(
-        !this.#rolling && rolls === 0,
-        'A segment is made to hold the table of all replicas and the frame that begins it',
-      );
+      assert(!this.#rolling && rolls === 0, 'A new segment must fit the replica table and its first frame');
       this.#roll(extent);
       if (this.#open !== undefined && this.#open.length + frameBytes <= this.#open.limit) return;
       this.#closeOpen();

@@ -94,7 +94,7 @@ export class FrameReader {
       }
       const segment = this.#chain.get(sequence);
       if (segment === undefined)
-        throw new DamageError(`Entry ${index} of replica ${log.replicaId} has no place in the WAL`);
+        throw new DamageError(`Entry ${index} of replica ${log.replicaId} has no location in the WAL`);
       frames.push({
         segment,
         position,
@@ -129,7 +129,7 @@ export class FrameReader {
     const view = viewOf(bytes);
     const header = decodeFrameHeader(view, at, bytes.length, this.#seed(frame), frame.position);
     if (header === undefined || !this.#holds(bytes, at, header, frame)) {
-      throw new DamageError(`A frame at ${frame.position} of WAL segment ${frame.segment.sequence} is damaged`);
+      throw new DamageError(`A frame at ${frame.position} of WAL segment ${frame.segment.sequence} is corrupt`);
     }
     const isEntries = header.kind === FRAME_KIND.entries || header.kind === FRAME_KIND.movedEntries;
     if (!isEntries || header.replicaId !== log.replicaId || header.index > frame.firstWanted) {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { LocationLog } from './location-log.ts';
 
 describe('LocationLog', () => {
-  it('behaves as an array of places by index', () => {
+  it('behaves like an array of locations', () => {
     const operation = fc.oneof(
       {
         weight: 5,

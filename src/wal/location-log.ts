@@ -69,7 +69,7 @@ export class LocationLog {
   }
 
   truncate(index: number): void {
-    assert(index >= this.#first && index <= this.#next, 'A log is cut inside itself');
+    assert(index >= this.#first && index <= this.#next, 'The truncation index must be inside the log');
     this.#next = index;
     this.#chunks.length = Math.ceil((index - this.#origin) / CHUNK_ENTRIES);
   }

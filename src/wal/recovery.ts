@@ -119,7 +119,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
     });
     if (segment.continues !== undefined) replay.expectedLsn = undefined;
     if (step.gapBefore) replay.lose(`The segments before segment ${segment.sequence} are missing`);
-    if (segment.cut) replay.lose(`Segment ${segment.sequence} is shorter than it was made`);
+    if (segment.cut) replay.lose(`Segment ${segment.sequence} is truncated`);
     trustedEnd = await applyWalk(replay, walk, bytes, segment, options);
     if (isLast) entries.add(segment.sequence, bytes);
     else {
@@ -133,7 +133,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
   if (replay.storeDamage !== undefined)
     log.error(
       { event: 'wal-damaged', reason: replay.storeDamage },
-      'The WAL is damaged: no replica of this store may vote',
+      'The WAL is corrupt, so no replica in this data directory may vote',
     );
   return {
     logs: replay.logs,
@@ -150,9 +150,9 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
 
 /** A loss in the middle of the WAL leaves a gap. A loss after the last flush shows only in the files. */
 function whyEndIsLost(last: FoundSegment | undefined, unusable: readonly UnusableFile[]): string | undefined {
-  if (last?.cut === true) return `Segment ${last.sequence} is shorter than it was made`;
+  if (last?.cut === true) return `Segment ${last.sequence} is truncated`;
   const later = unusable.find(({ sequence }) => sequence > (last?.sequence ?? 0));
-  if (later !== undefined) return `Segment ${later.sequence} has no readable header or is shorter than it was made`;
+  if (later !== undefined) return `Segment ${later.sequence} has no readable header or is truncated`;
   const emptied = unusable.find(({ sequence }) => sequence === 0);
   return emptied && `${emptied.file.path} has lost all of its content`;
 }
@@ -174,7 +174,7 @@ async function applyWalk(
     } else if (extent.kind === 'damagedFlush') {
       options.log.error(
         { event: 'wal-flush-damaged', sequence, position: extent.header.position },
-        'A flush in the WAL is damaged',
+        'A flush in the WAL is corrupt',
       );
       replay.applyDamagedFlush(extent.header);
     } else {
@@ -189,13 +189,13 @@ async function applyWalk(
   if (tail.verdict === 'torn') {
     options.log.warn(
       { event: 'wal-torn-flush', sequence, position: tail.position, bytes: tail.end - tail.position },
-      'Cutting a torn flush, which was never acknowledged',
+      'Discarding a torn flush, which was never acknowledged',
     );
     await options.files.keepTorn(sequence, tail.position, bytes.subarray(tail.position, tail.end));
   } else if (tail.verdict === 'damage') {
     options.log.error(
       { event: 'wal-last-flush-damaged', sequence, position: tail.position },
-      'The last flush in the WAL is damaged',
+      'The last flush in the WAL is corrupt',
     );
     if (tail.header === undefined) replay.lose(`Segment ${sequence} is unreadable at ${tail.position}`);
     else replay.applyDamagedFlush(tail.header);
@@ -222,11 +222,11 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
       // Either never used, or corruption zeroed its header. Only the content can tell.
       unread.push({ file, sizeBytes });
     } else if (header === 'damaged') {
-      log.error({ event: 'wal-header-damaged', path: file.path }, 'The header of a WAL segment is damaged');
+      log.error({ event: 'wal-header-damaged', path: file.path }, 'The header of a WAL segment is corrupt');
       unread.push({ file, sizeBytes });
     } else {
       if (Buffer.compare(header.storeId, storeId) !== 0)
-        throw new Error(`${file.path} belongs to another store than this data directory`);
+        throw new Error(`${file.path} belongs to another data directory`);
       found.push({
         file,
         sequence: header.sequence,
@@ -255,7 +255,7 @@ async function findSegments(options: RecoveryOptions): Promise<FoundFiles> {
   for (const [i, segment] of found.entries()) {
     if (i > 0 && found[i - 1]!.sequence === segment.sequence) {
       throw new Error(
-        `${segment.file.path} and ${found[i - 1]!.file.path} are copies of the same WAL segment: one of them must go`,
+        `${segment.file.path} and ${found[i - 1]!.file.path} are copies of the same WAL segment: remove one of them`,
       );
     }
   }

@@ -128,7 +128,7 @@ export class Replay {
     for (let i = 0; i < header.frameCount; i++) {
       const frame = decodeFrameHeader(this.#view, at, end, seed, at);
       if (frame === undefined) {
-        this.lose(`A frame header at ${at} of segment ${header.sequence} is damaged`);
+        this.lose(`A frame header at ${at} of segment ${header.sequence} is corrupt`);
         return;
       }
       const bodyAt = at + FRAME_HEADER_BYTES;
@@ -144,7 +144,7 @@ export class Replay {
   finish(): void {
     if (this.storeDoubt !== undefined) this.storeDamage ??= this.storeDoubt;
     for (const log of this.logs.values()) {
-      if (log.lacksBeginning) log.lose('The state that its log goes on from is damaged');
+      if (log.lacksBeginning) log.lose('The checkpoint that its log starts from is corrupt');
       log.dropCoveredHoles();
       const hole = log.firstHole();
       if (hole !== undefined) {
@@ -152,7 +152,7 @@ export class Replay {
         addDamage(log, {
           kind: 'entries',
           fromIndex: logIndex(hole),
-          reason: `Entry ${hole} is missing or damaged`,
+          reason: `Entry ${hole} is missing or corrupt`,
         });
       }
       const doubt = this.#doubts.get(log.replicaId);
@@ -246,7 +246,7 @@ export class Replay {
 
   /** Handles a frame with a valid header and a corrupt body. */
   #applyDamagedFrame(frame: FrameHeader, at: number): void {
-    const reason = `A frame of kind ${frame.kind} at ${at} of segment ${this.#segment!.sequence} is damaged`;
+    const reason = `A frame of kind ${frame.kind} at ${at} of segment ${this.#segment!.sequence} is corrupt`;
     const log = this.logs.get(frame.replicaId);
     switch (frame.kind) {
       case FRAME_KIND.entries:
@@ -306,7 +306,7 @@ export class Replay {
     this.#tableIds = undefined;
     if (ids === undefined || ids.size !== frame.count) return;
     for (const id of [...this.logs.keys()]) if (!ids.has(id)) this.#remove(id);
-    this.storeDoubt = this.#tableRowLost ? 'A row of the table of replicas is damaged' : undefined;
+    this.storeDoubt = this.#tableRowLost ? 'A row of the replica table is corrupt' : undefined;
   }
 
   #applyEntries(log: ReplicaLog, frame: FrameHeader, at: number): void {
@@ -352,7 +352,7 @@ export class Replay {
         this.#doubtReplica(log, {
           kind: 'entries',
           fromIndex: logIndex(frame.index + 1),
-          reason: `Entries before checkpoint ${frame.index} are damaged`,
+          reason: `Entries before checkpoint ${frame.index} are corrupt`,
         });
       }
       reset = true;
@@ -363,7 +363,7 @@ export class Replay {
   #truncate(log: ReplicaLog, index: number): void {
     // An index outside the log is possible only after lost frames.
     if (index > log.lastIndex + 1 || index <= log.checkpointIndex || index < log.firstIndex) {
-      assert(this.#isDoubtful(log), 'A log is truncated inside itself');
+      assert(this.#isDoubtful(log), 'The truncation index must be inside the log');
       return;
     }
     log.truncate(index);

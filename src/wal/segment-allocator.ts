@@ -179,7 +179,7 @@ export class SegmentAllocator {
       if (!this.#lacksSpace) {
         this.#options.log.warn(
           { event: 'wal-no-space', error: error.message },
-          'No space for another WAL segment; going on with those there are',
+          'No space for another WAL segment; continuing with the existing ones',
         );
       }
       this.#lacksSpace = true;

@@ -3,7 +3,7 @@ import { SimulatedTime } from '../../test/simulation/simulated-clock.ts';
 import { SimulatedDisk } from '../../test/simulation/simulated-disk.ts';
 import { SegmentFiles } from './segment-files.ts';
 
-test('knows what its files take when several come and go at the same time', async () => {
+test('tracks the size of its files while several are created and removed concurrently', async () => {
   const time = new SimulatedTime();
   const files = new SegmentFiles(new SimulatedDisk(time).mount(time.machine()), 'wal', 64 * 1024);
   await time.settle(files.openAll());

@@ -7,7 +7,7 @@ const safe = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const bytes = fc.uint8Array({ maxLength: 100 });
 
 describe('encodeTableRow()', () => {
-  it('gives back any row', () => {
+  it('round-trips any row', () => {
     const row: fc.Arbitrary<TableRow> = fc.record({
       descriptor: bytes,
       hardState: fc.record({

@@ -60,7 +60,7 @@ describe('Wal, torn or damaged', () => {
     }
   });
 
-  it('after a flipped bit a store either has everything or says what it may have lost', async () => {
+  it('after a flipped bit, recovery returns everything or reports what may be lost', async () => {
     const { fixture, path, content } = await threeFlushes();
     const random = new SeededRandom(2);
     let reported = 0;
@@ -81,7 +81,7 @@ describe('Wal, torn or damaged', () => {
     expect(reported).toBeGreaterThan(50);
   });
 
-  it('says so, too, where the table of a restart alone has what the last flush held', async () => {
+  it('also reports a loss when only the replica table of a restart held the last flush', async () => {
     const { fixture, content } = await threeFlushes();
     await fixture.open();
     fixture.powerLoss('lose');
@@ -187,7 +187,7 @@ describe('Wal, torn or damaged', () => {
     expect(wal.recovered.map((replica) => replica.damage?.kind)).toEqual(['identity', 'identity']);
   });
 
-  it('a segment that lost its header and where it begins is missed, although an empty one was made behind it', async () => {
+  it('detects a segment whose header and first flush are lost, although an empty segment follows it', async () => {
     const { fixture, path } = await threeFlushes();
     expect(fixture.platter.paths().filter((each) => each.endsWith('.wal')).length).toBeGreaterThan(1);
     for (const block of [0, 4096]) fixture.platter.damage(path, block, new Uint8Array(SECTOR_BYTES).fill(0xff));
@@ -271,7 +271,7 @@ describe('Wal, torn or damaged', () => {
     expect(isReported(await fixture.open())).toBe(true);
   });
 
-  it('what a restart has shown survives a power loss right after it', async () => {
+  it('state that a restart recovered survives an immediate power loss', async () => {
     for (let seed = 1; seed < 40; seed++) {
       const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, disk: { seed } });
       const wal = await fixture.open();
@@ -392,7 +392,7 @@ describe('Wal, crashed at any disk operation', () => {
     if (floor.lastIndex >= 24) expect(second?.hardState).toEqual({ currentTerm: 4, votedFor: 0 });
   }
 
-  it('while living: everything flushed is there, and recovering twice shows the same', async () => {
+  it('while running: all flushed data is recovered, and a second recovery gives the same result', async () => {
     let operation = 1;
     let crashes = 0;
     for (; ; operation++) {
@@ -469,20 +469,20 @@ describe('Wal, files mixed up', () => {
     expect(second).toMatchObject({ damage: undefined, hardState: { currentTerm: 7, votedFor: 1 } });
   });
 
-  it('refuses segments of another store, and a segment that is there twice', async () => {
+  it('rejects segments of another data directory, and duplicate segments', async () => {
     const { fixture } = await manySegments();
     const other = new WalFixture({ segmentBytes: SEGMENT_BYTES, storeId: new Uint8Array(16).fill(9) });
     await other.open();
     other.powerLoss('lose');
     const swapped = fixture.fork();
     swapped.platter.swapWith(other.platter, 'wal/00000002.wal', 'wal/00000001.wal');
-    await expect(swapped.open()).rejects.toThrow('belongs to another store');
+    await expect(swapped.open()).rejects.toThrow('belongs to another data directory');
     const doubled = fixture.fork();
     doubled.platter.damage('wal/00000004.wal', 0, doubled.platter.readBytes('wal/00000003.wal'));
     await expect(doubled.open()).rejects.toThrow('copies of the same WAL segment');
   });
 
-  it('does not mind old lives of segments that are not needed any more', async () => {
+  it('ignores stale copies of segments that are no longer needed', async () => {
     const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, bytesLimit: 4 * SEGMENT_BYTES });
     const wal = await fixture.open();
     wal.createReplica(R1, Uint8Array.of(1));
@@ -519,7 +519,7 @@ describe('Wal, files mixed up', () => {
 });
 
 describe('Wal on a full disk', () => {
-  it('goes on with the segments it has when no more can be made', async () => {
+  it('continues with its existing segments when it cannot create more', async () => {
     const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, bytesLimit: 16 * SEGMENT_BYTES });
     const wal = await fixture.open();
     wal.createReplica(R1, Uint8Array.of(1));
@@ -562,7 +562,7 @@ describe('Wal on a full disk', () => {
   });
 });
 
-describe('Wal that meets damage in a live entry which it has to move', () => {
+describe('Wal that finds a corrupt entry while relocating it', () => {
   /** R2 has uncheckpointed entries in the oldest segment, one of them corrupt. R1 fills the other segments. */
   async function withDamagedEntry() {
     const fixture = new WalFixture({ segmentBytes: SEGMENT_BYTES, bytesLimit: 6 * SEGMENT_BYTES, cacheBytes: 4096 });
@@ -593,7 +593,7 @@ describe('Wal that meets damage in a live entry which it has to move', () => {
     return { fixture, wal, damages, fillUntil };
   }
 
-  it('says so, and goes on when a checkpoint has taken its place', async () => {
+  it('reports it, and continues once a checkpoint covers the entry', async () => {
     const { fixture, wal, damages, fillUntil } = await withDamagedEntry();
     wal.onDamage = (replica, index) => {
       expect(replica).toBe(R2);
@@ -612,7 +612,7 @@ describe('Wal that meets damage in a live entry which it has to move', () => {
     expect(again.recovered).toMatchObject([{ damage: undefined }, { damage: undefined, checkpoint: { index: 4 } }]);
   });
 
-  it('fails where nobody can do without it', async () => {
+  it('fails if the entry is still needed', async () => {
     const { fixture, fillUntil } = await withDamagedEntry();
     await fillUntil(() => fixture.failures.length > 0);
     expect(fixture.failures).toHaveLength(1);

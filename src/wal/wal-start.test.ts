@@ -30,7 +30,7 @@ describe('A damaged WAL', () => {
     const file = await fixture.time.settle(fixture.platter.mount().openFile('wal/00000002.wal'));
     await fixture.time.settle(file.truncate(blocks * 4096).then(() => file.sync()));
     fixture.powerLoss('keep');
-    expect((await fixture.open()).storeDamage).toMatch(/shorter than it was made|lost all of its content/);
+    expect((await fixture.open()).storeDamage).toMatch(/is truncated|lost all of its content/);
   });
 
   it('is still reported after a start that was killed before its first write', async () => {

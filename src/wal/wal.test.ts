@@ -7,7 +7,7 @@ import { ENTRY_KIND } from './replica-storage.ts';
 const hint = logIndex(0);
 
 describe('Wal', () => {
-  it('gives back after a power loss everything that was flushed', async () => {
+  it('recovers everything that was flushed after a power loss', async () => {
     const fixture = new WalFixture();
     const wal = await fixture.open();
     expect(wal.recovered).toEqual([]);
@@ -123,7 +123,7 @@ describe('Wal', () => {
     expect((await readAll(fixture, again, R2)).map(plain)).toEqual(makeEntries(1, 10).map(plain));
   });
 
-  it('says how long the oldest request waits, not for how long there have been some', async () => {
+  it('reports the age of the oldest waiting request, not the duration of the backlog', async () => {
     const fixture = new WalFixture({ bytesLimit: 4096 * 1024 });
     const wal = await fixture.open();
     wal.createReplica(R1, new Uint8Array());
@@ -143,7 +143,7 @@ describe('Wal', () => {
     }
   });
 
-  it('takes entries that are larger than its segments, and opens with smaller segments than they were written in', async () => {
+  it('accepts entries larger than a segment, and reopens with a smaller segment size', async () => {
     const fixture = new WalFixture({ cacheBytes: 0, segmentBytes: 64 * 1024 });
     const sizes = [100, 15 * 1024, 16 * 1024, 17 * 1024, 63 * 1024, 64 * 1024, 200 * 1024, 100, 500 * 1024];
     const entries = sizes.flatMap((bytes, at) => makeEntries(at + 1, 1, { bytes }));
@@ -168,7 +168,7 @@ describe('Wal', () => {
     expect(again.stats.bytesInUse).toBeLessThanOrEqual(512 * 1024);
   });
 
-  it('takes more replicas than the table of a segment has room for', async () => {
+  it('accepts more replicas than fit into the table of one segment', async () => {
     const fixture = new WalFixture({ segmentBytes: 16 * 1024 });
     const ids = Array.from({ length: 300 }, (_, at) => replicaId(at + 1));
     const wal = await fixture.open();
@@ -198,7 +198,7 @@ describe('Wal', () => {
     expect((await readAll(fixture, wal, R2)).map(plain)).toEqual(makeEntries(1, 60, { bytes: 100 }).map(plain));
   });
 
-  it('answers for entries that are not flushed yet, however small the budget', async () => {
+  it('serves unflushed entries, however small the cache', async () => {
     const fixture = new WalFixture({ cacheBytes: 0 });
     const wal = await fixture.open();
     wal.createReplica(replicaId(7), new Uint8Array());

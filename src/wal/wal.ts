@@ -278,7 +278,7 @@ export class Wal implements ReplicaStorage {
   setHardState(replicaId: ReplicaId, hardState: HardState): Lsn {
     const replica = this.#get(replicaId);
     const before = replica.hardState;
-    assert(hardState.currentTerm >= before.currentTerm, 'A term never goes back');
+    assert(hardState.currentTerm >= before.currentTerm, 'The term must not decrease');
     assert(
       hardState.currentTerm > before.currentTerm || before.votedFor === 0 || hardState.votedFor === before.votedFor,
       'A vote never changes within a term',
@@ -303,7 +303,7 @@ export class Wal implements ReplicaStorage {
 
   noteCommitted(replicaId: ReplicaId, index: LogIndex): Lsn {
     const replica = this.#get(replicaId);
-    assert(index <= replica.lastIndex, 'What is committed here is in the log');
+    assert(index <= replica.lastIndex, 'The commit index must be inside the log');
     // Write it even if an entries frame has this hint: that one is in a body, which corruption can destroy.
     replica.commitHint = Math.max(replica.commitHint, index);
     return this.#append(FRAME_KIND.committed, replicaId, index);

@@ -505,7 +505,7 @@ export const CANARIES: readonly Canary[] = [
     harness: 'story',
     story: 'leaderBeginsAgain',
     file: 'src/raft/driver/catch-up-receiver.ts',
-    find: "    if (before?.isFrom(peer) === true) before.fail('The leader began another one');\n",
+    find: "    if (before?.isFrom(peer) === true) before.fail('The leader started another transfer');\n",
     replace: '    void before;\n',
   },
   {

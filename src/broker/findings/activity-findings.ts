@@ -1,4 +1,4 @@
-/** What is wrong going by the last minute of this broker: slowness, links that break, clients that are turned away. */
+/** Findings from this broker's last minute: slowness, breaking links and rejected clients. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
@@ -9,7 +9,7 @@ import { SLOW_COMMIT_MS, SLOW_FLUSH_MS, STALL_MS } from './recent-activity.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'process' | 'lastMinute' | 'isDiskStalled'>;
 
-// Fewer than these in a minute happen on any busy machine.
+// Lower counts per minute are normal on a busy machine.
 const SLOW_FLUSHES_MIN = 20;
 const SLOW_COMMITS_MIN = 50;
 const SLOW_COMMITS_SHARE_MIN = 0.25;
@@ -33,7 +33,7 @@ export function* activityFindings({ cluster, process, lastMinute, isDiskStalled 
   yield* unprotectedProducers(activity, cluster.image.featureLevel);
 }
 
-/** The same sentences on every broker, so that the doctor says them once. */
+/** Every broker uses the same text, so that `flotilla doctor` prints it once. */
 function* unprotectedProducers({ counts }: Activity, featureLevel: number): Generator<Finding> {
   if ((counts.unprotectedProduces ?? 0) === 0) return;
   const isLevelLow = featureLevel < LEVEL.gateway;
@@ -53,14 +53,14 @@ function* unprotectedProducers({ counts }: Activity, featureLevel: number): Gene
 
 function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boolean): Generator<Finding> {
   const { slowFlushes = 0, stalls = 0 } = counts;
-  const remedy = `Look for what else uses the disk (iostat -x 1) and for errors (dmesg). To replace it: flotilla drain ${id}`;
+  const remedy = `Check for other users of the disk (iostat -x 1) and for errors (dmesg). To replace it: flotilla drain ${id}`;
   if (isDiskStalled) {
     yield {
       code: 'disk-stalled',
       severity: 'warning',
-      problem: `The disk of broker ${id} stands still`,
+      problem: `The disk of broker ${id} has stalled`,
       cause: 'A flush has been waiting for longer than raft.disk.stall.limit.ms',
-      consequence: 'The broker leads nothing, and its replicas do not count',
+      consequence: 'The broker leads no partitions, and its replicas do not count toward a quorum',
       remedy,
     };
   } else if (slowFlushes >= SLOW_FLUSHES_MIN) {
@@ -78,10 +78,10 @@ function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boole
     yield {
       code: 'stalls',
       severity: 'warning',
-      problem: `Broker ${id} stands still again and again`,
-      cause: `${stalls} times for more than ${STALL_MS} ms in the last minute: it lacks CPU time or memory, or its machine is paused`,
-      consequence: 'Its clients wait, and its partitions change their leaders',
-      remedy: 'Look for swapping and stolen time (vmstat 1), and at the limits of its container',
+      problem: `Broker ${id} keeps stalling`,
+      cause: `It stalled ${stalls} times for more than ${STALL_MS} ms in the last minute. It is short of CPU or memory, or its machine is being paused`,
+      consequence: 'Its clients are delayed, and its partitions change leaders',
+      remedy: 'Check for swapping and CPU steal (vmstat 1), and the limits of its container',
     };
   }
 }
@@ -91,11 +91,11 @@ function* slowReplication({ counts: { commits = 0, slowCommits = 0 } }: Activity
   yield {
     code: 'slow-replication',
     severity: 'notice',
-    problem: `Broker ${id} waits long for the other replicas of what it leads`,
-    cause: `${slowCommits} of ${commits} writes took more than ${SLOW_COMMIT_MS} ms in the last minute. Unless other brokers are named as slow, the network between them is slow or full`,
-    consequence: 'Producers wait that long',
+    problem: `Replication from broker ${id} is slow`,
+    cause: `${slowCommits} of ${commits} writes took more than ${SLOW_COMMIT_MS} ms in the last minute. Unless other brokers are reported as slow, the network between them is slow or saturated`,
+    consequence: 'Producers see the same latency',
     remedy:
-      'Measure delay and loss between the brokers (ping). If replicas are being filled: flotilla cluster throttle 10',
+      'Measure latency and packet loss between the brokers (ping). If replicas are being copied: flotilla cluster throttle 10',
   };
 }
 
@@ -106,29 +106,29 @@ function* lossFindings({ counts }: Activity, id: number, isLogBlocked: boolean):
       code: 'links-break',
       severity: 'warning',
       problem: `The links of broker ${id} to other brokers keep breaking`,
-      cause: `${linksBroken} times in the last minute: the network resets connections, or changes their bytes`,
-      consequence: 'Producers wait each time. Nothing damaged is stored',
-      remedy: 'Its log names the peer and the reason. Look at firewalls, proxies and network cards between them',
+      cause: `They broke ${linksBroken} times in the last minute. The network is resetting connections or corrupting data`,
+      consequence: 'Producers are delayed each time. No corrupt data is stored',
+      remedy: "The broker's log names the peer and the reason. Check firewalls, proxies and network cards between them",
     };
   }
   if (damageFound > 0) {
     yield {
       code: 'damage-found',
       severity: 'notice',
-      problem: `Broker ${id} found ${counted(damageFound, 'damaged place')} in its files in the last minute`,
-      cause: 'The disk gave back other bytes than were written',
-      consequence: 'They are repaired from other replicas, but the disk may do it again',
-      remedy: `Look at the disk (dmesg, smartctl). To replace it: flotilla drain ${id}`,
+      problem: `Broker ${id} found ${counted(damageFound, 'corrupt range')} in its files in the last minute`,
+      cause: 'The disk returned different bytes than were written',
+      consequence: 'The files are repaired from other replicas, but the disk may be failing',
+      remedy: `Check the disk (dmesg, smartctl). To replace it: flotilla drain ${id}`,
     };
   }
   if (isLogBlocked || logLinesDropped > 0) {
     yield {
       code: 'log-blocked',
       severity: 'warning',
-      problem: `Broker ${id} can not write its log`,
-      cause: 'The disk of the log is full, or nothing reads its standard output',
-      consequence: 'Records are safe, but lines are dropped, and the log will not explain the next failure',
-      remedy: 'Make room for the log, or restart the program that collects it',
+      problem: `Broker ${id} cannot write its log output`,
+      cause: "The disk with the log file is full, or nothing is reading the broker's standard output",
+      consequence: 'Records are safe, but log lines are dropped, so the next failure will be hard to diagnose',
+      remedy: 'Free space for the log file, or restart the log collector',
     };
   }
 }
@@ -141,9 +141,9 @@ function* clientFindings(
     yield {
       code: 'connections-refused',
       severity: 'warning',
-      problem: `Broker ${id} refused ${counted(connectionsRefused, 'connection')} in the last minute`,
-      cause: 'Clients want more than max.connections, max.connections.per.ip or its limit of open files allows',
-      consequence: 'New clients do not get in',
+      problem: `Broker ${id} rejected ${counted(connectionsRefused, 'connection')} in the last minute`,
+      cause: 'It reached max.connections, max.connections.per.ip or its limit of open files',
+      consequence: 'New clients cannot connect',
       remedy: 'Find the client that does not close its connections (ss -tn), or raise the limit',
     };
   }
@@ -152,10 +152,10 @@ function* clientFindings(
     yield {
       code: 'produce-errors',
       severity: 'warning',
-      problem: `Broker ${id} refuses records with ${error}`,
-      cause: `${count} batches in the last minute, for a reason that no retry changes`,
+      problem: `Broker ${id} is rejecting records with ${error}`,
+      cause: `${count} batches failed in the last minute with this error, which is not retriable`,
       consequence: 'These records are not stored',
-      remedy: PRODUCE_REMEDIES[error] ?? 'Correct the producer: the answer that it got says what is wrong',
+      remedy: PRODUCE_REMEDIES[error] ?? 'Fix the producer. The error message that it received has the details',
     };
   }
 }

@@ -1,4 +1,4 @@
-/** What is wrong with this broker's machine, or with how it is set up. */
+/** Findings about this broker's machine and configuration. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
@@ -37,7 +37,7 @@ function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Fi
       severity: 'critical',
       problem: `The disk of ${broker.toLowerCase()} is full`,
       cause: `${free}, less than disk.free.min.bytes`,
-      consequence: 'It leads nothing that others can lead. When a second disk is full, producers are refused',
+      consequence: 'The broker hands over its leaderships. If a second disk fills up, writes are rejected',
       remedy: waysToSpace(cluster),
     };
   } else if (totalBytes > 0 && freeBytes < DISK_SHARE_MIN * totalBytes) {
@@ -52,7 +52,10 @@ function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Fi
   }
 }
 
-/** Only ways that work here: retention does nothing to a compacted topic, and a move needs a broker without the partition. */
+/**
+ * Suggests only what would work: retention does not shrink a compacted topic, and a reassignment needs a broker that
+ * lacks the partition.
+ */
 function waysToSpace(cluster: Sources['cluster']): string {
   const { image, brokerId } = cluster;
   const own = [...cluster.partitions()].filter(({ topic }) => image.topics.get(topic)?.isInternal === false);
@@ -79,10 +82,11 @@ function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Ge
     yield {
       code: 'damaged-files',
       severity: 'warning',
-      problem: `${broker} has damaged files in ${counted(damaged, 'partition')}`,
-      cause: 'The disk gave back other bytes than were written, or none',
-      consequence: 'They are repaired from other replicas. If that lasts, no replica has these records',
-      remedy: 'Look at the log of the broker for the places, and replace the disk if there are more and more',
+      problem: `${broker} has corrupt files in ${counted(damaged, 'partition')}`,
+      cause: 'The disk returned read errors, or different bytes than were written',
+      consequence:
+        'The files are being repaired from other replicas. If this finding persists, no replica has these records',
+      remedy: "The broker's log names the files. Replace the disk if the corruption keeps growing",
     };
   }
   const barred = barredReplicas();
@@ -90,11 +94,11 @@ function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Ge
     yield {
       code: 'barred-replicas',
       severity: 'warning',
-      problem: `${counted(barred, 'replica')} of ${broker.toLowerCase()} neither vote nor lead`,
-      cause: 'A disk lost something of them',
+      problem: `${broker} has ${counted(barred, 'quarantined replica')}`,
+      cause: 'They lost data on disk, so they can neither vote nor lead',
       consequence:
-        'They are filled from their leaders. Until then the loss of another broker can stop these partitions',
-      remedy: 'Restart no other broker until this is over',
+        'They are being re-replicated from their leaders. Until then, losing another broker can take these partitions offline',
+      remedy: 'Do not restart another broker until they are repaired',
     };
   }
 }
@@ -106,8 +110,8 @@ function* clockFindings({ time }: Sources, broker: string): Generator<Finding> {
       code: 'clock-off',
       severity: 'warning',
       problem: `The clock of ${broker.toLowerCase()} is ${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? 'ahead' : 'behind'}`,
-      cause: 'Most brokers agree on another time',
-      consequence: 'Records that it stamps have wrong times, and logs of brokers can not be compared',
+      cause: 'Most brokers agree on a different time',
+      consequence: 'Its timestamps are wrong, and its log lines cannot be compared with those of other brokers',
       remedy: 'Start time synchronization on that machine (chrony, systemd-timesyncd)',
     };
   }
@@ -116,9 +120,9 @@ function* clockFindings({ time }: Sources, broker: string): Generator<Finding> {
       code: 'clocks-disagree',
       severity: 'warning',
       problem: 'The clocks of the brokers disagree',
-      cause: 'No majority of those that vote on the metadata shows about the same time, or too few are there',
-      consequence: 'Nothing is deleted for its age, so disks fill up',
-      remedy: 'Start time synchronization on all machines, and the brokers that are away',
+      cause: 'No majority of the metadata voters agrees on the time, or too few of them are online',
+      consequence: 'Time-based retention is paused, so disks fill up',
+      remedy: 'Start time synchronization on all machines, and start any offline brokers',
     };
   }
 }
@@ -132,19 +136,19 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
         code: 'certificate-expires',
         severity: leftMs < 0 ? 'critical' : 'warning',
         problem: `The certificate of listener ${listener} of ${broker.toLowerCase()} ${leftMs < 0 ? `expired ${counted(days, 'day')} ago` : `expires in ${counted(days, 'day')}`}`,
-        cause: 'Nobody put a new one in its place',
+        cause: 'It has not been renewed',
         consequence: 'Clients refuse to connect once it has expired',
-        remedy: 'Write a new one into the file of ssl.keystore.location. The broker takes it without a restart',
+        remedy: 'Write a new certificate to ssl.keystore.location. The broker loads it without a restart',
       };
     }
     if (certificate.isRefused) {
       yield {
         code: 'certificate-refused',
         severity: 'warning',
-        problem: `${broker} does not take the new certificate of listener ${listener}`,
-        cause: 'The log says why: it can not be read, does not fit its key, or has no chain to its CA',
-        consequence: 'It goes on with the old one until that expires',
-        remedy: 'Correct the file of ssl.keystore.location, and send the broker the signal HUP',
+        problem: `${broker} rejected the new certificate of listener ${listener}`,
+        cause: "It is unreadable, does not match its key, or has no chain to its CA. The broker's log says which",
+        consequence: 'The broker keeps using the old certificate until it expires',
+        remedy: 'Fix the file at ssl.keystore.location, and send SIGHUP to the broker',
       };
     }
   }
@@ -153,10 +157,10 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
     yield {
       code: 'open-listener',
       severity: 'notice',
-      problem: `${broker} lets other machines in without a login`,
-      cause: 'A listener that they reach has no SASL and asks for no certificate',
-      consequence: 'Whoever reaches the port reads, writes and deletes everything',
-      remedy: 'See security.md, or let it listen on 127.0.0.1 only',
+      problem: `${broker} accepts remote clients without authentication`,
+      cause: 'A listener that other machines can reach requires neither SASL nor a client certificate',
+      consequence: 'Anyone who can reach the port can read, write and delete everything',
+      remedy: 'Turn on authentication (security.md), or listen on 127.0.0.1 only',
     };
   } else if (open > 0 && listeners.certificates.length > 0) {
     yield {
@@ -165,7 +169,7 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
       problem: `${broker} talks to ${counted(open, 'broker')} without TLS`,
       cause: 'raft.tls.mode is not set to required everywhere',
       consequence: 'Records cross the network between brokers in plain text, although clients use TLS',
-      remedy: 'Set raft.tls.mode on all brokers, one step after the other, see security.md',
+      remedy: 'Raise raft.tls.mode on all brokers, one step at a time (security.md)',
     };
   }
 }
@@ -177,9 +181,9 @@ function* processFindings({ process, cleaner }: Sources, broker: string): Genera
     yield {
       code: 'descriptors',
       severity: 'warning',
-      problem: `${broker} has ${open} of ${descriptorsMax} files and connections open that it may have`,
-      cause: 'More clients or partitions than the limit of the process allows for',
-      consequence: 'New clients are refused when it is reached',
+      problem: `${broker} is using ${open} of its ${descriptorsMax} file descriptors`,
+      cause: 'The limit of open files is too low for its clients and partitions',
+      consequence: 'New clients are rejected once the limit is reached',
       remedy: 'Start it with a higher limit (ulimit -n, LimitNOFILE)',
     };
   }
@@ -199,10 +203,10 @@ function* processFindings({ process, cleaner }: Sources, broker: string): Genera
     yield {
       code: 'compaction-behind',
       severity: 'warning',
-      problem: `${broker} has been behind with compaction for ${Math.floor(behindMs / 3_600_000)} h`,
-      cause: 'More is written to compacted topics than it may read and write for them',
+      problem: `Compaction on ${broker.toLowerCase()} has been lagging for ${Math.floor(behindMs / 3_600_000)} h`,
+      cause: "Compacted topics are written faster than the cleaner's I/O limit lets it compact them",
       consequence: 'These topics grow',
-      remedy: 'Let it go faster: flotilla configs set --cluster log.cleaner.io.max.bytes.per.second=BYTES',
+      remedy: 'Raise the limit: flotilla configs set --cluster log.cleaner.io.max.bytes.per.second=BYTES',
     };
   }
 }

@@ -1,4 +1,4 @@
-/** What is wrong with brokers, quorums and replicas, as this broker sees it. */
+/** Findings about brokers, quorums and replicas, as this broker sees them. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import type { Membership } from '../../raft/core/types.ts';
@@ -35,8 +35,8 @@ function* controllerFindings({ cluster, raft }: Sources): Generator<Finding> {
     code: 'no-controller',
     severity: 'critical',
     problem: 'The cluster has no controller',
-    cause: `More than half of the brokers that vote on its metadata have to be there: ${metadata.membership.voters.map((voter) => voter.brokerId).join(', ')}`,
-    consequence: 'Topics can not be created or changed, and nothing that fails is replaced',
+    cause: `A majority of the metadata voters must be online: ${metadata.membership.voters.map((voter) => voter.brokerId).join(', ')}`,
+    consequence: 'Topics cannot be created or changed, and failed replicas are not replaced',
     remedy: capital(whatHelps(metadata.membership, isLive({ cluster, raft }))),
   };
 }
@@ -50,12 +50,12 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
       code: 'broker-away',
       broker: brokerId,
       severity: held > 0 ? 'warning' : 'notice',
-      problem: `Broker ${brokerId} (${host}:${port}) is away`,
-      cause: 'It does not run, or the others can not reach its Raft port',
+      problem: `Broker ${brokerId} (${host}:${port}) is offline`,
+      cause: 'It is not running, or the other brokers cannot reach its Raft port',
       consequence:
         held > 0
-          ? `${counted(held, 'partition')} ${verb('lack', held)} a replica. If there are further brokers, they get these replicas after auto.replace.after.ms`
-          : 'None: it holds nothing',
+          ? `${counted(held, 'partition is', 'partitions are')} under-replicated. Spare brokers, if any, take over these replicas after auto.replace.after.ms`
+          : 'None, because it has no replicas',
       remedy: absenceRemedy({ cluster, raft }, brokerId),
     };
   }
@@ -63,12 +63,12 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
 
 function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): string {
   const { image, controllerId } = cluster;
-  const replace = `start a broker with node.id=${broker} and an empty directory: the others fill it`;
+  const replace = `start a broker with node.id=${broker} and an empty directory, and its data is re-replicated`;
   const decommission = mayLeave({ cluster, raft }, broker) ? `flotilla decommission ${broker}` : undefined;
   if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
     return `Its data was declared lost. ${capital(replace)}${decommission === undefined ? '' : `. Or: ${decommission}`}`;
   }
-  // The others cannot fill it then, and an empty directory would only give up its votes.
+  // Without a leader nothing can be re-replicated, and an empty directory would only lose the broker's votes.
   const isNeeded =
     controllerId === undefined ||
     partitionsOn(image, broker, ({ groupId }) => raft.leaderOf(groupId) === undefined).length > 0;
@@ -76,7 +76,7 @@ function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): string {
   return `Start it. ${decommission === undefined ? `If its disk is lost, ${replace}` : `If it is gone for good: ${decommission}`}`;
 }
 
-/** Whether there are brokers enough to take over its replicas and its vote. */
+/** Whether enough brokers remain to take over its replicas and its vote. */
 function mayLeave({ cluster: { image }, raft }: Sources, broker: BrokerId): boolean {
   const others = image.brokers.size - 1;
   const votes = raft.get(METADATA_GROUP_ID)?.membership.voters.some(({ brokerId }) => brokerId === broker);
@@ -91,15 +91,15 @@ function* restartingBrokers({ cluster, raft }: Sources): Generator<Finding> {
     yield {
       code: 'restarts',
       severity: 'warning',
-      problem: `Broker ${brokerId} (${host}:${port}) starts again and again`,
-      cause: `It started ${starts} times in ${RESTART_WINDOW_MS / 60_000} minutes: it ends by itself, or something ends it`,
-      consequence: 'Each time what it leads moves, and its replicas have to catch up',
-      remedy: 'Look at the end of its log before each start',
+      problem: `Broker ${brokerId} (${host}:${port}) keeps restarting`,
+      cause: `It started ${starts} times in ${RESTART_WINDOW_MS / 60_000} minutes. It is crashing or being killed`,
+      consequence: 'Each time, its partitions change leaders and its replicas have to catch up',
+      remedy: 'Check its last log lines before each start',
     };
   }
 }
 
-/** As far as their versions differ in what they can do. */
+/** Detects only versions that differ in their feature level. */
 function* olderBrokers({ cluster, raft }: Sources): Generator<Finding> {
   const levels = new Map<BrokerId, number>();
   for (const { brokerId } of cluster.image.brokers.values()) {
@@ -113,7 +113,7 @@ function* olderBrokers({ cluster, raft }: Sources): Generator<Finding> {
     code: 'versions-differ',
     severity: 'notice',
     problem: `Broker${older.length === 1 ? '' : 's'} ${older.sort((a, b) => a - b).join(', ')} ${verb('run', older.length)} an older version than the others`,
-    cause: `An upgrade is not finished: others know feature level ${highest}`,
+    cause: `An upgrade is unfinished: other brokers support feature level ${highest}`,
     consequence: `The cluster stays at feature level ${cluster.image.featureLevel}`,
     remedy: 'Finish it with the new version: flotilla upgrade',
   };
@@ -133,7 +133,7 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       }
       const holders = [...replicas, ...removing];
       const own = cluster.partition(name, partition)?.group.membership;
-      // A broker with a replica knows better who votes, unless all of them are away.
+      // Leave it to a live broker with a replica, which knows the actual voters.
       if (own === undefined && holders.some(({ brokerId }) => isThere(brokerId))) continue;
       const remedy = whatHelps(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
       const names = byCause.get(remedy) ?? [];
@@ -147,7 +147,7 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       severity: 'critical',
       problem: `${counted(lost.length, 'partition')} lost the majority of replicas for good: ${named(lost.sort())}`,
       cause: 'Their data directories were replaced by empty ones, or declared lost',
-      consequence: 'Nothing is written to them or read from them, and waiting does not help',
+      consequence: 'They are offline, and will not recover by themselves',
       remedy: 'See what survived and what may be lost: flotilla recover',
     };
   }
@@ -156,14 +156,14 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       code: 'no-leader',
       severity: 'critical',
       problem: `${counted(names.length, 'partition')} without a leader: ${named(names.sort())}`,
-      cause: 'More than half of the replicas have to be there, or acknowledged records might be missing',
-      consequence: 'Nothing is written to them or read from them',
+      cause: 'An election needs a majority of the replicas, or acknowledged records could be lost',
+      consequence: 'They cannot be written or read',
       remedy: capital(remedy),
     };
   }
 }
 
-/** Of the partitions that this broker leads. */
+/** Covers only the partitions that this broker leads. */
 function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
   const inSync = ({ group }: PartitionLog): number => group.inSyncBrokers.length;
   const led = [...cluster.partitions()].filter(
@@ -177,7 +177,7 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
           .filter((brokerId) => !group.inSyncBrokers.includes(brokerId)),
       ),
     );
-    return `Their replicas on ${[...brokers].sort((a, b) => a - b).join(', ')} are away or behind`;
+    return `Their replicas on broker${brokers.size === 1 ? '' : 's'} ${[...brokers].sort((a, b) => a - b).join(', ')} are offline or lagging`;
   };
   const names = (logs: readonly PartitionLog[]): string => named(logs.map(nameOf).sort());
   const refusing = led.filter((log) => inSync(log) < log.inSyncMin);
@@ -185,10 +185,10 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     yield {
       code: 'too-few-replicas',
       severity: 'critical',
-      problem: `${counted(refusing.length, 'partition')} of broker ${cluster.brokerId} ${verb('take', refusing.length)} no records: ${names(refusing)}`,
-      cause: `${missing(refusing)}, and fewer are left than min.insync.replicas asks for`,
-      consequence: 'Producers get NOT_ENOUGH_REPLICAS until enough are back',
-      remedy: 'Start these brokers, or lower min.insync.replicas of the topics for as long',
+      problem: `${counted(refusing.length, 'partition')} led by broker ${cluster.brokerId} ${verb('reject', refusing.length)} writes: ${names(refusing)}`,
+      cause: `${missing(refusing)}, so the ISR is smaller than min.insync.replicas`,
+      consequence: 'Producers get NOT_ENOUGH_REPLICAS until enough replicas are back',
+      remedy: 'Start these brokers, or temporarily lower min.insync.replicas of the topics',
     };
   }
   const short = led.filter((log) => inSync(log) >= log.inSyncMin && inSync(log) < log.group.membership.voters.length);
@@ -197,19 +197,19 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     yield {
       code: 'next-failure-stops-writes',
       severity: 'warning',
-      problem: `${counted(atLimit.length, 'partition')} of broker ${cluster.brokerId} ${verb('take', atLimit.length)} no records if one more replica falls behind: ${names(atLimit)}`,
+      problem: `${counted(atLimit.length, 'partition')} led by broker ${cluster.brokerId} will reject writes if one more replica falls behind: ${names(atLimit)}`,
       cause: missing(atLimit),
       consequence: 'The next broker that fails or restarts stops their producers',
-      remedy: 'Restart no other broker until these are in sync again: flotilla cluster status',
+      remedy: 'Do not restart another broker until they are in sync again: flotilla cluster status',
     };
   } else if (short.length > 0) {
     yield {
       code: 'replicas-behind',
       severity: 'notice',
-      problem: `${counted(short.length, 'partition')} of broker ${cluster.brokerId} ${verb('lack', short.length)} a replica in sync: ${names(short)}`,
+      problem: `Broker ${cluster.brokerId} leads ${counted(short.length, 'under-replicated partition')}: ${names(short)}`,
       cause: missing(short),
-      consequence: 'They go on. A replica that is back catches up by itself',
-      remedy: 'Wait for it: flotilla cluster status',
+      consequence: 'They remain available. A replica that returns catches up automatically',
+      remedy: 'Wait until they are in sync: flotilla cluster status',
     };
   }
 }
@@ -218,7 +218,7 @@ function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolea
   const absent = absentVoters(membership, isThere);
   const otherwise =
     absent.length === 0
-      ? 'If none is, replicas are damaged: flotilla recover'
+      ? 'If no leader is elected, replicas are corrupt: flotilla recover'
       : `If ${absent.length === 1 ? 'its' : 'their'} data is lost for good: flotilla recover --lost ${absent.join(',')}`;
   return `${whatElects(membership, isThere)}. ${otherwise}`;
 }

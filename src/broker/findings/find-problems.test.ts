@@ -9,7 +9,7 @@ import { findProblems, type ProblemSources } from './find-problems.ts';
 const GB = 2 ** 30;
 const DAY_MS = 86_400_000;
 
-/** Three brokers, the topic orders on all of them, led by broker 1, which looks. */
+/** Broker 1's view of three brokers that all have the topic orders, which it leads. */
 function healthy() {
   const broker = new FakeBroker();
   for (const id of [1, 2, 3]) {
@@ -66,23 +66,23 @@ describe('findProblems()', () => {
       { damageFound: 1, logLinesDropped: 1, connectionsRefused: 1 },
       ['log-blocked', 'connections-refused', 'damage-found'],
     ],
-  ])('judges a minute with %j', (counts, expected) => {
+  ])('reports the findings for a minute with %j', (counts, expected) => {
     expect(codes({ ...healthy().sources, lastMinute: () => ({ counts, produceErrors: {} }) })).toEqual(expected);
   });
 
-  test('finds nothing where nothing is wrong', () => {
+  test('finds nothing in a healthy cluster', () => {
     expect(findProblems(healthy().sources)).toEqual([]);
   });
 
-  test('names the broker that is away, and the partitions that the next failure stops', () => {
+  test('names the offline broker, and the partitions that the next failure would stop', () => {
     const { broker, inSync, sources } = healthy();
     broker.live.delete(3);
     inSync.pop();
     const [first, second] = findProblems(sources);
     expect([first!.code, second!.code]).toEqual(['broker-away', 'next-failure-stops-writes']);
-    expect(first!.problem).toBe('Broker 3 (host-3:9092) is away');
+    expect(first!.problem).toBe('Broker 3 (host-3:9092) is offline');
     expect(second!.problem).toContain('orders-0, orders-1');
-    expect(second!.cause).toBe('Their replicas on 3 are away or behind');
+    expect(second!.cause).toBe('Their replicas on broker 3 are offline or lagging');
     inSync.pop();
     expect(codes(sources)[0]).toBe('too-few-replicas');
   });
@@ -101,12 +101,12 @@ describe('findProblems()', () => {
     expect(problem!.problem).toBe('2 partitions without a leader: orders-0, orders-1');
   });
 
-  test('names brokers that start again and again, and those of an older version', () => {
+  test('names brokers that keep restarting, and those with an older version', () => {
     const { levels, starts, sources } = healthy();
     starts.set(2, 2).set(3, 4);
     levels.set(1, 7).set(2, 7);
     const [restarts, older] = findProblems(sources);
-    expect(restarts).toMatchObject({ code: 'restarts', problem: 'Broker 3 (host-3:9092) starts again and again' });
+    expect(restarts).toMatchObject({ code: 'restarts', problem: 'Broker 3 (host-3:9092) keeps restarting' });
     expect(older).toMatchObject({
       code: 'versions-differ',
       problem: 'Brokers 1, 2 run an older version than the others',
@@ -152,7 +152,7 @@ describe('findProblems()', () => {
     expect(codes(sources)).not.toContain('single-replica');
   });
 
-  test('counts the days of certificates', () => {
+  test('warns of expiring and expired certificates', () => {
     const { sources } = healthy();
     const certificate = (expiresMs: number) => ({ expiresMs, revocationListExpiresMs: undefined, isRefused: false });
     const listeners = (expiresMs: number) => ({

@@ -13,12 +13,14 @@ export type ProblemSources = Parameters<typeof brokerFindings>[0] &
 
 type Finders = readonly (() => Iterable<Finding>)[];
 
-/** All that is wrong as this broker sees it, the worst first. */
+/** All findings of this broker, the worst first. */
 export function findProblems(sources: ProblemSources, ofModules: Finders = []): readonly Finding[] {
   return [...findProblemsInSteps(sources, ofModules)].flat().sort(bySeverity);
 }
 
-/** The same unsorted, for a caller that lets the event loop turn in between: most steps visit all partitions. */
+/**
+ * Yields unsorted findings in steps, so that the caller can let the event loop run. Most steps visit all partitions.
+ */
 export function* findProblemsInSteps(sources: ProblemSources, ofModules: Finders = []): Generator<readonly Finding[]> {
   const finders = [clusterFindings, placementFindings, brokerFindings, activityFindings, producerFindings];
   for (const find of [...finders, ...ofModules]) yield [...find(sources)];

@@ -1,7 +1,7 @@
 import type { BrokerId } from '../../std/brands.ts';
 import type { MetadataImage, PartitionPlacement } from '../cluster/metadata-image.ts';
 
-/** The names of the partitions that a broker shall hold, sorted. */
+/** The sorted names of the partitions that are assigned to a broker. */
 export function partitionsOn(
   { topics }: Pick<MetadataImage, 'topics'>,
   broker: BrokerId,

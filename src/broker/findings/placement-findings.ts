@@ -1,4 +1,4 @@
-/** What keeps partitions and votes from being where they should be. */
+/** Findings about the placement of replicas and metadata voters. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
@@ -36,7 +36,7 @@ function* unfitCopies({ cluster }: Sources): Generator<Finding> {
     severity: 'warning',
     problem: `Broker ${cluster.brokerId} has no room for ${named(unfit.map(({ topic, partition }) => `${topic}-${partition}`))}`,
     cause: `The copy of ${first.topic}-${first.partition} reached disk.free.min.bytes after ${Math.ceil(first.unfitCopyBytes! / 2 ** 20)} MB and was discarded`,
-    consequence: 'These replicas are not filled, and reassignments to this broker do not end',
+    consequence: 'These replicas stay empty, and reassignments to this broker do not finish',
     remedy: `Give it a larger disk, or choose other brokers: ${flotillaCommand('partitions', 'move', { operand: first.topic }, String(first.partition), '--to', 'BROKER,...')}`,
   };
 }
@@ -56,7 +56,7 @@ function* crowdedRacks({ cluster: { image, brokerId, controllerId }, raft }: Sou
     severity: 'warning',
     problem: `${counted(names.length, 'partition')} could be spread over more racks: ${named(names.sort())}`,
     cause: 'Their replicas were placed while a rack was offline, or by hand',
-    consequence: 'The loss of one rack takes more of their replicas than it has to, and can stop them',
+    consequence: 'Losing one rack would cost them more replicas than necessary, and could take them offline',
     remedy: 'flotilla rebalance',
   };
 }
@@ -67,10 +67,10 @@ function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
   yield {
     code: 'move-waits',
     severity: 'warning',
-    problem: `${counted(names.length, 'partition')} can not move to broker ${id}: ${named(names)}`,
-    cause: `Broker ${id} is away`,
-    consequence: 'They go on where they are, and other moves may wait behind them until auto.replace.after.ms is over',
-    remedy: `Start it, or send them elsewhere: flotilla drain ${id}`,
+    problem: `${counted(names.length, 'partition')} cannot move to broker ${id}: ${named(names)}`,
+    cause: `Broker ${id} is offline`,
+    consequence: 'They stay on their current brokers, and may hold up other reassignments for auto.replace.after.ms',
+    remedy: `Start it, or reassign them to other brokers: flotilla drain ${id}`,
   };
 }
 
@@ -81,14 +81,14 @@ function* stuckDrain({ cluster: { image } }: Sources, id: BrokerId): Generator<F
   yield {
     code: 'drain-stuck',
     severity: 'warning',
-    problem: `Broker ${id} is drained, but keeps ${counted(names.length, 'partition')}: ${named(names)}`,
+    problem: `Broker ${id} is being drained, but still has ${counted(names.length, 'partition')}: ${named(names)}`,
     cause: `They have more replicas than the ${counted(others, 'broker')} left`,
-    consequence: 'It never becomes empty',
+    consequence: 'The drain never finishes',
     remedy: `Start one more broker, or: flotilla undrain ${id}`,
   };
 }
 
-/** Some client libraries create their topics with one replica, whatever the cluster's default is. Internal topics grow by themselves. */
+/** Some client libraries ignore the default replication factor. Internal topics get more replicas automatically. */
 function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources): Generator<Finding> {
   const active = [...image.brokers.keys()].filter((id) => !image.drained.has(id));
   if (controllerId !== brokerId || active.length < SAFE_REPLICAS) return;
@@ -115,9 +115,9 @@ function* singleVoter({ cluster, raft }: Sources): Generator<Finding> {
   yield {
     code: 'single-voter',
     severity: 'notice',
-    problem: `Only broker ${voters[0]!.brokerId} votes on the metadata of the cluster`,
-    cause: 'It formed or recovered the cluster alone, and three running brokers are needed to share the vote',
+    problem: `Broker ${voters[0]!.brokerId} is the only metadata voter`,
+    cause: 'It formed or recovered the cluster alone, and voters are added only when three brokers are running',
     consequence: 'If its disk is lost, the metadata is lost',
-    remedy: 'Start more brokers, until three run',
+    remedy: 'Add brokers until three are running',
   };
 }

@@ -1,4 +1,4 @@
-/** The limit on the producers that a broker remembers has an effect. */
+/** Reports that a broker is close to its limit of producer states. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { LEVEL } from '../../std/feature-level.ts';

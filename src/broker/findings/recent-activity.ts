@@ -1,4 +1,4 @@
-/** What a broker counted in the last minute: the counters of its metrics only say what happened since it started. */
+/** The growth of a broker's counters during the last minute. */
 import { ErrorCode, errorName, isRetriable } from '../../kafka-protocol/error-codes.ts';
 import { produceApi } from '../../kafka-protocol/messages/produce.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
@@ -52,7 +52,7 @@ export function activityOf(sources: MetricSources): Activity {
       commits: countAbove(commits, 0),
       slowCommits: countAbove(commits, SLOW_COMMIT_MS),
       stalls: countAbove(eventLoopDelayMs, STALL_MS),
-      // A broker that ends takes its link with it.
+      // Do not count links that closed because the peer died.
       linksBroken: driver.linksLost - driver.peersDied,
       damageFound: scrub()?.metrics.damageFound ?? 0,
       connectionsRefused: requests.connectionsRefused,

@@ -43,7 +43,7 @@ describe('The survivor of a group', () => {
     ['one of two that were about to become three', [group([1, 2]), group([1, 2, 3], [1, 2])], false],
     ['one of two that was about to leave', [group([1, 2]), group([2], [1, 2])], false],
     ['one of three that were about to become two', [group([1, 2, 3]), group([1, 2], [1, 2, 3])], false],
-  ])('provably has everything, or not, as %s', (_, memberships, isComplete) => {
+  ])('knows whether the survivor has all committed entries, as %s', (_, memberships, isComplete) => {
     expect(chooseSurvivor([survivor(1, [1], memberships)]).isComplete).toBe(isComplete);
   });
 

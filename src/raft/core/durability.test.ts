@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { logIndex } from '../../std/brands.ts';
 import { Durability } from './durability.ts';
 
-test('entries count as flushed when the write that holds them is', () => {
+test('entries count as flushed once the write that contains them is flushed', () => {
   const durability = new Durability(logIndex(3));
   expect(durability.persistedIndex).toBe(3);
   const first = durability.record(logIndex(5), false);
@@ -16,7 +16,7 @@ test('entries count as flushed when the write that holds them is', () => {
   expect(durability.isFlushed(durability.hardStateWrite)).toBe(true);
 });
 
-test('one completion covers all writes before it, and an old one says nothing', () => {
+test('a completion covers all earlier writes, and a stale completion is ignored', () => {
   const durability = new Durability(logIndex(0));
   const [first, , third] = [1, 2, 3].map((index) => durability.record(logIndex(index), false));
   durability.flushed(third!);
@@ -25,7 +25,7 @@ test('one completion covers all writes before it, and an old one says nothing', 
   expect(durability.persistedIndex).toBe(3);
 });
 
-test('a late completion does not speak for the entry that came in place of a truncated one, not even for the same entry', () => {
+test('a late completion does not cover an entry that replaced a truncated one, even an identical entry', () => {
   const durability = new Durability(logIndex(4));
   const firstLife = durability.record(logIndex(5), false);
   durability.truncateFrom(logIndex(5));
@@ -40,7 +40,7 @@ test('a late completion does not speak for the entry that came in place of a tru
   expect(durability.persistedIndex).toBe(5);
 });
 
-test('truncation takes back what was flushed', () => {
+test('truncation lowers the persisted index', () => {
   const durability = new Durability(logIndex(9));
   durability.truncateFrom(logIndex(6));
   expect(durability.persistedIndex).toBe(5);
@@ -55,7 +55,7 @@ test('an installed checkpoint is flushed, whatever older writes still complete',
   expect(durability.persistedIndex).toBe(20);
 });
 
-test('a completion of what was never written is a broken invariant', () => {
+test('asserts that a completed write was started', () => {
   expect(() => new Durability(logIndex(0)).flushed(1)).toThrow(/was not written/);
 });
 

@@ -45,7 +45,7 @@ function startVote(replica: Replica, transfer: boolean): void {
 
 /** Enters the appointed term. A barred (quarantined) replica is released, and leads with the entries it has. */
 export function acceptAppointment(replica: Replica, appointment: Appointment): void {
-  assert(replica.role.kind !== 'leader', 'A leader is not appointed');
+  assert(replica.role.kind !== 'leader', 'A leader cannot be appointed again');
   assert(isVoter(appointment.membership, replica.id), 'An appointed leader is a voter');
   replica.barred = false;
   replica.enterTerm(appointment.term);
@@ -69,7 +69,7 @@ function becomeCandidate(replica: Replica, kind: 'preCandidate' | 'candidate', t
   assert(replica.role.kind !== 'leader', 'A leader does not campaign');
   assert(
     kind === 'candidate' || replica.role.kind !== 'follower' || !replica.role.held,
-    'A replica does not leave a leader that was announced to it before it is lost',
+    'A replica must follow an announced leader until that leader is lost',
   );
   const role: CandidateState = {
     kind,

@@ -13,14 +13,14 @@ import type { FollowerState } from './roles.ts';
 import type { AppendEntries } from './types.ts';
 
 export function followLeader(replica: Replica, leader: ReplicaId): FollowerState {
-  assert(leader !== replica.id && replica.role.kind !== 'leader', 'There is one leader in a term');
+  assert(leader !== replica.id && replica.role.kind !== 'leader', 'A term must have only one leader');
   if (replica.role.kind !== 'follower') replica.becomeFollower(replica.currentTerm, leader);
   const role = replica.role as FollowerState;
   // The leader is back. A term has one leader, so `verifiedIndex` and `ackOwed` are still valid.
   if (role.leaderId === 0) role.leaderId = leader;
   replica.campaignsFailed = 0;
   replica.pledge = undefined;
-  assert(role.leaderId === leader, 'There is one leader in a term');
+  assert(role.leaderId === leader, 'A term must have only one leader');
   if (!role.held) role.deadlineMs = replica.nowMs + role.timeoutMs;
   return role;
 }
@@ -47,7 +47,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
     const ownTerm = replica.log.termAt(entry.index);
     if (ownTerm === undefined && entry.index > replica.log.lastIndex) break;
     if (ownTerm !== undefined && ownTerm !== entry.term) {
-      assert(entry.index > role.verifiedIndex, 'A leader does not contradict itself');
+      assert(entry.index > role.verifiedIndex, 'A leader must not overwrite entries that it has sent');
       replica.truncateFrom(entry.index);
       break;
     }

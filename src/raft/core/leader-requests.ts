@@ -48,7 +48,7 @@ function refusalOfChange(replica: Replica, membership: Membership): string | und
 export function transferLeadership(replica: Replica, target: ReplicaId): void {
   const { role, outbox } = replica;
   if (role.kind !== 'leader') outbox.refusal = 'Not the leader';
-  else if (target === replica.id) outbox.refusal = 'The target leads already';
+  else if (target === replica.id) outbox.refusal = 'The target is already the leader';
   else if (!isVoter(replica.membership, target)) outbox.refusal = 'The target is not a voter';
   else if (role.transferee !== 0 && role.transferee !== target)
     outbox.refusal = 'Another leadership transfer is under way';

@@ -20,7 +20,7 @@ import type { AppendEntriesResponse, Appointment, Membership } from './types.ts'
 /** Appends the term's no-op. An appointment's entries come before it, so a ready leader has applied them. */
 export function becomeLeader(replica: Replica, appointment?: Appointment): void {
   assert(replica.role.kind === 'candidate' && replica.votedFor === replica.id, 'Only an elected candidate leads');
-  assert(!replica.barred, 'A barred replica never leads');
+  assert(!replica.barred, 'A quarantined replica must not lead');
   const appointed = appointment === undefined ? 0 : appointment.commands.length + 1;
   const role: LeaderState = {
     kind: 'leader',
@@ -126,7 +126,7 @@ function replicateTo(replica: Replica, progress: Progress): void {
     const probe = progress.state === 'probe';
     const prevIndex = logIndex(progress.nextIndex - 1);
     if (!probe && prevIndex === log.lastIndex) break;
-    assert(prevIndex <= log.lastIndex, 'Nothing can be sent behind the end of the log');
+    assert(prevIndex <= log.lastIndex, 'Cannot send entries past the end of the log');
     if (log.termAt(prevIndex) === undefined) {
       progress.becomeSnapshot();
       replica.outbox.addNeedSnapshot(progress.replicaId);
@@ -143,7 +143,7 @@ function replicateTo(replica: Replica, progress: Progress): void {
 function sendRange(replica: Replica, progress: Progress, lastIndex: LogIndex, probe: boolean): void {
   const prevIndex = logIndex(progress.nextIndex - 1);
   const prevTerm = replica.log.termAt(prevIndex);
-  assert(prevTerm !== undefined, 'An AppendEntries names the term before its entries');
+  assert(prevTerm !== undefined, 'AppendEntries must carry the term of the preceding entry');
   replica.outbox.send({
     kind: 'appendRange',
     from: replica.id,

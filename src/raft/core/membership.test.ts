@@ -49,7 +49,7 @@ test('changeProblem() names what is wrong', () => {
   expect(changeProblem(current, group([4, 5], [1, 2]))).toMatch(/outgoing/);
   expect(changeProblem(current, group([]))).toMatch(/at least one voter/);
   expect(changeProblem(current, group([1, 2, 2]))).toMatch(/twice/);
-  expect(changeProblem(current, group([1, 2, 3], [], [3]))).toMatch(/voter and learner/);
+  expect(changeProblem(current, group([1, 2, 3], [], [3]))).toMatch(/voter and a learner/);
   expect(changeProblem(group([1], [2]), group([1]))).toMatch(/joint configuration is in force/);
 });
 

@@ -50,7 +50,8 @@ export function changeProblem(current: Membership, next: Membership): string | u
   if (next.voters.length === 0) return 'A group needs at least one voter';
   if (hasTwice(next.voters) || hasTwice(next.votersOutgoing) || hasTwice(next.learners))
     return 'A replica is listed twice';
-  if (next.voters.some((member) => includes(next.learners, member.replicaId))) return 'A replica is voter and learner';
+  if (next.voters.some((member) => includes(next.learners, member.replicaId)))
+    return 'A replica is both a voter and a learner';
   if (isJoint(next)) {
     if (!sameReplicas(next.votersOutgoing, current.voters)) return 'The outgoing voters are not the current ones';
     return undefined;

@@ -15,7 +15,7 @@ function replicating(matchIndex: number): Progress {
   return progress;
 }
 
-test('probes one at a time, then follows without waiting', () => {
+test('sends one probe at a time, then pipelines entries', () => {
   const progress = fresh(10);
   expect([progress.state, progress.nextIndex, progress.canSend(0)]).toEqual(['probe', 11, true]);
   progress.sent(at(11), at(5), 0);
@@ -37,7 +37,7 @@ test('an acknowledgement below the probe does not end it', () => {
   expect([progress.state, progress.matchIndex, progress.canSend(1)]).toEqual(['probe', 7, false]);
 });
 
-test('a rejection that does not answer the probe under way is stale', () => {
+test('ignores a rejection that does not belong to the current probe', () => {
   const progress = fresh(10);
   progress.sent(at(10), at(0), 0);
   expect(progress.rejected(at(8), at(3))).toBe(false);
@@ -48,7 +48,7 @@ test('a rejection that does not answer the probe under way is stale', () => {
   expect(progress.nextIndex).toBe(4);
 });
 
-test('while replicating, a rejection at or below what is confirmed is stale, above it all in flight is lost', () => {
+test('while replicating, ignores rejections up to the match index, and drops all in-flight entries for a later one', () => {
   const progress = replicating(10);
   progress.sent(at(12), at(0), 0);
   expect(progress.rejected(at(9), at(3))).toBe(false);
@@ -57,7 +57,7 @@ test('while replicating, a rejection at or below what is confirmed is stale, abo
   expect([progress.state, progress.nextIndex, progress.appendsInFlight]).toEqual(['probe', 11, 0]);
 });
 
-test('a replica whose disk was cut may deny what it confirmed', () => {
+test('lowers the match index of a replica that lost entries to corruption', () => {
   const progress = replicating(10);
   progress.becomeProbe();
   progress.sent(at(10), at(0), 0);
@@ -65,7 +65,7 @@ test('a replica whose disk was cut may deny what it confirmed', () => {
   expect([progress.matchIndex, progress.nextIndex]).toEqual([4, 5]);
 });
 
-test('a link that comes back before anything was acknowledged does not send the probe back to the beginning', () => {
+test('keeps the probe position when the link reconnects before any acknowledgement', () => {
   const progress = fresh(10);
   progress.sent(at(10), at(0), 0);
   progress.probeAgain();
@@ -76,7 +76,7 @@ test('a link that comes back before anything was acknowledged does not send the 
   expect([confirmed.state, confirmed.nextIndex]).toEqual(['probe', 11]);
 });
 
-test('silence is probed, less and less often; an idle peer has no deadline', () => {
+test('probes a silent peer with backoff, and sets no deadline for an idle one', () => {
   const progress = replicating(10);
   expect(progress.deadlineMs).toBe(Number.POSITIVE_INFINITY);
   progress.sent(at(11), at(0), 50);
@@ -95,13 +95,13 @@ test('silence is probed, less and less often; an idle peer has no deadline', () 
   expect(progress.deadlineMs).toBe(500);
 });
 
-test('a pause is over when its time is', () => {
+test('resumes sending when a pause expires', () => {
   const progress = fresh();
   progress.pauseUntil(30);
   expect([progress.canSend(29), progress.deadlineMs, progress.canSend(30)]).toEqual([false, 30, true]);
 });
 
-test('during a catch-up nothing is sent and rejections mean nothing', () => {
+test('sends nothing and ignores rejections during a snapshot transfer', () => {
   const progress = fresh();
   progress.becomeSnapshot();
   expect([progress.canSend(0), progress.deadlineMs, progress.rejected(at(10), at(0))]).toEqual([
@@ -111,7 +111,7 @@ test('during a catch-up nothing is sent and rejections mean nothing', () => {
   ]);
 });
 
-test('caughtUpMs is the latest time at which it had all the leader had then', () => {
+test("caughtUpMs is the last time at which the follower had the leader's whole log", () => {
   const progress = fresh(10);
   expect(progress.caughtUpMs(at(10), 5)).toBe(Number.NEGATIVE_INFINITY);
   progress.sent(at(10), at(0), 0);
@@ -123,7 +123,7 @@ test('caughtUpMs is the latest time at which it had all the leader had then', ()
   expect(progress.caughtUpMs(at(30), 999)).toBe(999);
 });
 
-test('whatever comes in whatever order, what is confirmed lies before what is next, and the window holds', () => {
+test('keeps the match index below the next index, and respects the window, for any order of events', () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant('send' as const), value: fc.nat(5) }),
     fc.record({ kind: fc.constant('accept' as const), value: fc.nat(60) }),

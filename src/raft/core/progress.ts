@@ -162,7 +162,7 @@ export class Progress {
   }
 
   pauseUntil(untilMs: number): void {
-    assert(this.#state === 'probe' && !this.#probeSent, 'Only a probe can be put off');
+    assert(this.#state === 'probe' && !this.#probeSent, 'Only a probe can be postponed');
     this.#pausedUntilMs = untilMs;
   }
 

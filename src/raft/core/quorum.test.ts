@@ -56,7 +56,7 @@ test('any two quorums of one membership share a voter', () => {
   );
 });
 
-test('an election is won by a quorum, lost when no quorum can come any more', () => {
+test('an election is won by a quorum, and lost when no quorum is possible any more', () => {
   fc.assert(
     fc.property(
       membership,

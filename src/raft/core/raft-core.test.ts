@@ -63,7 +63,7 @@ test('an entry that contradicts a committed one stops the replica', () => {
   expect(() => start().step(append([2, 1], []))).toThrow(/committed entry cannot differ/);
 });
 
-test('a hole, a falling term and a term of the future stop the replica', () => {
+test('a gap, a decreasing term or a future term stops the replica', () => {
   expect(() => start().step(append([3, 2], [entry(5, 3)]))).toThrow(/follow each other/);
   expect(() => start().step(append([3, 2], [entry(4, 3), entry(5, 2)]))).toThrow(/never decrease/);
   expect(() => start().step(append([3, 2], [entry(4, 4)]))).toThrow(/never decrease/);
@@ -72,10 +72,10 @@ test('a hole, a falling term and a term of the future stop the replica', () => {
 test('two leaders of one term stop the replica', () => {
   const core = start();
   core.step(append([3, 2], []));
-  expect(() => core.step(append([3, 2], [], { from: replicaId(3) }))).toThrow(/one leader in a term/);
+  expect(() => core.step(append([3, 2], [], { from: replicaId(3) }))).toThrow(/only one leader/);
 });
 
-test('what was not committed and flushed cannot be applied', () => {
+test('an entry cannot be applied before it is committed and flushed', () => {
   expect(() => start().step({ kind: 'applied', index: logIndex(3) })).toThrow(/committed and flushed/);
 });
 
@@ -91,9 +91,9 @@ test('a checkpoint must not take away entries that match, or committed ones', ()
   expect(() => start().step(install(2, 2))).toThrow(/may have been acknowledged/);
 });
 
-test('a start state that cannot be is refused', () => {
+test('rejects an impossible initial state', () => {
   expect(() => start({ commitIndex: logIndex(4) })).toThrow(/in the log/);
-  expect(() => start({ hardState: { currentTerm: term(1), votedFor: 0 } })).toThrow(/flushed before entries/);
+  expect(() => start({ hardState: { currentTerm: term(1), votedFor: 0 } })).toThrow(/flushed before its entries/);
   expect(() => start({ appliedIndex: logIndex(3) })).toThrow(/committed entries are applied/);
 });
 
@@ -103,7 +103,7 @@ test('a message for another replica is refused and changes nothing', () => {
   expect([effects.refusal, effects.write, core.term]).toEqual(['A message for another replica', 0, 2]);
 });
 
-test('an idle follower of a held leader, and an idle leader, want no timer', () => {
+test('an idle leader and the idle follower of an announced leader need no timer', () => {
   const follower = start();
   expect(follower.deadlineMs).toBe(100);
   follower.step({ kind: 'leaderAnnounced', nowMs: 0, leader: replicaId(2), term: term(3) });
@@ -117,7 +117,7 @@ test('an idle follower of a held leader, and an idle leader, want no timer', () 
   expect([leader.role, leader.deadlineMs]).toEqual(['leader', Number.POSITIVE_INFINITY]);
 });
 
-test('flushedBy() tells how far so many voters are (min.insync.replicas)', () => {
+test('flushedBy() returns the index that a given number of voters have flushed (min.insync.replicas)', () => {
   const core = start();
   const grant = (from: number, kind: 'preVoteResponse' | 'requestVoteResponse'): RaftEvent => ({
     kind: 'message',

@@ -215,7 +215,10 @@ export class RaftCore {
       case 'persisted':
         return this.#persisted(event.write);
       case 'applied':
-        assert(event.index <= replica.applyIndex, 'Only what is committed and flushed here is applied');
+        assert(
+          event.index <= replica.applyIndex,
+          'An entry must be committed and flushed locally before it is applied',
+        );
         if (event.index > replica.appliedIndex) replica.appliedIndex = event.index;
         return;
       case 'leaderAnnounced':
@@ -268,12 +271,12 @@ export class RaftCore {
       ? replica.durability.record(replica.log.lastIndex, outbox.hardState !== undefined)
       : 0;
     const { commitIndex, applyIndex, currentTerm, leaderId, isReady } = replica;
-    assert(currentTerm >= this.#term, 'A term never goes back');
+    assert(currentTerm >= this.#term, 'The term must not decrease');
     assert(
       commitIndex >= this.#commitIndex && commitIndex <= replica.log.lastIndex,
-      'The commit index only grows, inside the log',
+      'The commit index must not decrease or pass the end of the log',
     );
-    assert(applyIndex >= this.#applyIndex, 'What may be applied only grows');
+    assert(applyIndex >= this.#applyIndex, 'The apply index must not decrease');
     assert(
       replica.role.kind !== 'leader' || replica.log.lastTerm === currentTerm,
       'The log of a leader ends in its term',
@@ -440,7 +443,7 @@ export class RaftCore {
 
   #snapshotInstalled(index: LogIndex, term: Term, membership: Membership): void {
     const replica = this.#replica;
-    assert(replica.role.kind !== 'leader', 'A leader installs nothing');
+    assert(replica.role.kind !== 'leader', 'A leader must not install a snapshot');
     assert(term <= replica.currentTerm, 'A checkpoint of a future term cannot come from a leader');
     replica.resetTo(index, term, membership);
     const role = replica.role;

@@ -111,7 +111,7 @@ test('a log answers as a plain array of terms would, through appends, truncation
   );
 });
 
-test('a log is made of what recovery found', () => {
+test('builds a log from the recovered term runs', () => {
   const log = new RaftLog(logIndex(5), term(2), logIndex(9), [
     { firstIndex: logIndex(6), term: term(2) },
     { firstIndex: logIndex(8), term: term(4) },
@@ -119,7 +119,7 @@ test('a log is made of what recovery found', () => {
   expect([4, 5, 6, 7, 8, 9, 10].map((i) => log.termAt(logIndex(i)))).toEqual([undefined, 2, 2, 2, 4, 4, undefined]);
 });
 
-test('a log refuses holes, falling terms and truncation of its base', () => {
+test('rejects gaps, decreasing terms and truncation of the base', () => {
   const log = new RaftLog(logIndex(0), term(0), logIndex(2), [{ firstIndex: logIndex(1), term: term(3) }]);
   expect(() => log.append(logIndex(4), term(3))).toThrow(/follow the last/);
   expect(() => log.append(logIndex(3), term(2))).toThrow(/never decrease/);
@@ -128,11 +128,11 @@ test('a log refuses holes, falling terms and truncation of its base', () => {
   expect(() => log.compactTo(logIndex(3))).toThrow(/beyond its end/);
   expect(() => new RaftLog(logIndex(0), term(0), logIndex(2), [])).toThrow(/need a term/);
   expect(() => new RaftLog(logIndex(0), term(0), logIndex(2), [{ firstIndex: logIndex(2), term: term(1) }])).toThrow(
-    /behind the base/,
+    /after the base/,
   );
 });
 
-test('the later term is more up to date, of equal terms the longer log', () => {
+test('compares logs by last term, then by length', () => {
   const log = new RaftLog(logIndex(0), term(0), logIndex(5), [{ firstIndex: logIndex(1), term: term(3) }]);
   expect(log.isUpToDate(term(3), logIndex(5))).toBe(true);
   expect(log.isUpToDate(term(3), logIndex(4))).toBe(false);

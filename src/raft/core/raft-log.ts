@@ -27,7 +27,10 @@ export class RaftLog {
       previousIndex = run.firstIndex;
     }
     assert(previousIndex <= lastIndex, 'A term run must begin inside the log');
-    assert(runs.length === 0 || runs[0]!.firstIndex === baseIndex + 1, 'The first term run must begin behind the base');
+    assert(
+      runs.length === 0 || runs[0]!.firstIndex === baseIndex + 1,
+      'The first term run must begin right after the base',
+    );
     this.#baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
     this.#lastIndex = lastIndex;

@@ -62,10 +62,10 @@ export class Replica {
     this.log = new RaftLog(options.checkpointIndex, options.checkpointTerm, options.lastIndex, options.termRuns);
     this.durability = new Durability(options.lastIndex);
     this.configurations = new ConfigurationHistory(options.configurations);
-    assert(this.configurations.current.index <= options.lastIndex, 'A configuration lies in the log');
+    assert(this.configurations.current.index <= options.lastIndex, 'A configuration must be inside the log');
     this.#currentTerm = options.hardState.currentTerm;
     this.#votedFor = options.hardState.votedFor;
-    assert(this.#currentTerm >= this.log.lastTerm, 'The term is flushed before entries of it');
+    assert(this.#currentTerm >= this.log.lastTerm, 'A term must be flushed before its entries');
     this.#commitIndex = options.commitIndex;
     this.appliedIndex = options.appliedIndex;
     this.barred = options.barred ?? false;
@@ -121,7 +121,7 @@ export class Replica {
   }
 
   enterTerm(term: Term): void {
-    assert(term > this.#currentTerm, 'A term never goes back');
+    assert(term > this.#currentTerm, 'The term must not decrease');
     this.#currentTerm = term;
     this.#votedFor = 0;
     // The waiting responses belong to the old term.
@@ -131,7 +131,7 @@ export class Replica {
 
   vote(candidate: ReplicaId): void {
     assert(this.#votedFor === 0, 'A replica votes once in a term');
-    assert(!this.barred, 'A barred replica never votes');
+    assert(!this.barred, 'A quarantined replica must not vote');
     this.#votedFor = candidate;
     this.#writeHardState();
   }
@@ -170,7 +170,7 @@ export class Replica {
 
   /** Seals and appends one entry of this term. Leader only. */
   appendOwn(content: ProposedEntry): LogIndex {
-    assert(this.role.kind === 'leader', 'Only a leader makes entries');
+    assert(this.role.kind === 'leader', 'Only a leader creates entries');
     const index = logIndex(this.log.lastIndex + 1);
     const entry = this.options.sealEntry(index, this.#currentTerm, content);
     this.log.append(index, this.#currentTerm);
@@ -231,7 +231,7 @@ export class Replica {
   /** `leaderId` is 0 if unknown. Keeps the vote unless `term` is higher than the current one. */
   becomeFollower(term: Term, leaderId: ReplicaId | 0): void {
     if (term > this.#currentTerm) this.enterTerm(term);
-    assert(term === this.#currentTerm, 'A term never goes back');
+    assert(term === this.#currentTerm, 'The term must not decrease');
     if (this.role.kind === 'leader')
       for (const read of this.role.reads) this.outbox.addRead({ requestId: read.requestId, index: undefined });
     this.role = this.#followerState(leaderId);

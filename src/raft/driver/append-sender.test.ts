@@ -6,7 +6,7 @@ import { groupId } from '../../std/brands.ts';
 const GROUP = groupId(1);
 
 describe('AppendSender', () => {
-  it('sends each follower a message for each entry, and the news that the last one is committed a moment later', async () => {
+  it('sends each follower one message per entry, and the last commit index after a short delay', async () => {
     const { time, brokers } = await smallCluster(1, 1);
     const groupOn = (broker: SimulatedBroker) => broker.driver!.get(GROUP)!;
     const leader = brokers.find((broker) => groupOn(broker).isReady)!;

@@ -133,7 +133,7 @@ export class ApplyLoop {
     for (const entry of entries) {
       assert(
         isEntryIntact(replica.groupId, entry),
-        `Entry ${entry.index} of group ${replica.groupId} was read back damaged`,
+        `Entry ${entry.index} of group ${replica.groupId} is corrupt on disk`,
       );
     }
     this.#apply(replica, entries);

@@ -47,7 +47,7 @@ export class CatchUpReceiver {
     const replica = this.#context.replicas.get(item.groupId);
     // A leader runs one catch-up per follower, so it has aborted the previous one. That message may have been lost.
     const before = replica === undefined ? undefined : this.#receiving.get(replica);
-    if (before?.isFrom(peer) === true) before.fail('The leader began another one');
+    if (before?.isFrom(peer) === true) before.fail('The leader started another transfer');
     if (replica !== undefined) this.#followAgain(peer, replica, item);
     const problem = this.#problem(replica, item);
     if (problem !== undefined || replica === undefined) {
@@ -88,12 +88,12 @@ export class CatchUpReceiver {
   ): string | undefined {
     const core = replica?.core;
     if (replica === undefined || core === undefined || replica.replicaId !== item.to) return 'Unknown replica';
-    if (core.term !== item.term || core.leaderId !== item.from) return 'Another leader is followed';
-    if (replica.frozen) return 'Another catch-up is under way';
+    if (core.term !== item.term || core.leaderId !== item.from) return 'The replica follows another leader';
+    if (replica.frozen) return 'Another snapshot transfer is running';
     // Catch-ups of spare replicas may be slow, so they have a separate limit.
     const spare = isSpare(replica, replica.replicaId);
     const alike = [...this.#receiving.keys()].filter((other) => isSpare(other, other.replicaId) === spare);
-    if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many catch-ups are under way';
+    if (alike.length >= this.#context.config.catchUpsReceivingMax) return 'Too many snapshot transfers are running';
     return undefined;
   }
 
@@ -101,7 +101,7 @@ export class CatchUpReceiver {
   refusedEntries(replica: GroupReplica): void {
     const receiving = this.#receiving.get(replica);
     if (receiving !== undefined && receiving.leaderTerm !== replica.core?.term)
-      receiving.fail('The leader lost its office');
+      receiving.fail('The sender is no longer the leader');
   }
 
   writable(peer: Peer): void {
@@ -114,7 +114,7 @@ export class CatchUpReceiver {
   }
 
   removed(replica: GroupReplica): void {
-    this.#receiving.get(replica)?.fail('The replica is removed');
+    this.#receiving.get(replica)?.fail('The replica was removed');
   }
 
   /** Resolves when nothing is being installed into this replica. */
@@ -123,7 +123,7 @@ export class CatchUpReceiver {
   }
 
   close(): void {
-    for (const receiving of [...this.#receiving.values()]) receiving.fail('The broker stops');
+    for (const receiving of [...this.#receiving.values()]) receiving.fail('The broker is stopping');
   }
 }
 
@@ -166,7 +166,7 @@ class Receiving {
     this.leaderTerm = term;
     this.#replica = replica;
     this.#finished = finished;
-    this.#stall = new DeadlineTimer(() => this.fail('It made no progress'));
+    this.#stall = new DeadlineTimer(() => this.fail('The transfer made no progress'));
     this.over = new Promise((resolve) => {
       this.#resolveOver = resolve;
     });
@@ -238,7 +238,7 @@ class Receiving {
   /** The content is invalid. The leader retries after a pause. */
   #refuse(reason: string): void {
     const { groupId } = this.#replica;
-    this.#context.log.error({ groupId, peer: this.#peer.brokerId, reason }, 'A catch-up was refused');
+    this.#context.log.error({ groupId, peer: this.#peer.brokerId, reason }, 'Rejected a snapshot transfer');
     this.fail(reason);
     this.#end();
   }
@@ -273,7 +273,7 @@ class Receiving {
     const membership = this.#membership;
     assert(
       membership !== undefined && index === this.#index && term === this.#term,
-      'What was installed is what was sent',
+      'The installed checkpoint must be the one that was sent',
     );
     this.#stage = 'flushing';
     installState(this.#context, replica, checkpoint, membership, () => {

@@ -102,7 +102,7 @@ export class CatchUpSender {
       metrics.catchUpsFailed++;
       log.warn(
         { event: 'catch-up-failed', groupId: replica.groupId, follower, reason },
-        'A catch-up ended without effect',
+        'A snapshot transfer was abandoned',
       );
       const broker = replica.brokerOf(follower);
       if (broker !== undefined) replica.withholding.catchUpFailed(broker);
@@ -181,7 +181,7 @@ export class CatchUpSender {
   }
 
   close(): void {
-    for (const sending of [...this.#running.values()]) sending.abort('The broker stops', false);
+    for (const sending of [...this.#running.values()]) sending.abort('The broker is stopping', false);
   }
 }
 
@@ -240,7 +240,7 @@ class Sending {
     this.#term = replica.currentTerm;
     this.#ended = ended;
     this.#credit = context.config.catchUpWindowBytes;
-    this.#stall = new DeadlineTimer(() => this.abort('It made no progress', true));
+    this.#stall = new DeadlineTimer(() => this.abort('The transfer made no progress', true));
   }
 
   get replica(): GroupReplica {
@@ -294,7 +294,7 @@ class Sending {
         this.#context.enqueue(() => {
           this.#reading = false;
           if (this.#over) return this.#close(source);
-          if (source === undefined) return this.abort('The follower applied more than this leader yet', true);
+          if (source === undefined) return this.abort('The follower has applied more entries than this leader', true);
           this.#source = source;
           this.#opened(logIndex(source.index + 1));
           this.#pump();
@@ -342,7 +342,7 @@ class Sending {
     this.#context.enqueue(() => {
       this.#reading = false;
       if (this.#over) return this.#close(this.#source);
-      this.abort('What it needs is damaged here', true);
+      this.abort('The data that the follower needs is corrupt on the leader', true);
     });
   }
 

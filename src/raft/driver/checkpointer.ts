@@ -129,7 +129,7 @@ export class Checkpointer {
   #write(replica: GroupReplica, checkpoint: StateCheckpoint): void {
     const { storage, metrics } = this.#context;
     const { index, term } = checkpoint;
-    assert(index <= replica.appliedIndex, 'A checkpoint holds what was applied');
+    assert(index <= replica.appliedIndex, 'A checkpoint must contain only applied entries');
     assert(storage.termAt(replica.replicaId, index) === term, 'A checkpoint names the term of its last entry');
     const membership = replica.membershipHistory.at(index);
     const payload = encodeCheckpointPayload({ membership, state: checkpoint.payload });

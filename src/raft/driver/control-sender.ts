@@ -44,7 +44,7 @@ export class ControlSender {
     }
     this.writable(peer);
     if (message !== undefined && peer.controlBacklogBytes > this.#context.config.controlBacklogBytesMax) {
-      this.#context.resetLink(peer, 'It takes no control messages');
+      this.#context.resetLink(peer, 'The peer is not reading control messages');
     }
   }
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DeadlineHeap, DeadlineTimer } from './deadline-heap.ts';
 
 describe('DeadlineHeap', () => {
-  it('fires what is due, earliest first, and nothing else, whatever was moved before', () => {
+  it('fires exactly the due deadlines, earliest first, after any rescheduling', () => {
     const move = fc.record({
       timer: fc.nat(19),
       deadlineMs: fc.oneof(fc.nat(100), fc.constant(Number.POSITIVE_INFINITY)),

@@ -59,7 +59,7 @@ export class DeadlineHeap {
   #remove(item: Deadline): void {
     const items = this.#items;
     const index = item.heapIndex;
-    assert(items[index] === item, 'An item does not know its place in the heap');
+    assert(items[index] === item, 'An item has a wrong heap index');
     item.heapIndex = -1;
     const last = items.pop()!;
     if (last === item) return;

@@ -17,9 +17,9 @@ export function installState(
   done: () => void,
 ): void {
   const { storage } = context;
-  assert(replica.frozen, 'What is installed takes the place of a log that stands still');
-  assert(index > replica.appliedIndex, 'A state that is installed never goes back');
-  assert(replica.role !== 'leader', 'A leader installs nothing');
+  assert(replica.frozen, 'A replica must be frozen while it installs a snapshot');
+  assert(index > replica.appliedIndex, 'An installed snapshot must be newer than the applied state');
+  assert(replica.role !== 'leader', 'A leader must not install a snapshot');
   assert(storage.termAt(replica.replicaId, index) !== term, 'A frozen log does not grow');
   const payload = encodeCheckpointPayload({ membership, state });
   const lsn = storage.setCheckpoint(replica.replicaId, { index, term, payload }, { resetLog: true });

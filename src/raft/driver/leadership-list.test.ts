@@ -18,7 +18,7 @@ function lead(list: LeadershipList, groupId: number, term: number): void {
 }
 
 describe('LeadershipList', () => {
-  it('brings a peer that gets the whole list and then the changes to the same list, whatever is trimmed meanwhile', () => {
+  it('replicates the list to a peer through a full copy and later changes, even while it is trimmed', () => {
     const action = fc.oneof(
       fc.record({ kind: fc.constant('lead' as const), groupId: fc.nat(5) }),
       fc.record({ kind: fc.constant('withdraw' as const), groupId: fc.nat(5) }),

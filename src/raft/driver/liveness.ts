@@ -141,7 +141,7 @@ export class Liveness {
     this.#context.log.warn(
       { peer: brokerId },
       isFull
-        ? `The disk of broker ${brokerId} is full: it gets no records, and partitions that can not do without it take none`
+        ? `The disk of broker ${brokerId} is full: it receives no records, and partitions that need it for a quorum reject writes`
         : `The disk of broker ${brokerId} has space again`,
     );
     this.#leading.peerChanged(peer);
@@ -158,7 +158,7 @@ export class Liveness {
       }
       if (peer.link !== undefined && silentMs > SILENT_LINK_TIMEOUTS * config.livenessTimeoutMs) {
         peer.lastHeardMs = nowMs;
-        transport.reset(peer.brokerId, 'Nothing was heard over the link');
+        transport.reset(peer.brokerId, 'The link has gone silent');
       } else if (peer.link !== undefined) this.#checkChannels(peer);
     }
     const stalled = storage.oldestFlushWaitMs() > config.flushWaitMaxMs;
@@ -185,7 +185,7 @@ export class Liveness {
     for (const channel of quietChannelsOf(peer)) {
       if (nowMs - peer.channelHeardMs[channel] <= config.channelSilenceMaxMs) continue;
       peer.channelHeardMs.fill(nowMs);
-      this.#context.resetLink(peer, `Nothing arrives on its channel ${channel}, although heartbeats do`);
+      this.#context.resetLink(peer, `Channel ${channel} is silent, although heartbeats arrive`);
       return;
     }
   }

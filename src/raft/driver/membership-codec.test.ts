@@ -28,7 +28,7 @@ test('a membership reads back as it was written', () => {
   );
 });
 
-test('the format is the one that is written down', () => {
+test('writes the documented format', () => {
   expect(Buffer.from(encodeMembership(EXAMPLE)).toString('hex')).toBe(EXAMPLE_HEX);
   expect(decodeMembership(Buffer.from(EXAMPLE_HEX, 'hex'))).toEqual(EXAMPLE);
 });
@@ -38,10 +38,10 @@ test('the codec reads a payload in pieces', () => {
   expect(membershipCodec.decode([bytes.subarray(0, 5), bytes.subarray(5, 6), bytes.subarray(6)])).toEqual(EXAMPLE);
 });
 
-test('every cut and every surplus byte is an error', () => {
+test('rejects truncated input and trailing bytes', () => {
   const bytes = encodeMembership(EXAMPLE);
   for (let length = 0; length < bytes.length; length++)
-    expect(() => decodeMembership(bytes.subarray(0, length))).toThrow(/cut short/);
+    expect(() => decodeMembership(bytes.subarray(0, length))).toThrow(/truncated/);
   expect(() => decodeMembership(Uint8Array.of(...bytes, 0))).toThrow(/surplus/);
 });
 
@@ -51,7 +51,7 @@ test('another version is an error', () => {
   expect(() => decodeMembership(bytes)).toThrow(/Unknown version 2/);
 });
 
-test('a store id that is no hex is not written', () => {
+test('rejects a store id that is not hex', () => {
   const voters = [{ replicaId: replicaId(1), brokerId: brokerId(1), storeId: 'xyz' }];
   expect(() => encodeMembership({ voters, votersOutgoing: [], learners: [] })).toThrow(/hex/);
 });

@@ -116,7 +116,7 @@ class MembershipReader {
   /** Position of the next `count` bytes, which exist. */
   #take(count: number): number {
     const position = this.#position;
-    if (position + count > this.#bytes.length) throw new Error('A membership is cut short');
+    if (position + count > this.#bytes.length) throw new Error('A membership is truncated');
     this.#position = position + count;
     return position;
   }

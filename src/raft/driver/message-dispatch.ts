@@ -132,7 +132,7 @@ export class MessageDispatch {
     for (const entry of message.entries) {
       if (isEntryIntact(replica.groupId, entry)) continue;
       this.#context.metrics.checksumFailures++;
-      this.#context.resetLink(peer, `Entry ${entry.index} of group ${replica.groupId} arrived damaged`);
+      this.#context.resetLink(peer, `Entry ${entry.index} of group ${replica.groupId} was corrupted in transit`);
       return false;
     }
     const { config } = this.#context;

@@ -15,7 +15,7 @@ function messageOf(content: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 describe('cutMessage()', () => {
-  it('gives parts that are not cut again and make the message, whatever whole ones pass between them', () => {
+  it('splits a message into parts that reassemble, even with whole messages in between', () => {
     fc.assert(
       fc.property(pieces, (content) => {
         const message = messageOf(content);
@@ -40,7 +40,7 @@ describe('cutMessage()', () => {
     );
   });
 
-  it('cuts nothing for a peer that takes no parts', () => {
+  it('does not split for a peer that does not support parts', () => {
     const message = messageOf([new Uint8Array(10_000)]);
     expect(cutMessage(message, Number.POSITIVE_INFINITY)).toEqual([message]);
   });
@@ -49,7 +49,7 @@ describe('cutMessage()', () => {
 describe('PartialMessage', () => {
   const parts = cutMessage(messageOf([new Uint8Array(1_000).fill(7)]), PART).map(joined);
 
-  it('takes parts in their order only, and no message above the limit', () => {
+  it('rejects parts out of order and messages above the limit', () => {
     expect(() => new PartialMessage().take(parts[1]!, 2_000)).toThrow(WireError);
     expect(() => new PartialMessage().take(parts[0]!, 900)).toThrow(/is above 900/);
     const repeated = new PartialMessage();
@@ -57,7 +57,7 @@ describe('PartialMessage', () => {
     expect(() => repeated.take(parts[0]!, 2_000)).toThrow(WireError);
   });
 
-  it('throws a WireError for whatever is no part', () => {
+  it('throws a WireError for a malformed part', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (rest) => {
         try {
@@ -69,7 +69,7 @@ describe('PartialMessage', () => {
     );
   });
 
-  it('begins anew with another life of the link', () => {
+  it('starts over after the link reconnects', () => {
     const partial = new PartialMessage();
     partial.take(parts[0]!, 2_000);
     partial.clear();

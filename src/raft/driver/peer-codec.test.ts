@@ -138,7 +138,7 @@ describe('peer messages', () => {
     );
   });
 
-  it('are refused when cut short, without ever throwing anything else', () => {
+  it('are rejected with a WireError when truncated', () => {
     fc.assert(
       fc.property(item, fc.nat(), (each, at) => {
         const whole = encode([each]);
@@ -149,7 +149,7 @@ describe('peer messages', () => {
     );
   });
 
-  it('of any bytes are refused or read, nothing else', () => {
+  it('made of random bytes are either decoded or rejected with a WireError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
         try {

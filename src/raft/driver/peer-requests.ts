@@ -53,7 +53,7 @@ export class PeerRequests {
         const running = this.#outstandingPerPeer.get(to) ?? 0;
         if (peer?.link === undefined) return reject(new PeerRequestError(`The link to broker ${to} is down`));
         if (running >= this.#context.config.requestsMax) {
-          return reject(new PeerRequestError(`Too many requests to broker ${to} are under way`));
+          return reject(new PeerRequestError(`Too many requests to broker ${to} are in flight`));
         }
         this.#outstandingPerPeer.set(to, running + 1);
         const id = this.#nextId++;
@@ -61,7 +61,7 @@ export class PeerRequests {
         this.#outstanding.set(id, { to, resolve, reject, timer });
         this.#context.deadlines.schedule(timer, this.#context.nowMs + timeoutMs);
         if (this.#send(peer, { kind: 'request', id, service, payload })) return;
-        this.#end(id)?.reject(new PeerRequestError(`A request of ${payload.length} bytes has no room on the link`));
+        this.#end(id)?.reject(new PeerRequestError(`The link has no room for a request of ${payload.length} bytes`));
       });
     });
   }
@@ -89,14 +89,14 @@ export class PeerRequests {
     const answer = (ok: boolean, content: Uint8Array): void => {
       // On a new link, the response could be mistaken for that of another request.
       if (peer.link !== link || this.#send(peer, { kind: 'response', id, ok, payload: content })) return;
-      const reason = Buffer.from(`An answer of ${content.length} bytes has no room on the link`);
+      const reason = Buffer.from(`The link has no room for a response of ${content.length} bytes`);
       this.#send(peer, { kind: 'response', id, ok: false, payload: reason });
     };
     const serving = this.#servingPerPeer.get(brokerId) ?? 0;
     const handler = this.#handlers.get(service);
     if (handler === undefined) return answer(false, Buffer.from(`Unknown service: ${service}`));
     if (serving >= this.#context.config.requestsMax)
-      return answer(false, Buffer.from('Too many requests are under way'));
+      return answer(false, Buffer.from('Too many requests are in flight'));
     this.#servingPerPeer.set(brokerId, serving + 1);
     const settled = (ok: boolean, content: Uint8Array): void =>
       this.#context.enqueue(() => {
@@ -127,7 +127,7 @@ export class PeerRequests {
   close(): void {
     for (const [id, { reject }] of this.#outstanding) {
       this.#end(id);
-      reject(new PeerRequestError('The broker stops'));
+      reject(new PeerRequestError('The broker is stopping'));
     }
   }
 

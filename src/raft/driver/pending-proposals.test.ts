@@ -41,7 +41,7 @@ describe('PendingProposals', () => {
     expect([pending.bytes, released()]).toEqual([0, 20]);
   });
 
-  it('holds back what must be flushed by more voters until they did', () => {
+  it('delays a proposal until the required number of voters have flushed it', () => {
     const { pending, outcomes, log } = setUp();
     log(['a', 'b'], 1, 3);
     for (const at of [1, 2]) pending.applied(index(at), term(1), undefined, () => false);
@@ -56,7 +56,7 @@ describe('PendingProposals', () => {
     ]);
   });
 
-  it('gives up on flushes of more voters than the group has left', () => {
+  it('fails a proposal that requires more voters than the group has left', () => {
     const { pending, outcomes, log, released } = setUp();
     log(['a', 'b'], 1, 3);
     for (const at of [1, 2]) pending.applied(index(at), term(1), undefined, () => false);
@@ -69,7 +69,7 @@ describe('PendingProposals', () => {
     expect(released()).toBe(20);
   });
 
-  it('says unknown for what is in the log and refused for what never was, when leadership is lost', () => {
+  it('on loss of leadership, reports logged proposals as unknown and queued ones as refused', () => {
     const { pending, outcomes, proposal, log, released } = setUp();
     log(['applied'], 1, 3);
     pending.applied(index(1), term(1), undefined, () => false);

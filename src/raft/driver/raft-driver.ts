@@ -122,7 +122,7 @@ export class UnreadableEntryError extends Error {
 
   constructor(damage: DamageError) {
     super(
-      `${damage.message}. Start the broker again: it then takes what is missing from its peers, and neither votes nor leads in that group before it has it`,
+      `${damage.message}. Restart the broker. It then fetches the missing entries from its peers, and neither votes nor leads in that group until it has them`,
       { cause: damage },
     );
   }
@@ -505,7 +505,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     }
     if (effects.truncateFrom !== undefined) lsn = storage.truncate(replicaId, effects.truncateFrom);
     if (effects.append.length > 0) {
-      assert(!replica.frozen, 'A replica takes no entries while it installs a catch-up');
+      assert(!replica.frozen, 'A replica must not append entries while it installs a snapshot');
       lsn = storage.appendEntries(replicaId, effects.append, effects.commitIndex);
       if (replica.role === 'leader') {
         this.#leading.appended(replica);
@@ -515,7 +515,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
         this.receivedBytes += receivedBytes;
       }
     }
-    assert(lsn !== undefined, 'A step that is numbered writes something');
+    assert(lsn !== undefined, 'A step with a write number must write something');
     this.#awaitingFlush.push({ lsn, replica, write: effects.write, receivedBytes });
   }
 
@@ -604,7 +604,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
     if (index > replica.appliedIndex) return this.fail(error);
     this.log.error(
       { groupId, replicaId, index, reason: error.message },
-      'An applied entry in the WAL is damaged: a checkpoint takes its place',
+      'An applied entry in the WAL is corrupt; replacing it with a checkpoint',
     );
     this.#catchUpSender.releaseHoldsOf(replica);
     this.#checkpointer.request(replica);
@@ -643,7 +643,7 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
   }
 
   resetLink(peer: Peer, reason: string): void {
-    this.log.warn({ peer: peer.brokerId, reason }, 'A link is ended');
+    this.log.warn({ peer: peer.brokerId, reason }, 'Resetting the link to a peer');
     this.transport.reset(peer.brokerId, reason);
   }
 
@@ -790,7 +790,8 @@ export class RaftDriver implements RaftGroups, RecoverableGroups, DriverContext 
 
   dropLinksTo(storeIds: ReadonlySet<string>): void {
     for (const peer of this.peers.values()) {
-      if (peer.link !== undefined && storeIds.has(peer.link.storeId)) this.resetLink(peer, 'Its store is retired');
+      if (peer.link !== undefined && storeIds.has(peer.link.storeId))
+        this.resetLink(peer, "The peer's data directory is retired");
     }
   }
 

@@ -35,7 +35,7 @@ export class RepairWatch {
     replica.repairTarget = undefined;
     this.#context.log.info(
       { event: 'replica-repaired', groupId: replica.groupId, index: core.applyIndex },
-      'A damaged replica is repaired',
+      'A corrupt replica has been repaired',
     );
     this.#context.enqueue(() => {
       if (replica.removed) return;

@@ -47,8 +47,8 @@ function driverWith(group: number, kind: 'entries' | 'identity') {
   return { driver, restored };
 }
 
-describe('A store whose WAL is damaged', () => {
-  it('does not start where the replica of cluster metadata may have forgotten a vote: nobody could name its successor', async () => {
+describe('A broker with a corrupt WAL', () => {
+  it('does not start if its metadata replica may have lost a vote, because no successor could be assigned', async () => {
     const { driver, restored } = driverWith(METADATA_GROUP_ID, 'identity');
     await expect(driver.start()).rejects.toThrow(/cluster metadata may have forgotten a vote.*empty data directory/);
     expect(restored).toEqual([]);
@@ -57,7 +57,7 @@ describe('A store whose WAL is damaged', () => {
   it.each([
     [7, 'identity'],
     [METADATA_GROUP_ID, 'entries'],
-  ] as const)('goes on with a replica of group %d that lost %s', async (group, kind) => {
+  ] as const)('starts with a replica of group %d that lost %s', async (group, kind) => {
     const { driver, restored } = driverWith(group, kind);
     await expect(driver.start()).rejects.toThrow('It goes on to restore the replica');
     expect(restored).toEqual([group]);

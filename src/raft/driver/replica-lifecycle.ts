@@ -141,7 +141,7 @@ export class ReplicaLifecycle {
     // No replica of this store may run, even if it looks intact.
     if (storeDamage !== undefined) {
       throw new Error(
-        `The WAL is damaged in a way that may hide votes; this broker needs an empty data directory, with which it rejoins: ${storeDamage}`,
+        `The WAL is corrupt and may have lost votes. Restart this broker with an empty data directory to rejoin the cluster: ${storeDamage}`,
       );
     }
     const recovered = [...this.#context.storage.recovered];
@@ -149,7 +149,7 @@ export class ReplicaLifecycle {
       if (damage?.kind !== 'identity' || decodeReplicaDescriptor(descriptor).groupId !== METADATA_GROUP_ID) continue;
       // Nothing can replace a metadata replica, and without it this broker would act on stale metadata forever.
       throw new Error(
-        `The replica of cluster metadata may have forgotten a vote; this broker needs an empty data directory, with which it rejoins: ${damage.reason}`,
+        `The replica of cluster metadata may have forgotten a vote. Restart this broker with an empty data directory to rejoin the cluster: ${damage.reason}`,
       );
     }
     const starts: { readonly replica: GroupReplica; readonly start: CoreStart }[] = [];
@@ -227,7 +227,7 @@ export class ReplicaLifecycle {
     if (damage !== undefined)
       this.#context.log.error(
         { event: 'replica-data-lost', groupId, replicaId, ...damage },
-        'A replica lost data to a damaged disk',
+        'A replica lost data to disk corruption',
       );
     const commitIndex = logIndex(Math.min(replica.commitIndexAtStart, lastIndex));
     if (groupId === METADATA_GROUP_ID) await this.#replay(replica, commitIndex);
@@ -268,8 +268,8 @@ export class ReplicaLifecycle {
     this.#context.log.error(
       { event: 'replica-state-lost', groupId, replicaId, reason },
       membership.voters.length + membership.votersOutgoing.length > 1
-        ? 'A replica lost its state to a damaged disk: it neither votes nor leads until it has everything back from a leader'
-        : 'The only replica of a group lost its state to a damaged disk: nothing of it is served',
+        ? 'A replica lost its state to disk corruption, and is quarantined until a leader has re-replicated it'
+        : 'The only replica of a group lost its state to disk corruption, so the group is offline',
     );
     if (replica.damage.kind === 'identity') return undefined;
     return {
@@ -290,7 +290,7 @@ export class ReplicaLifecycle {
     replica.stateLost = undefined;
     log.info(
       { event: 'replica-renewed', groupId, replicaId },
-      'A replica without state takes everything from its leader',
+      'Re-replicating a replica without state from its leader',
     );
     this.#context.afterFlush(storage.lose(replicaId, stateLost), () => {
       if (replica.removed) return;

@@ -107,13 +107,13 @@ export class Seeding {
   }
 
   async *#pieces(replica: GroupReplica, unseeded: Unseeded): AsyncGenerator<Uint8Array> {
-    if (this.#read === undefined) throw new SeedFailure('This broker reads no backups');
+    if (this.#read === undefined) throw new SeedFailure('This broker is not configured to read backups');
     const source = this.#read(replica, unseeded.seed)[Symbol.asyncIterator]();
     try {
       for (;;) {
         const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
           unseeded.abort = reject;
-          if (replica.removed) reject(new SeedFailure('The replica is removed'));
+          if (replica.removed) reject(new SeedFailure('The replica was removed'));
           else source.next().then(resolve, reject);
         });
         if (next.done === true) return;
@@ -134,7 +134,7 @@ export class Seeding {
       if (!replica.removed) {
         this.#context.log.debug(
           { groupId, index: checkpoint.index },
-          'A replica has the state that its group begins with',
+          'A replica has loaded its initial state from the backup',
         );
         this.#forget(replica);
         this.#context.step(replica, { kind: 'barred', nowMs: this.#context.nowMs, barred: false });
@@ -154,7 +154,7 @@ export class Seeding {
       if (message !== unseeded.problem) {
         this.#context.log.error(
           { groupId, replicaId, reason: message },
-          'The state that a replica begins with can not be read: it neither votes nor leads before',
+          "Cannot read a replica's initial state from the backup; until then it neither votes nor leads",
         );
       }
       unseeded.problem = message;
@@ -190,7 +190,7 @@ export class Seeding {
     const unseeded = this.#unseeded.get(replica);
     if (unseeded === undefined) return;
     this.#context.deadlines.cancel(unseeded.retry);
-    if (unseeded.isReading) unseeded.abort(new SeedFailure('The replica is removed'));
+    if (unseeded.isReading) unseeded.abort(new SeedFailure('The replica was removed'));
     else this.#unseeded.delete(replica);
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { StartHistory } from './start-history.ts';
 
-test('StartHistory counts starts, also those that nobody saw, and no lost links', () => {
+test('StartHistory counts restarts, including unobserved ones, but not reconnects', () => {
   const history = new StartHistory();
   const linkUp = (session: number, nowMs: number, storeId = 'a') => history.linkUp({ storeId, session }, nowMs);
   expect(history.since(0)).toBe(0);
@@ -17,7 +17,7 @@ test('StartHistory counts starts, also those that nobody saw, and no lost links'
   expect(history.since(0)).toBe(0);
 });
 
-test('StartHistory keeps the latest starts of a broker that never stops starting', () => {
+test('StartHistory keeps only the latest starts of a broker in a crash loop', () => {
   const history = new StartHistory();
   for (let session = 1; session <= 100; session++) history.linkUp({ storeId: 'a', session }, session);
   expect(history.since(0)).toBe(15);

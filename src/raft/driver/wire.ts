@@ -241,7 +241,7 @@ export class WireReader {
   /** Throws unless the message's CRC-32C is `expected`. Skips the bytes that {@link checksumOfLast} covered. */
   checkAll(expected: number): void {
     if (crc32c(this.#bytes.subarray(this.#checksummed), this.#checksum) === expected) return;
-    throw new WireError('A message was changed on its way');
+    throw new WireError('A message was corrupted in transit');
   }
 
   end(): void {

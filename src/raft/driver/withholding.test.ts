@@ -34,7 +34,7 @@ async function oneGroup(seed: number) {
 }
 
 describe('Withholding', () => {
-  it('does without a follower whose disk is full, and brings it up to date when it has space', async () => {
+  it('skips a follower whose disk is full, and catches it up when it has space', async () => {
     const { leader, followers, propose, setFull, itemsOf, inSync } = await oneGroup(1);
     const [other, full] = followers;
     expect(await propose(FROM_CLIENT)).toBe('applied');
@@ -47,14 +47,14 @@ describe('Withholding', () => {
     expect(inSync()).toHaveLength(3);
   });
 
-  it('refuses clients where no quorum has space, and gives everybody what makes room', async () => {
+  it('rejects client writes when no quorum has space, but replicates entries that free space', async () => {
     const { leader, followers, propose, setFull, itemsOf } = await oneGroup(2);
     for (const follower of followers) await setFull(follower, true);
     expect([await propose(FROM_CLIENT), await propose()]).toEqual(['diskFull', 'applied']);
     expect([leader, ...followers].map(itemsOf)).toEqual([1, 1, 1]);
   });
 
-  it('gives everything to a full follower that is needed because another one is gone', async () => {
+  it('replicates to a full follower when the quorum needs it', async () => {
     const { time, followers, propose, setFull, itemsOf } = await oneGroup(3);
     const [other, full] = followers;
     await setFull(full, true);

@@ -55,7 +55,7 @@ describe('CallConnection', () => {
     return socket;
   };
 
-  it('drops who makes no call in ten seconds, whatever else was said', async () => {
+  it('closes a connection that makes no call within ten seconds', async () => {
     const silent = await stranger(new Uint8Array(0));
     const undecided = await stranger(PREFACE);
     const greeting = await stranger(LEAN_OPENING);
@@ -72,7 +72,7 @@ describe('CallConnection', () => {
     await closed;
   });
 
-  it('keeps a call on which nothing is said as long as the peer answers, and gives it up when it does not', async () => {
+  it('keeps an idle call while the peer responds to pings, and closes it otherwise', async () => {
     const socket = await stranger(new Uint8Array(0));
     const output = (pieces: readonly Uint8Array[]): void => void socket.write(Buffer.concat(pieces));
     const peer = new GrpcCall({ output, opened: () => {}, message: () => {}, ended: () => {} }, 0);
@@ -95,10 +95,10 @@ describe('CallConnection', () => {
     // Before the answer to the last ping is read.
     timers.pass(10_000);
     await new Promise((resolve) => socket.once('close', resolve));
-    expect(reasons).toEqual(['Nothing was heard of the peer']);
+    expect(reasons).toEqual(['The peer stopped responding']);
   });
 
-  it('takes no large message of a peer that did not prove who it is', async () => {
+  it('rejects a large message from an unauthenticated peer', async () => {
     const reasons: string[] = [];
     served.onLink = (stream) => {
       stream.onEnd = (reason) => reasons.push(reason);
@@ -106,6 +106,6 @@ describe('CallConnection', () => {
     const stream = served.openStream({ host: '127.0.0.1', port }, 1);
     stream.write([new Uint8Array(70_000)]);
     await until(() => stream.ended);
-    expect(reasons).toEqual(['The peer sent a message of 70009 bytes, more than the 65536 that it may']);
+    expect(reasons).toEqual(['The peer sent a message of 70009 bytes, above the limit of 65536']);
   });
 });

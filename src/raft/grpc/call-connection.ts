@@ -138,7 +138,7 @@ export class CallConnection implements PeerCall {
 
   #keepalive(): void {
     if (!this.#heard || !this.#opened) {
-      this.#problem = 'Nothing was heard of the peer';
+      this.#problem = 'The peer stopped responding';
       this.#socket.destroy();
       return;
     }

@@ -46,7 +46,7 @@ export class ChannelStream {
 
   /** `written` is called when the bytes were handed to the network; never after the end of the stream. */
   write(frame: OutgoingFrame, written?: () => void): void {
-    assert(!this.#ended, 'Nothing is written to a stream that ended');
+    assert(!this.#ended, 'Cannot write to a closed stream');
     this.#call.send(isPieces(frame) ? encodePayload(frame) : [encodeFrame(frame)], () => {
       if (!this.#ended) written?.();
     });

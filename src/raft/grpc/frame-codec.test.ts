@@ -43,7 +43,7 @@ describe('frame codec', () => {
     );
   });
 
-  it('takes the checksum of the pieces from whoever knows it', () => {
+  it('uses the checksum that the caller supplies', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 5 }), (pieces) => {
         const known = Object.assign([...pieces], { checksum: crc32c(Buffer.concat(pieces)) });
@@ -65,7 +65,7 @@ describe('frame codec', () => {
     expect(payloadOf(decodeFrame(encoded)).buffer).toBe(encoded.buffer);
   });
 
-  it('reads a payload that another writer encoded with a longer length or other fields behind it', () => {
+  it('reads a payload that another writer encoded with a longer length or trailing fields', () => {
     const long = Buffer.from([0x0a, 0x83, 0x00, 1, 2, 3]);
     expect([...payloadOf(decodeFrame(seal(long)))]).toEqual([1, 2, 3]);
     const unknownField = Buffer.from([0x0a, 0x03, 1, 2, 3, 0x98, 0x06, 0x01]);
@@ -79,7 +79,7 @@ describe('frame codec', () => {
     expect(decodeFrame(bytesOf(handshake))).toEqual(handshake);
   });
 
-  it('throws when any bit was flipped on the way, in payloads and in what brokers say of themselves', () => {
+  it('throws when any bit of a payload or handshake was flipped in transit', () => {
     const handshake = handshakeFrame({
       case: 'handshake',
       value: create(HandshakeSchema, { brokerId: 5, session: 1, incarnation: new Uint8Array(8), clusterId: 'c' }),
@@ -95,7 +95,7 @@ describe('frame codec', () => {
     expect(() => decodeFrame(Buffer.alloc(0))).toThrow('no checksum');
   });
 
-  it('gives a payload that nobody read the checksum that it must have, whatever bit was flipped on the way', () => {
+  it('derives the expected checksum of an unread payload, so that any flipped bit is detected', () => {
     for (const content of [new Uint8Array([1, 2, 3]), new Uint8Array(200).fill(9), new Uint8Array(0)]) {
       const sent = bytesOf([content]);
       expect(openPayload(sent)).toEqual({ bytes: Buffer.from(content), checksum: crc32c(content) });
@@ -111,7 +111,7 @@ describe('frame codec', () => {
       expect(openPayload(other)).toBeUndefined();
   });
 
-  it('throws on bytes that are no frame and never reads beyond them', () => {
+  it('rejects malformed frames without reading past their end', () => {
     expect(() => decodeFrame(seal(Buffer.from([0x0a, 0x05, 1])))).toThrow();
     expect(() => decodeFrame(seal(Buffer.from([0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])))).toThrow();
     fc.assert(

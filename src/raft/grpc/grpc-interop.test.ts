@@ -134,7 +134,7 @@ describe.each([
       expect(await Promise.race([ended, Promise.resolve('silent')])).toBe('silent');
     });
 
-    it('answers hello, and says why not', async () => {
+    it('returns the response to Hello, or the reason for its rejection', async () => {
       const address = await serve();
       const ask = (targetBrokerId: number) =>
         endpoint().hello(address, create(HelloRequestSchema, { targetBrokerId }), 10_000);
@@ -169,7 +169,7 @@ describe.each([
       call.cancel();
     });
 
-    it('gets answers to hello, one after the other, and hears why not', async () => {
+    it('gets responses to consecutive Hello calls, and the reason for a rejection', async () => {
       const served = endpoint();
       const client = await connect(served);
       const { path, requestSerialize, responseDeserialize } = SERVICE.hello;

@@ -235,7 +235,7 @@ describe('GrpcTransport', () => {
     });
   });
 
-  describe('refuses a peer', () => {
+  describe('rejects a peer', () => {
     const cases: readonly { title: string; changes: Changes; reason: RegExp }[] = [
       {
         title: 'of another cluster',
@@ -250,13 +250,12 @@ describe('GrpcTransport', () => {
       {
         title: 'whose data directory is a copy of its own',
         changes: { local: { storeId: storeIdOf(1) } },
-        reason: /have the same store 0+1: one data directory is a copy/,
+        reason: /have the same directory id 0+1: one data directory is a copy/,
       },
       {
         title: 'under another id than its address stands for',
         changes: { local: { brokerId: brokerId(4) } },
-        reason:
-          /Broker 4 answers at an address where broker 2 should be|looks for broker 2 at an address where broker 4 is/,
+        reason: /Broker 4 responded at the address of broker 2|expected broker 2 at the address of broker 4/,
       },
     ];
     for (const { title, changes, reason } of cases) {
@@ -283,8 +282,8 @@ describe('GrpcTransport', () => {
       const a = await world.start(1);
       const b = await world.start(2, { acceptPeer: (peer) => `Store ${peer.storeId} was replaced` });
       await until(() => linkHistory(a, 2).includes('rejected') && linkHistory(b, 1).includes('rejected'));
-      expect(a.lines).toEqual([`The peer refuses this broker: Store ${storeIdOf(1)} was replaced`]);
-      expect(b.lines).toEqual([`This broker refuses the peer: Store ${storeIdOf(1)} was replaced`]);
+      expect(a.lines).toEqual([`The peer rejected this broker: Store ${storeIdOf(1)} was replaced`]);
+      expect(b.lines).toEqual([`This broker rejected the peer: Store ${storeIdOf(1)} was replaced`]);
     });
 
     for (const [old, other] of [
@@ -298,7 +297,7 @@ describe('GrpcTransport', () => {
         await world.kill(old);
         const restored = await world.start(old, { local: { session: 6 } });
         await until(() => restored.stale.length > 0);
-        expect(restored.stale[0]).toMatch(/start counter is 6, but start 7 of the same store was seen before/);
+        expect(restored.stale[0]).toMatch(/start counter is 6, but start 7 was seen before/);
         await until(() => linkHistory(b, old).at(-1) === 'rejected');
         expect(b.transport.isUp(restored.id)).toBe(false);
       });
@@ -332,7 +331,7 @@ describe('GrpcTransport', () => {
     });
   });
 
-  it('stops the broker when a start cannot be noted durably', async () => {
+  it("stops the broker when a peer's start cannot be stored durably", async () => {
     const failing: PeerSessions = {
       highest: () => undefined,
       record: () => Promise.reject(new Error('EIO')),
@@ -356,10 +355,10 @@ describe('GrpcTransport', () => {
     expect(a.lines).toEqual([]);
   });
 
-  describe('looks for a peer in all its places', () => {
+  describe('tries all addresses of a peer', () => {
     const place = (port: number) => ({ host: '127.0.0.1', port });
 
-    it('and finds it where nobody listens at the first, or somebody else', async () => {
+    it('and finds it when the first address is closed or belongs to another broker', async () => {
       const a = await world.start(1);
       a.transport.setPeers([
         { brokerId: brokerId(2), ...place(nextPort++), others: [place(world.portOf(3)), place(world.portOf(2))] },
@@ -368,13 +367,13 @@ describe('GrpcTransport', () => {
       await world.start(3);
       const b = await world.start(2);
       await until(() => a.transport.isUp(b.id) && b.transport.isUp(a.id));
-      expect(a.lines.join()).toContain('Broker 1 looks for broker 2 at an address where broker 3 is');
+      expect(a.lines.join()).toContain('Broker 1 expected broker 2 at the address of broker 3');
       await world.kill(2);
       await world.start(2);
       await until(() => a.transport.isUp(b.id));
     });
 
-    it('and calls it dead once nobody listens at any', async () => {
+    it('and reports it dead once all addresses are closed', async () => {
       const a = await world.start(1, { retryMsMax: 5 });
       const listening = createServer((socket) => void socket.destroy()).listen(world.portOf(3), '127.0.0.1');
       try {
@@ -392,7 +391,7 @@ describe('GrpcTransport', () => {
       }
     });
 
-    it('and goes on with an attempt when it hears of another place', async () => {
+    it('and continues an attempt when it learns of another address', async () => {
       const b = await world.start(2);
       const a = await world.start(1);
       // Faster than a handshake, as an attacker would do to keep them apart.
@@ -432,7 +431,7 @@ describe('GrpcTransport', () => {
     proxy.close();
   });
 
-  it('replaces the old link when the dialer began anew before the acceptor saw the end', async () => {
+  it('replaces the old link when the dialer reconnects before the acceptor has seen it close', async () => {
     // The proxy swallows the end of the old connections, as a network that lost the last packets would.
     const port = nextPort++;
     const proxy = await LossyProxy.listen(port, world.portOf(2));
@@ -448,7 +447,7 @@ describe('GrpcTransport', () => {
     proxy.close();
   });
 
-  it('cannot tell a channel on which a length was changed from one that carries nothing: the link stays up, and liveness has to notice (liveness.ts)', async () => {
+  it('keeps the link up when a corrupt length stalls a channel, which liveness.ts has to detect', async () => {
     const proxy = await LossyProxy.listen(world.portOf(3), world.portOf(2));
     const a = await world.start(1);
     a.transport.setPeers([{ brokerId: brokerId(2), host: '127.0.0.1', port: world.portOf(3) }]);
@@ -535,7 +534,7 @@ describe('GrpcTransport', () => {
   describe('with mutual TLS', () => {
     const secure: Changes = { security: { tls: BROKER_TLS } };
 
-    it('links brokers that the CA vouches for', async () => {
+    it('links brokers whose certificates the CA signed', async () => {
       const a = await world.start(1, secure);
       const b = await world.start(2, secure);
       await until(() => bothUp(a, b));
@@ -549,25 +548,22 @@ describe('GrpcTransport', () => {
       ['accept', 'dial'],
       ['dial', 'dial'],
       ['dial', 'required'],
-    ] as const)(
-      'links a broker with mode %s and one with %s, as a cluster on its way to TLS has them',
-      async (...modes) => {
-        for (const [first, second] of [modes, [...modes].reverse()]) {
-          const inMode = (mode = ''): Changes =>
-            mode === 'off' ? {} : { security: { tls: BROKER_TLS, tlsMode: mode as 'accept' | 'dial' | 'required' } };
-          const a = await world.start(1, inMode(first));
-          const b = await world.start(2, inMode(second));
-          await until(() => bothUp(a, b));
-          const isEncrypted = first === 'dial' || first === 'required' ? true : undefined;
-          expect(lastLink(a)?.isEncrypted).toBe(isEncrypted);
-          expect(lastLink(b)?.isEncrypted).toBe(isEncrypted);
-          await world.kill(1);
-          await world.kill(2);
-        }
-      },
-    );
+    ] as const)('links a broker with mode %s and one with %s, as during a migration to TLS', async (...modes) => {
+      for (const [first, second] of [modes, [...modes].reverse()]) {
+        const inMode = (mode = ''): Changes =>
+          mode === 'off' ? {} : { security: { tls: BROKER_TLS, tlsMode: mode as 'accept' | 'dial' | 'required' } };
+        const a = await world.start(1, inMode(first));
+        const b = await world.start(2, inMode(second));
+        await until(() => bothUp(a, b));
+        const isEncrypted = first === 'dial' || first === 'required' ? true : undefined;
+        expect(lastLink(a)?.isEncrypted).toBe(isEncrypted);
+        expect(lastLink(b)?.isEncrypted).toBe(isEncrypted);
+        await world.kill(1);
+        await world.kill(2);
+      }
+    });
 
-    it('lets no certificate of the same CA speak for a broker at another address, unless its name is allowed', async () => {
+    it('rejects a certificate of the same CA for another address, unless its name is allowed', async () => {
       const span = { validFromMs: Date.now() - 1e6, validToMs: Date.now() + 1e9 };
       const ca = issueCertificate({ subject: [['CN', 'CA']], ...span });
       const tlsOf = (host: string): PeerTls => {

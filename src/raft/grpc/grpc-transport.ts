@@ -134,7 +134,7 @@ export class GrpcTransport implements Transport {
   setPeers(addresses: readonly PeerAddress[]): void {
     assert(!this.#closed, 'A closed transport has no peers');
     const wanted = new Map(addresses.map((address) => [address.brokerId, address]));
-    assert(!wanted.has(this.#options.local.brokerId), 'A broker is no peer of itself');
+    assert(!wanted.has(this.#options.local.brokerId), 'A broker must not be its own peer');
     for (const [brokerId, peer] of this.#peers) {
       if (!wanted.has(brokerId)) this.#remove(brokerId, peer);
     }
@@ -241,7 +241,7 @@ export class GrpcTransport implements Transport {
     if (certificate === undefined) return undefined;
     const hosts = (this.#peers.get(brokerId)?.places ?? []).map(({ host }) => host);
     if (isForBroker(certificate, hosts, this.#options.endpoint.security)) return undefined;
-    const reason = `Broker ${brokerId} shows a certificate that is not for ${hosts.join(' or ')} (raft.tls.allowed.names)`;
+    const reason = `Broker ${brokerId} presented a certificate that is not for ${hosts.join(' or ')} (raft.tls.allowed.names)`;
     return { code: 'wrongCertificate', reason };
   }
 
@@ -351,7 +351,7 @@ export class GrpcTransport implements Transport {
       return;
     }
     // The peer dialed again, so its end of the old link is gone, even if we have not noticed.
-    if (peer.link !== undefined) this.#down(peer, peer.link, 'The peer made a new link');
+    if (peer.link !== undefined) this.#down(peer, peer.link, 'The peer opened a new link');
     // A handler may have removed the peer.
     if (this.#peers.get(identity.brokerId) === peer) this.#up(peer, identity, pairs);
     else destroyAll(pairs);
@@ -426,7 +426,7 @@ export class GrpcTransport implements Transport {
     if (peer.loggedReason !== refusal.reason) {
       peer.loggedReason = refusal.reason;
       const fields = { peer: peer.brokerId, code: refusal.code, reason: refusal.reason };
-      const who = by === 'self' ? 'This broker refuses the peer' : 'The peer refuses this broker';
+      const who = by === 'self' ? 'This broker rejected the peer' : 'The peer rejected this broker';
       this.#options.log.warn(fields, `${who}: ${refusal.reason}`);
     }
     // If the peer's link is up, the rejected process was another one with the same id.

@@ -104,7 +104,7 @@ export function encodeRefusal(refusal: Refusal): Frame {
 
 /** An unknown code from a later version counts as `rejected`. */
 export function refusalCode(text: string): RefusalCode {
-  return text in REFUSAL_CODES ? (text as RefusalCode) : 'malformed';
+  return Object.hasOwn(REFUSAL_CODES, text) ? (text as RefusalCode) : 'malformed';
 }
 
 export function isSameStart(a: PeerIdentity, b: PeerIdentity): boolean {
@@ -161,7 +161,10 @@ export function refuseStale(
 ): Refusal | undefined {
   const reason = refuseStart(peer, policy.sessions.highest(peer.storeId)) ?? policy.refuseRollback(peer);
   if (reason === undefined) return undefined;
-  return { code: 'staleStore', reason: `Store ${peer.storeId} of broker ${peer.brokerId} is refused: ${reason}` };
+  return {
+    code: 'staleStore',
+    reason: `Data directory ${peer.storeId} of broker ${peer.brokerId} was rejected: ${reason}`,
+  };
 }
 
 function refuseShape(
@@ -185,7 +188,7 @@ function refuseShape(
   if (!shapely) return { code: 'malformed', reason: 'The handshake has a field of a wrong size' };
   if (expected === undefined) return undefined;
   if (handshake.stream !== expected.stream || !bytesEqual(handshake.linkNonce, expected.linkNonce)) {
-    return { code: 'malformed', reason: 'The answer belongs to another link' };
+    return { code: 'malformed', reason: 'The response belongs to another link' };
   }
   return undefined;
 }
@@ -200,13 +203,13 @@ function refuseIdentity(
   if (handshake.targetBrokerId !== local.brokerId) {
     return {
       code: 'wrongTarget',
-      reason: `Broker ${peer.brokerId} looks for broker ${handshake.targetBrokerId} at an address where broker ${local.brokerId} is`,
+      reason: `Broker ${peer.brokerId} expected broker ${handshake.targetBrokerId} at the address of broker ${local.brokerId}`,
     };
   }
   if (dialed !== undefined && peer.brokerId !== dialed) {
     return {
       code: 'wrongTarget',
-      reason: `Broker ${peer.brokerId} answers at an address where broker ${dialed} should be`,
+      reason: `Broker ${peer.brokerId} responded at the address of broker ${dialed}`,
     };
   }
   if (peer.clusterId !== local.clusterId) {
@@ -218,7 +221,7 @@ function refuseIdentity(
   if (peer.storeId === local.storeId) {
     return {
       code: 'wrongStore',
-      reason: `Brokers ${peer.brokerId} and ${local.brokerId} have the same store ${local.storeId}: one data directory is a copy of the other`,
+      reason: `Brokers ${peer.brokerId} and ${local.brokerId} have the same directory id ${local.storeId}: one data directory is a copy of the other`,
     };
   }
   const unexpected = policy.refuseUnexpected(peer.brokerId);

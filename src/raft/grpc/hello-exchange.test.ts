@@ -73,7 +73,7 @@ describe('formation over gRPC', () => {
     );
   });
 
-  it('tells a voter where the broker that asks can be reached', async () => {
+  it('tells a voter the address of the requesting broker', async () => {
     const [voter, joiner] = [await listen(), await listen()];
     const voters = [{ brokerId: brokerId(1), host: '127.0.0.1', port: voter.port }];
     const formation = form(1, voter.endpoint, voters);
@@ -87,7 +87,7 @@ describe('formation over gRPC', () => {
     expect(heard).toContainEqual(own);
   });
 
-  it('tells a broker that another store has its id, and why it ends', async () => {
+  it('tells a broker that another data directory has its id, and why it must exit', async () => {
     const [voter, copy] = [await listen(), await listen()];
     const voters = [{ brokerId: brokerId(1), host: '127.0.0.1', port: voter.port }];
     const heard: Presence[] = [];
@@ -99,11 +99,13 @@ describe('formation over gRPC', () => {
     await formation.run();
     const common = { voters, network: formationNetwork(copy.endpoint), timers, log: SILENT_LOG };
     const joining = new ClusterFormation({ ...common, store: new MemoryStore(4), replaces: 'cd'.repeat(16) }).run();
-    await expect(joining).rejects.toThrow('node.id=4 is taken: broker 4 of this cluster runs at four.example:9192');
+    await expect(joining).rejects.toThrow(
+      'node.id=4 is taken: broker 4 of this cluster is running at four.example:9192',
+    );
     expect(heard[0]).toMatchObject({ brokerId: 4, replaces: 'cd'.repeat(16) });
   });
 
-  it('says why at an address of another broker, and before a broker is ready', async () => {
+  it('rejects with a reason at the address of another broker, and before a broker is ready', async () => {
     const [one, two] = [await listen(), await listen()];
     const voter = { brokerId: brokerId(2), host: '127.0.0.1', port: two.port };
     const formation = form(1, one.endpoint, [voter]);
@@ -112,11 +114,11 @@ describe('formation over gRPC', () => {
     );
     form(3, two.endpoint, [voter]);
     await expect(formationNetwork(one.endpoint).ask(voter, formation.presence())).rejects.toThrow(
-      'Broker 1 looks for broker 2 at an address where broker 3 is',
+      'Broker 1 expected broker 2 at the address of broker 3',
     );
   });
 
-  it('gives up on a port that nobody answers', async () => {
+  it('gives up on a closed port', async () => {
     const { endpoint, port } = await listen();
     endpoint.close();
     const other = await listen();
@@ -132,7 +134,7 @@ describe('PeerEndpoint', () => {
   it('listens beyond loopback only where the network is trusted', async () => {
     const endpoint = new PeerEndpoint({}, timers);
     await expect(endpoint.listen({ host: '0.0.0.0', port: 0 })).rejects.toThrow(
-      'may listen on 0.0.0.0 only with mutual TLS or where the network is declared trusted',
+      'may listen on 0.0.0.0 only with mutual TLS or on a network that is declared trusted',
     );
     endpoint.close();
     const trusted = new PeerEndpoint({ allowInsecurePeers: true }, timers);

@@ -58,7 +58,7 @@ export function answerHello(
     const presence = decodePresence(request.presence);
     if (request.targetBrokerId !== own) {
       throw new HelloRefusedError(
-        `Broker ${presence.brokerId} looks for broker ${request.targetBrokerId} at an address where broker ${own} is`,
+        `Broker ${presence.brokerId} expected broker ${request.targetBrokerId} at the address of broker ${own}`,
       );
     }
     const answer = formation.answer(presence);
@@ -99,7 +99,7 @@ function encodeClaim({ verdict, ownerStoreId, address }: StoreClaim): Claim {
 
 function decodeClaim({ verdict, owner }: Claim): StoreClaim {
   if (owner?.storeId.length !== STORE_ID_BYTES || owner.host.length > HOST_LENGTH_MAX || owner.port > 65_535) {
-    throw new HelloRefusedError('The peer names the owner of a broker id with a field of a wrong size');
+    throw new HelloRefusedError("The peer's claim on a broker id has a field of a wrong size");
   }
   return {
     verdict: CLAIM_VERDICTS.find((known) => known === verdict) ?? 'examining',
@@ -110,7 +110,7 @@ function decodeClaim({ verdict, owner }: Claim): StoreClaim {
 
 /** Throws a {@link HelloRefusedError} for a malformed presence or an unknown version. */
 function decodePresence(message: PresenceMessage | undefined): Presence {
-  if (message === undefined) throw new HelloRefusedError('The peer does not say who it is');
+  if (message === undefined) throw new HelloRefusedError('The peer did not identify itself');
   if (message.versionMin > PROTOCOL_VERSION.max || message.versionMax < PROTOCOL_VERSION.min) {
     throw new HelloRefusedError(
       `Peer protocol versions do not overlap: ${message.versionMin} to ${message.versionMax} against ${PROTOCOL_VERSION.min} to ${PROTOCOL_VERSION.max}`,
@@ -124,7 +124,7 @@ function decodePresence(message: PresenceMessage | undefined): Presence {
     message.raftPort <= 65_535 &&
     (message.replacedStoreId.length === 0 || message.replacedStoreId.length === STORE_ID_BYTES) &&
     voters.every((voter) => voter.storeId.length === STORE_ID_BYTES);
-  if (!shapely) throw new HelloRefusedError('The peer describes itself with a field of a wrong size');
+  if (!shapely) throw new HelloRefusedError("The peer's identity has a field of a wrong size");
   return {
     brokerId: brokerId(message.brokerId),
     storeId: toHex(message.storeId),

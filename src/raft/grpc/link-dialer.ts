@@ -84,7 +84,7 @@ export class LinkDialer {
 
   #answered(number: number, stream: ChannelStream, frame: IncomingFrame): void {
     stream.onFrame = () =>
-      this.#finish({ kind: 'failed', reason: 'The peer said more than its handshake before it was confirmed' });
+      this.#finish({ kind: 'failed', reason: 'The peer sent a message before its handshake was confirmed' });
     if (!isPayload(frame) && frame.content.case === 'refusal') {
       const { code, reason } = frame.content.value;
       this.#finish({ kind: 'refused', by: 'peer', refusal: { code: refusalCode(code), reason } });

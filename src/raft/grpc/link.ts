@@ -41,15 +41,15 @@ export class Link {
     }));
     for (const { channel, incoming, outgoing } of pairs) {
       for (const stream of [incoming, outgoing]) {
-        assert(!stream.ended, 'A link is made of streams that live');
+        assert(!stream.ended, 'A link needs open streams');
         stream.onEnd = (reason) => this.#end(reason);
       }
-      outgoing.onFrame = () => this.#end('The peer sent something on a stream that carries only the other direction');
+      outgoing.onFrame = () => this.#end('The peer sent a message in the wrong direction of a one-way stream');
       // Must be set last: in version 1, both are the same stream.
       incoming.onFrame = (frame) => {
         if (!this.#open) return;
         if (isPayload(frame)) events.message(channel, frame);
-        else this.#end('The peer sent a frame of the handshake on a link that is up');
+        else this.#end('The peer sent a handshake frame on an established link');
       };
       if (channel === CHANNEL.append) {
         incoming.onUncheckedPayload = (bytes, checksum) => {

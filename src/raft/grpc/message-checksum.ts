@@ -32,8 +32,8 @@ export function readChecksum(sealed: Buffer): number | undefined {
 /** Verifies the checksum and returns a view of the bytes before it. Throws on a mismatch. */
 export function unseal(sealed: Buffer): Buffer {
   const checksum = readChecksum(sealed);
-  if (checksum === undefined) throw new Error('A message of a peer has no checksum');
+  if (checksum === undefined) throw new Error("A peer's message has no checksum");
   const message = sealed.subarray(0, sealed.length - CHECKSUM_BYTES);
-  if (checksum !== crc32c(message)) throw new Error('A message of a peer was changed on its way');
+  if (checksum !== crc32c(message)) throw new Error("A peer's message was corrupted in transit");
   return message;
 }

@@ -322,7 +322,7 @@ describe('with mutual TLS', () => {
   ])('answers Hello over %s only for the certificate of a known broker', async (_, ask) => {
     const { address } = await listen({ tls: tlsOf('127.0.0.1'), brokerHosts: ['broker.example'] });
     expect(await ask(address, { tls: tlsOf('broker.example') })).toBe(7);
-    await expect(ask(address, { tls: tlsOf('app.example') })).rejects.toThrow(/certificate is for no broker/);
+    await expect(ask(address, { tls: tlsOf('app.example') })).rejects.toThrow(/certificate matches no known broker/);
   });
 
   it('checks the name in the certificate of the server, and says that TLS was the reason', async () => {

@@ -144,7 +144,7 @@ export class PeerEndpoint {
     const { certificate } = call;
     const hosts = [...(this.security.brokerHosts ?? []), ...this.peerHosts()];
     if (certificate !== undefined && !isForBroker(certificate, hosts, this.security)) {
-      const details = `The certificate is for no broker that is known here (${hosts.join(', ')}; raft.tls.allowed.names)`;
+      const details = `The certificate matches no known broker (${hosts.join(', ')}; raft.tls.allowed.names)`;
       call.part({ code: STATUS.failedPrecondition, details });
       return;
     }

@@ -29,7 +29,7 @@ async function echoOf(socket: Socket): Promise<string> {
 test.each([
   ['say nothing', []],
   ['never finish their handshake', [0x16]],
-])('connections that %s are few, end soon, and keep no broker out', async (_, bytes) => {
+])('connections that %s are limited, time out, and do not block brokers', async (_, bytes) => {
   const { time, server, address, dial } = await listen();
   const ends: Promise<unknown>[] = [];
   for (let left = 100; left > 0; left--) {
@@ -47,12 +47,12 @@ test.each([
   broker.end();
 });
 
-test('only the configured versions of TLS are spoken', async () => {
+test('accepts only the configured TLS versions', async () => {
   const { dial } = await listen({ tlsOptions: { minVersion: 'TLSv1.3' } });
   await expect(once(dial({ maxVersion: 'TLSv1.2' }), 'secureConnect')).rejects.toThrow(/protocol version/);
 });
 
-test('says who was not let in, and what is wrong with its certificate', async () => {
+test('reports a rejected client and the problem with its certificate', async () => {
   const told: string[][] = [];
   const security = { tls: BROKER_TLS, onStranger: (...words: string[]) => void told.push(words) };
   const server = createPeerServer(security, nodeTimers, (socket) => socket.destroy());

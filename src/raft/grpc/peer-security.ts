@@ -61,7 +61,7 @@ export function refuseListenHost(host: string, security: PeerSecurity): string |
   const { tls, tlsMode = 'required', allowInsecurePeers } = security;
   if ((tls !== undefined && tlsMode === 'required') || allowInsecurePeers === true || isLoopback(host))
     return undefined;
-  return `The Raft port may listen on ${host} only with mutual TLS or where the network is declared trusted; otherwise on a loopback address`;
+  return `The Raft port may listen on ${host} only with mutual TLS or on a network that is declared trusted. Otherwise use a loopback address`;
 }
 
 /** Whether this broker makes its connections with TLS; it never falls back. */

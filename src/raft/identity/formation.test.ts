@@ -126,7 +126,7 @@ const all = (world: World): Broker[] => [...world.brokers.values()];
 const settled = (world: World) => all(world).every((broker) => broker.result !== undefined);
 
 describe('voterListProblem()', () => {
-  it('says what a list that does not count does not do, and nothing of brokers that moved', () => {
+  it('warns that a changed voter list has no effect, but not about changed addresses', () => {
     expect(voterListProblem(VOTERS, [address(3, 1), address(2), address(1)])).toBeUndefined();
     expect(voterListProblem(VOTERS, [address(1)])).toBe(
       'controller.quorum.voters lists 1, 2, 3, but this cluster was formed by 1, and the list does not change that: until it has three brokers only broker 1 has a vote, and if its disk is lost, the metadata of the whole cluster is lost',
@@ -138,7 +138,7 @@ describe('voterListProblem()', () => {
 });
 
 describe('ClusterFormation', () => {
-  it('forms one cluster of three empty stores, with an id that follows from them', async () => {
+  it('forms one cluster from three empty data directories, and derives its id from them', async () => {
     const world = new World();
     for (const voter of VOTERS) world.start(world.add(voter.brokerId));
     await world.time.runUntilTrue(() => settled(world), 1_000);
@@ -149,7 +149,7 @@ describe('ClusterFormation', () => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  it('forms a cluster of one as soon as nobody says that there is one', async () => {
+  it('forms a single-broker cluster when no peer reports an existing one', async () => {
     const world = new World();
     world.start(world.add(7, [address(7)]));
     await world.time.runUntilTrue(() => settled(world), 600);
@@ -247,7 +247,7 @@ describe('ClusterFormation', () => {
       },
     );
 
-    it('goes on asking while the owner may come back, and says once what to do', async () => {
+    it('keeps retrying while the owner may return, and logs the remedy once', async () => {
       const joiner = await join(['absent']);
       expect(joiner.error).toBeUndefined();
       expect(joiner.store?.cluster).toBeUndefined();
@@ -273,11 +273,11 @@ describe('ClusterFormation', () => {
     await world.time.runFor(2_000);
     expect(all(world).some((broker) => broker.result !== undefined)).toBe(false);
     expect(world.brokers.get(1)?.lines).toEqual([
-      'Broker 3 has another list of voters (controller.quorum.voters) than this broker; no cluster forms until they are the same',
+      'Broker 3 has a different list of voters (controller.quorum.voters) than this broker; no cluster forms until they are the same',
     ]);
   });
 
-  it('lets a broker that is no voter join, and needs no peers for a bound store', async () => {
+  it('lets a non-voter join, and needs no peers once the directory belongs to a cluster', async () => {
     const world = new World();
     const joiner = world.add(4);
     world.start(joiner);
@@ -335,10 +335,10 @@ describe('ClusterFormation', () => {
     });
     await world.time.runFor(100);
     expect(broker.store?.cluster).toBeUndefined();
-    expect(broker.lines).toEqual(['Broker 2 claims cluster forged, which is not that of its initial voters']);
+    expect(broker.lines).toEqual(['Broker 2 claims cluster id forged, which does not match its initial voters']);
   });
 
-  it('makes exactly one cluster whatever crashes, loses packets or is wiped on the way', async () => {
+  it('forms exactly one cluster despite crashes, packet loss and wiped disks', async () => {
     for (let seed = 0; seed < 120; seed++) {
       const world = new World(seed);
       world.lossChance = world.random.pick([0, 0.2, 0.5]);

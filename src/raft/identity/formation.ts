@@ -95,7 +95,7 @@ const FAILURES_MAX = 4;
 /** A warning is logged after this many responses without a verdict. */
 const UNDECIDED_MAX = 20;
 const UNDECIDED =
-  'There is a cluster that this broker belongs to, but it cannot decide now: most of the brokers that vote on its metadata have to run, with their data. If that is lost for good: flotilla recover';
+  "This broker's cluster exists, but cannot admit it until a majority of the metadata voters are running with their data. If that data is lost for good: flotilla recover";
 /** Limits the polled cluster members that are not listed voters. */
 const FOLLOWED_MAX = 8;
 
@@ -159,8 +159,8 @@ export class ClusterFormation {
     if (this.#obstacle !== undefined) return this.#obstacle;
     const missing = this.#others.filter((voter) => !this.#seen.has(voter.brokerId));
     const places = missing.map(({ brokerId, host, port }) => `${brokerId}@${host}:${port}`).join(', ');
-    if (places === '') return 'It is becoming part of its cluster';
-    return `It waits for the other voters of its cluster (controller.quorum.voters): ${places}`;
+    if (places === '') return 'The broker is joining its cluster';
+    return `The broker is waiting for the other voters of its cluster (controller.quorum.voters): ${places}`;
   }
 
   heard(presence: Presence): void {
@@ -266,7 +266,7 @@ export class ClusterFormation {
     try {
       const presence = await this.#options.network.ask(voter, this.presence());
       if (presence.brokerId === voter.brokerId) this.#answered(presence, voter);
-      else this.#warnOnce(`Broker ${presence.brokerId} answers at the address of voter ${voter.brokerId}`);
+      else this.#warnOnce(`Broker ${presence.brokerId} responded at the address of voter ${voter.brokerId}`);
     } catch (error) {
       if (error instanceof StoreRefusedError) {
         this.stop();
@@ -333,7 +333,7 @@ export class ClusterFormation {
       this.#seen.delete(presence.brokerId);
       this.#updateCandidate();
       this.#warnOnce(
-        `Broker ${presence.brokerId} has another list of voters (controller.quorum.voters) than this broker; no cluster forms until they are the same`,
+        `Broker ${presence.brokerId} has a different list of voters (controller.quorum.voters) than this broker; no cluster forms until they are the same`,
       );
       return;
     }
@@ -373,13 +373,13 @@ export class ClusterFormation {
     if (clusterId === store.cluster?.clusterId || !initialVoters.some((each) => each.brokerId === store.brokerId))
       return;
     this.#warnOnce(
-      `Broker ${from} looks here for broker ${store.brokerId} of cluster ${clusterId}, but this one belongs to cluster ${store.cluster?.clusterId}. If the data directory (log.dirs) was replaced, stop this broker and start it with an empty one while broker ${from} runs`,
+      `Broker ${from} expects broker ${store.brokerId} of cluster ${clusterId} at this address, but this broker belongs to cluster ${store.cluster?.clusterId}. If the data directory (log.dirs) was replaced, restart this broker with an empty one while broker ${from} is running`,
     );
   }
 
   #isGenuine(from: BrokerId, cluster: ClusterIdentity): boolean {
     if (deriveClusterId(cluster.initialVoters) === cluster.clusterId) return true;
-    this.#warnOnce(`Broker ${from} claims cluster ${cluster.clusterId}, which is not that of its initial voters`);
+    this.#warnOnce(`Broker ${from} claims cluster id ${cluster.clusterId}, which does not match its initial voters`);
     return false;
   }
 

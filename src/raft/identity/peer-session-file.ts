@@ -9,7 +9,7 @@ export const PEER_SESSION_FILE = 'peer-sessions.properties';
 
 /** A corrupt, too high counter would make this broker reject and condemn a healthy store. */
 const REMEDY =
-  'Delete it: links note the starts of all peers again. Until a peer has linked once, an old copy of its store would not be told from it, so do it only if no data directory of the cluster was restored from a copy';
+  'Delete it, unless a data directory of this cluster was restored from a copy. The broker rebuilds the file as peers connect, but until then it cannot detect an outdated copy';
 
 export class PeerSessionFile implements PeerSessions {
   readonly #disk: Disk;
@@ -28,7 +28,7 @@ export class PeerSessionFile implements PeerSessions {
     const starts = new Map<string, StoreStart>();
     for (const [storeId, text] of (await readProperties(disk, PEER_SESSION_FILE, REMEDY)) ?? []) {
       const match = /^(\d+) ([0-9a-f]{16})$/.exec(text);
-      if (match === null) throw new IdentityError(`${PEER_SESSION_FILE} has ${storeId}=${text}, which is no start`);
+      if (match === null) throw new IdentityError(`${PEER_SESSION_FILE} has the invalid entry ${storeId}=${text}`);
       starts.set(storeId, { session: Number(match[1]), incarnation: match[2] as string });
     }
     return new PeerSessionFile(disk, starts);

@@ -22,15 +22,15 @@ export async function readProperties(
 ): Promise<Map<string, string> | undefined> {
   const size = await disk.sizeOf(path);
   if (size === undefined) return undefined;
-  assert(size <= FILE_BYTES_MAX, `${path} has ${size} bytes, far more than any properties of a broker`);
+  assert(size <= FILE_BYTES_MAX, `${path} has ${size} bytes, which is too large for a properties file`);
   const file = await disk.openFile(path);
   try {
     const properties = parseProperties(await file.read(0, size));
     const stored = properties?.get(CHECKSUM);
     properties?.delete(CHECKSUM);
     if (properties !== undefined && stored === checksumOf(properties)) return properties;
-    const what = properties === undefined ? 'it is not a file of properties' : mismatch(properties, stored);
-    throw new IdentityError(`${path} in the data directory (log.dirs) is damaged: ${what}. ${remedy}`);
+    const what = properties === undefined ? 'it is not a properties file' : mismatch(properties, stored);
+    throw new IdentityError(`${path} in the data directory (log.dirs) is corrupt: ${what}. ${remedy}`);
   } finally {
     await file.close();
   }
@@ -47,7 +47,7 @@ function parseProperties(bytes: Uint8Array): Map<string, string> | undefined {
 
 function mismatch(properties: ReadonlyMap<string, string>, stored: string | undefined): string {
   if (stored === undefined) return `it has no ${CHECKSUM}`;
-  return `its ${CHECKSUM} is ${stored}, but that of its other lines is ${checksumOf(properties)}, so one of them is not as it was written`;
+  return `its ${CHECKSUM} is ${stored}, but its content gives ${checksumOf(properties)}, so a line has changed`;
 }
 
 /** CRC-32C in hex of the sorted lines, however they are spaced. */

@@ -67,7 +67,7 @@ describe('Store', () => {
     expect(m.text(META_FILE)).toMatch(/^version ?= ?1$/m);
   });
 
-  it('remembers its cluster and takes no other', async () => {
+  it('remembers its cluster and rejects any other', async () => {
     const m = machine();
     const store = await open(m);
     const cluster = clusterOf(store);
@@ -75,7 +75,7 @@ describe('Store', () => {
     const again = await open(m);
     expect(again.cluster).toEqual(cluster);
     await expect(again.bind({ clusterId: 'other', initialVoters: [] })).rejects.toThrow(
-      `The store belongs to cluster ${cluster.clusterId} and cannot become part of cluster other`,
+      `The data directory belongs to cluster ${cluster.clusterId} and cannot join cluster other`,
     );
   });
 
@@ -100,15 +100,19 @@ describe('Store', () => {
     await open(m);
   });
 
-  it('refuses what another version or a stray hand wrote', async () => {
+  it('rejects a file of another version or with invalid values', async () => {
     const m = machine();
     await open(m);
     const good = m.text(META_FILE);
     const cases: readonly [RegExp, string, RegExp][] = [
       [/version ?= ?1/, 'version=2', /version=2, but this broker reads version 1/],
       [/session ?= ?1/, 'session=none', /session=none/],
-      [/directory\.id ?= ?\S+/, 'directory.id=abc', /directory\.id=abc, which is not a store id/],
-      [/$/, 'cluster.id=x\ninitial.voters=1@h:1/00000000000000000000000000000000\n', /cluster\.id=x, which is not/],
+      [/directory\.id ?= ?\S+/, 'directory.id=abc', /directory\.id=abc, which is not a directory id/],
+      [
+        /$/,
+        'cluster.id=x\ninitial.voters=1@h:1/00000000000000000000000000000000\n',
+        /cluster\.id=x, which does not match/,
+      ],
       [/$/, 'cluster.id=x\n', /not id@host:port/],
     ];
     for (const [pattern, replacement, message] of cases) {
@@ -117,7 +121,7 @@ describe('Store', () => {
     }
   });
 
-  it('calls damage by its name, whichever bit flipped, and says what helps', async () => {
+  it('reports any flipped bit as corruption, with a remedy', async () => {
     const m = machine();
     const store = await open(m);
     await m.time.settle(store.bind(clusterOf(store)));
@@ -136,13 +140,13 @@ describe('Store', () => {
           expect([opened.storeId, opened.cluster]).toEqual([store.storeId, store.cluster]);
         } catch (error) {
           expect(`${error}`).toMatch(
-            /meta\.properties in the data directory \(log\.dirs\) is damaged: .* Otherwise give an empty directory; the broker then gets its data from its peers/,
+            /meta\.properties in the data directory \(log\.dirs\) is corrupt: .* Otherwise use an empty directory; the broker then gets its data from its peers/,
           );
         }
       }
     }
     await put(m, META_FILE, new TextDecoder().decode(good).replace(/node\.id ?= ?1/, 'node.id=3'));
-    await expect(open(m)).rejects.toThrow(/one of them is not as it was written/);
+    await expect(open(m)).rejects.toThrow(/a line has changed/);
     await put(m, META_FILE, new TextDecoder().decode(good).replace(/checksum.*\n/, ''));
     await expect(open(m)).rejects.toThrow(/it has no checksum/);
   });
@@ -154,7 +158,7 @@ describe('Store', () => {
     await expect(open(m)).rejects.toThrow('must not be used: its start counter is 3, but start 9 was seen');
   });
 
-  it('never gives a session twice nor loses its id, wherever power is cut', async () => {
+  it('never reuses a session number or loses its id, whenever power is cut', async () => {
     for (let seed = 0; seed < 150; seed++) {
       const time = new SimulatedTime();
       const platter = new SimulatedDisk(time, { seed });
@@ -241,16 +245,16 @@ describe('PeerSessionFile', () => {
   it('refuses a file that it did not write', async () => {
     const m = machine();
     await put(m, PEER_SESSION_FILE, sealed(`${A}=yes\n`));
-    await expect(m.time.settle(PeerSessionFile.open(m.disk))).rejects.toThrow('which is no start');
+    await expect(m.time.settle(PeerSessionFile.open(m.disk))).rejects.toThrow('has the invalid entry');
   });
 
-  it('does not believe a changed start, which would condemn a healthy store', async () => {
+  it('rejects a corrupt start counter, which would otherwise condemn a healthy directory', async () => {
     const m = machine();
     const sessions = await m.time.settle(PeerSessionFile.open(m.disk));
     await m.time.settle(sessions.record(A, start(3)));
     await put(m, PEER_SESSION_FILE, m.text(PEER_SESSION_FILE).replace('3 aaaa', '7 aaaa'));
     await expect(m.time.settle(PeerSessionFile.open(m.disk))).rejects.toThrow(
-      /peer-sessions\.properties in the data directory \(log\.dirs\) is damaged: .* Delete it/,
+      /peer-sessions\.properties in the data directory \(log\.dirs\) is corrupt: .* Delete it/,
     );
   });
 });

@@ -22,7 +22,7 @@ import { readProperties, writeProperties } from './properties-file.ts';
 export const META_FILE = 'meta.properties';
 /** An older copy of the file would not help: peers reject a store whose start counter went back. */
 const REMEDY =
-  'Correct that line if it can be told (node.id is that of the configuration). Otherwise give an empty directory; the broker then gets its data from its peers';
+  'Correct that line if you can find it (node.id must match the configuration). Otherwise use an empty directory; the broker then gets its data from its peers';
 const FORMAT_VERSION = '1';
 const STORE_ID_BYTES = 16;
 const INCARNATION_BYTES = 8;
@@ -96,7 +96,7 @@ export class Store {
   async bind(cluster: ClusterIdentity): Promise<void> {
     if (this.#cluster !== undefined && this.#cluster.clusterId !== cluster.clusterId) {
       throw new IdentityError(
-        `The store belongs to cluster ${this.#cluster.clusterId} and cannot become part of cluster ${cluster.clusterId}`,
+        `The data directory belongs to cluster ${this.#cluster.clusterId} and cannot join cluster ${cluster.clusterId}`,
       );
     }
     this.#cluster = { clusterId: cluster.clusterId, initialVoters: sortVoters(cluster.initialVoters) };
@@ -140,7 +140,7 @@ async function refuseForeignData(disk: Disk): Promise<void> {
   if (found.length === 0) return;
   const names = found.slice(0, 5).join(', ') + (found.length > 5 ? ', …' : '');
   throw new IdentityError(
-    `The data directory (log.dirs) has no ${META_FILE} but holds ${names}: whose data this is cannot be known, and formatting it would abandon it. Restore ${META_FILE} or give an empty directory`,
+    `The data directory (log.dirs) has no ${META_FILE} but holds ${names}. The owner of this data is unknown, and formatting would discard it. Restore ${META_FILE} or use an empty directory`,
   );
 }
 
@@ -167,14 +167,14 @@ function refuseOther(properties: ReadonlyMap<string, string>, brokerId: BrokerId
 }
 
 export function refusedStoreMessage(reason: string): string {
-  return `The data directory (log.dirs) must not be used: ${reason}. Give an empty directory; the broker then gets its data from its peers`;
+  return `The data directory (log.dirs) must not be used: ${reason}. Use an empty directory; the broker then gets its data from its peers`;
 }
 
 function storeIdIn(properties: ReadonlyMap<string, string>): string {
   const bytes = Buffer.from(properties.get(KEY.directoryId) ?? '', 'base64url');
   if (bytes.length !== STORE_ID_BYTES) {
     throw new IdentityError(
-      `${META_FILE} has ${KEY.directoryId}=${properties.get(KEY.directoryId) ?? ''}, which is not a store id`,
+      `${META_FILE} has ${KEY.directoryId}=${properties.get(KEY.directoryId) ?? ''}, which is not a directory id`,
     );
   }
   return bytes.toString('hex');
@@ -183,7 +183,9 @@ function storeIdIn(properties: ReadonlyMap<string, string>): string {
 function sessionIn(properties: ReadonlyMap<string, string>): number {
   const session = Number(properties.get(KEY.session) ?? Number.NaN);
   if (!Number.isSafeInteger(session) || session < 1) {
-    throw new IdentityError(`${META_FILE} has ${KEY.session}=${properties.get(KEY.session) ?? ''}, which is no number`);
+    throw new IdentityError(
+      `${META_FILE} has ${KEY.session}=${properties.get(KEY.session) ?? ''}, which is not a positive integer`,
+    );
   }
   return session;
 }
@@ -195,7 +197,7 @@ function clusterIn(properties: ReadonlyMap<string, string>): ClusterIdentity | u
   const initialVoters = parseInitialVoters(voters ?? '');
   if (deriveClusterId(initialVoters) !== clusterId) {
     throw new IdentityError(
-      `${META_FILE} has ${KEY.clusterId}=${clusterId ?? ''}, which is not the cluster of its ${KEY.initialVoters}=${voters ?? ''}`,
+      `${META_FILE} has ${KEY.clusterId}=${clusterId ?? ''}, which does not match ${KEY.initialVoters}=${voters ?? ''}`,
     );
   }
   return { clusterId, initialVoters };

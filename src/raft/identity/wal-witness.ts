@@ -14,7 +14,7 @@ export const WAL_POSITION_FILE = 'wal-position.properties';
 const FLUSHED_LSN = 'flushed.lsn';
 /** `peer.STORE_ID=SESSION LSN` */
 const PEER_PREFIX = 'peer.';
-const REMEDY = 'Delete it if the directory wal is the one that this broker last ran with';
+const REMEDY = 'Delete it if the wal directory is the one that this broker last ran with';
 /** The recorded position is only a lower bound, so a broker that is short of these skips the write. */
 const SHORTAGES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE']);
 
@@ -59,10 +59,10 @@ export class WalWitness {
     if (lastLsn >= this.#flushedLsn) return;
     const what =
       lastLsn === 0
-        ? 'its write-ahead log is gone (the directory wal has no segment)'
+        ? 'its write-ahead log is gone (the wal directory has no segment)'
         : `its write-ahead log is older than the rest (it ends at frame ${lastLsn}, and had reached frame ${this.#flushedLsn})`;
     throw new IdentityError(
-      `The data directory (log.dirs) belongs to a cluster but ${what}, so its votes and acknowledgements are lost. If wal is a volume of its own, mount the right one. Otherwise give an empty directory; the broker then gets its data from its peers`,
+      `The data directory (log.dirs) belongs to a cluster but ${what}, so its votes and acknowledgements are lost. If wal is a separate volume, mount the right one. Otherwise use an empty directory; the broker then gets its data from its peers`,
     );
   }
 
@@ -78,7 +78,7 @@ export class WalWitness {
     const known = this.#peers.get(storeId);
     if (known === undefined || openedLsn === undefined) return undefined;
     if (session <= known.session || openedLsn >= known.flushedLsn) return undefined;
-    return `its write-ahead log ended at frame ${openedLsn} when it started, but had reached frame ${known.flushedLsn} before: the store was restored from a snapshot, or its disk lost writes that were synced`;
+    return `its write-ahead log ended at frame ${openedLsn} when it started, but had reached frame ${known.flushedLsn} before: the directory was restored from a snapshot, or its disk lost writes that were synced`;
   }
 
   /** Stores this broker's position and the known positions of its peers. */

@@ -18,11 +18,15 @@ export async function checkKeys(config: BrokerConfig, propertiesFile: string): P
   const keys = await exposedFiles(settings.flatMap(({ keyStore }) => pathsOf({ keyStore })));
   const replaceable = keys.find(({ isWritable }) => isWritable);
   if (replaceable !== undefined) {
-    throw new TlsFilesError(`Everybody on this machine can replace the key in ${replaceable.path}. Way out: chmod 600`);
+    throw new TlsFilesError(
+      `Any user of this machine can replace the key in ${replaceable.path}. Protect it with chmod 600`,
+    );
   }
   const secrets = [...config.fileValues.keys()].filter(
     (name) => definitionOf(name)?.isSecret === true && !config.references.has(name),
   );
   const files = secrets.length === 0 ? [] : await exposedFiles([propertiesFile]);
-  return [...keys, ...files].map(({ path }) => `Everybody on this machine can read the secrets in ${path}: chmod 600`);
+  return [...keys, ...files].map(
+    ({ path }) => `Any user of this machine can read the secrets in ${path}. Protect it with chmod 600`,
+  );
 }

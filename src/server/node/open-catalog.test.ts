@@ -20,7 +20,7 @@ async function firstRequest(...properties: string[]) {
   return server.requests[0]!;
 }
 
-it('signs requests for a service of AWS', async () => {
+it('signs requests for an AWS service', async () => {
   const { url, authorization } = await firstRequest(
     'iceberg.catalog.warehouse=arn:aws:s3tables:eu-west-1:1:bucket/lake',
     'iceberg.catalog.rest.sigv4-enabled=true',
@@ -33,13 +33,13 @@ it('signs requests for a service of AWS', async () => {
   expect(authorization).toMatch(/^AWS4-HMAC-SHA256 Credential=KEY\/\d{8}\/eu-west-1\/s3tables\/aws4_request/);
 });
 
-it('shows a token, or nothing', async () => {
+it('sends a bearer token only if one is configured', async () => {
   expect((await firstRequest('iceberg.catalog.token=pass')).authorization).toBe('Bearer pass');
   server.requests.length = 0;
   expect((await firstRequest()).authorization).toBeUndefined();
 });
 
-it('says what is missing to sign', async () => {
+it('names the missing signing property', async () => {
   const properties = ['iceberg.catalog.rest.sigv4-enabled=true', 's3.access-key-id=KEY', 's3.secret-access-key=hush'];
   await expect(firstRequest(...properties)).rejects.toThrow('iceberg.catalog.rest.signing-region is missing');
 });

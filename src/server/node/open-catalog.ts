@@ -66,7 +66,10 @@ async function authenticationOf(
   const settings = { ...storeSettings(config), ...(signingRegion && { 's3.region': signingRegion }) };
   const { region, credentials } = await findAwsAccess(settings, surroundings);
   if (!region) {
-    throw new ObjectStoreError('refused', 'iceberg.catalog.rest.signing-region is missing: the region of the catalog');
+    throw new ObjectStoreError(
+      'refused',
+      'iceberg.catalog.rest.signing-region is missing: set it to the region of the catalog',
+    );
   }
   const service = config['iceberg.catalog.rest.signing-name'];
   return signedRequests((request) => signForAws(request, { credentials, region, service }));
@@ -114,5 +117,7 @@ function temporaryCredentials({ settings, renew }: TableAccess): CredentialsSour
 function rethrow(error: unknown): never {
   if (!(error instanceof TableError)) throw error;
   const kind = error.kind === 'unavailable' ? 'unavailable' : 'denied';
-  throw new ObjectStoreError(kind, `The catalog gives no credentials for files: ${error.message}`, { cause: error });
+  throw new ObjectStoreError(kind, `The catalog did not provide storage credentials: ${error.message}`, {
+    cause: error,
+  });
 }

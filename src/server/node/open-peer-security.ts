@@ -50,7 +50,7 @@ export async function openPeerSecurity(
       onTrustChanged = onChange;
     },
     onStranger: (address: string, reason: string) =>
-      strangers.warn({ address, reason }, 'Somebody was not let in at raft.listener'),
+      strangers.warn({ address, reason }, 'Rejected a connection on raft.listener'),
   };
   return { security, files };
 }

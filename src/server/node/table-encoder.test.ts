@@ -51,7 +51,7 @@ describe('createTableEncoder()', () => {
   const encoder = createTableEncoder();
   afterAll(() => encoder.close());
 
-  it('gives in a thread what it gives without one, and leaves the batches alone', async () => {
+  it('produces the same result in a thread as inline, without modifying the batches', async () => {
     const inline = new InlineEncoder();
     const task = taskOf(2000);
     const before = plain(task);
@@ -76,7 +76,7 @@ describe('createTableEncoder()', () => {
     expect(plain(await encoder.encode(taskOf(300, share)))).toEqual(plain(await encoder.encode(taskOf(300))));
   });
 
-  it.runIf(process.platform === 'linux')('gives way to the other threads of its process', async () => {
+  it.runIf(process.platform === 'linux')('runs at a lower priority than the other threads', async () => {
     const own = getPriority();
     await encoder.encode(taskOf(1));
     const priorities = readdirSync('/proc/self/task').map((thread) => {
@@ -87,7 +87,7 @@ describe('createTableEncoder()', () => {
     expect(getPriority()).toBe(own);
   });
 
-  it('passes errors on, and tells those of the table', async () => {
+  it('passes errors on, and preserves the type of table errors', async () => {
     const fields = schema.fields.map((field) => ({ ...field, required: true }));
     await expect(encoder.encode({ ...taskOf(1), schema: { ...schema, fields } })).rejects.toThrow(TableError);
     const missing = [{ partition: 0, from: 0, to: 1, batches: [] }];
@@ -127,7 +127,7 @@ describe('NodeThread', () => {
     await thread.close();
   });
 
-  it('rejects what is not answered when it is closed, and what comes later', async () => {
+  it('rejects pending and later calls when it is closed', async () => {
     const thread = threadOf();
     await thread.call(say('a'));
     const calls = ['hang', 'b'].map((body) => thread.call(say(body)));

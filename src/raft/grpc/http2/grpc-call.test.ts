@@ -126,7 +126,7 @@ describe('GrpcCall', () => {
     );
   });
 
-  it('sends a message to one of its kind in one frame, made of the pieces themselves', () => {
+  it('sends a message to another lean endpoint in one frame, without copying', () => {
     const outputs: (readonly Uint8Array[])[] = [];
     const call = new GrpcCall(
       { output: (output) => outputs.push(output), opened: () => {}, message: () => {}, ended: () => {} },
@@ -145,7 +145,7 @@ describe('GrpcCall', () => {
     expect(rest.every((piece, i) => piece === pieces[i])).toBe(true);
   });
 
-  it('keeps to the frames and windows of a peer that says nothing of them', () => {
+  it('uses the default frame and window sizes until the peer announces others', () => {
     const { client } = connected();
     const sent: Buffer[] = [];
     let length = 0;
@@ -175,7 +175,7 @@ describe('GrpcCall', () => {
     expect(client.written).toBe(1);
   });
 
-  it('stops sending when a peer takes room back, until there is some again', () => {
+  it('stops sending when the peer shrinks the window, until it grows again', () => {
     const { client } = connected();
     client.call.read(encodeSettings([[4, 100]]));
     client.take();
@@ -190,7 +190,7 @@ describe('GrpcCall', () => {
     expect(client.written).toBe(1);
   });
 
-  it('holds messages back in a pause, and stops the peer before memory is full', () => {
+  it('buffers messages while paused, and applies flow control before memory fills up', () => {
     const { client, server } = connected();
     exchange(client, server);
     server.call.pause();
@@ -208,7 +208,7 @@ describe('GrpcCall', () => {
     expect(server.ends).toEqual([{ code: 0, details: 'The peer ended the stream' }]);
   });
 
-  it('reports an end behind the messages that were held back before it', () => {
+  it('reports the end of a call after the buffered messages', () => {
     const { client, server } = connected();
     server.call.pause();
     client.send(message(10, 1));
@@ -300,9 +300,9 @@ describe('GrpcCall', () => {
       ['502', STATUS.unavailable],
       ['503', STATUS.unavailable],
       ['504', STATUS.unavailable],
-    ])('makes a status of HTTP %s, and does not read the body', (httpStatus, code) => {
+    ])('maps HTTP %s to a gRPC status, and does not read the body', (httpStatus, code) => {
       const client = receiving(response({ ':status': httpStatus }), data(Buffer.alloc(5)));
-      expect(client.ends).toEqual([{ code, details: `The peer answers with HTTP status ${httpStatus}` }]);
+      expect(client.ends).toEqual([{ code, details: `The peer responded with HTTP status ${httpStatus}` }]);
       expect(client.messages).toEqual([]);
     });
 
@@ -356,7 +356,7 @@ describe('GrpcCall', () => {
       ['that sends a longer message than it may', data(Buffer.from([0, 0, 0x10, 0, 1])), /message of 1048577 bytes/],
       ['that sends a compressed message', data(Buffer.from([1, 0, 0, 0, 1])), /compressed/],
       ['that sends a large frame which is no data', header(FRAME.ping, 20_000), /frame of type 6/],
-      ['that sends data of another call', data(Buffer.from([0]), 3), /no call/],
+      ['that sends data of another call', data(Buffer.from([0]), 3), /unknown stream/],
       [
         'that makes a second call',
         encodeFrame(FRAME.headers, Buffer.alloc(0), { flags: FLAG.endHeaders, streamId: 3 }),
@@ -380,8 +380,8 @@ describe('GrpcCall', () => {
       ['that sends settings on a stream', encodeFrame(FRAME.settings, Buffer.alloc(0), { streamId: 1 }), /on a stream/],
       ['that sends a window update of 0', encodeWindowUpdate(1, 0), /update of 0/],
       ['that sends a header frame above the limit', header(FRAME.headers, 200_000), /frame of type 1/],
-      ['that takes tiny frames only', encodeSettings([[5, 1]]), /smaller frames/],
-      ['that offers too much room', encodeWindowUpdate(0, 2 ** 31 - 1), /room/],
+      ['that takes tiny frames only', encodeSettings([[5, 1]]), /frame size below/],
+      ['that offers too much room', encodeWindowUpdate(0, 2 ** 31 - 1), /window above the maximum/],
     ];
     it.each(cases)('%s', (_, bytes, reason) => {
       const { client, server } = connected();
@@ -394,17 +394,17 @@ describe('GrpcCall', () => {
       expect(server.messages).toHaveLength(length);
     });
 
-    it('that sends more than there is room for', () => {
+    it('that exceeds the flow-control window', () => {
       const { client, server } = connected();
       server.call.pause();
       for (let i = 0; i < 16; i++) client.send(message(MESSAGE_BYTES_MAX, i));
       exchange(client, server);
       expect(server.ends).toEqual([]);
       server.call.read(Buffer.concat([header(FRAME.data, 1)]));
-      expect(server.ends[0]!.details).toMatch(/room/);
+      expect(server.ends[0]!.details).toMatch(/exceeded the flow-control window/);
     });
 
-    it('that asks for answers and reads none', () => {
+    it('that does not read its acknowledgements', () => {
       let answers = 0;
       const ends: CallStatus[] = [];
       const output = (): void => void answers++;
@@ -412,11 +412,11 @@ describe('GrpcCall', () => {
       const call = new GrpcCall(events, MESSAGE_BYTES_MAX);
       const ping = encodeFrame(FRAME.ping, new Uint8Array(8));
       call.read(Buffer.concat([PREFACE, encodeSettings([]), ...Array(5_000).fill(ping)]));
-      expect(ends[0]!.details).toMatch(/does not read the answers/);
+      expect(ends[0]!.details).toMatch(/not reading its acknowledgements/);
       expect(answers).toBeLessThan(1_010);
     });
 
-    it('that sends countless empty messages while nobody takes them', () => {
+    it('that floods a paused call with empty messages', () => {
       const { client, server } = connected();
       exchange(client, server);
       server.call.pause();
@@ -424,7 +424,7 @@ describe('GrpcCall', () => {
       expect(server.ends[0]!.details).toMatch(/too many messages/);
     });
 
-    it('that speaks something else, with its first wrong byte', () => {
+    it('that does not speak HTTP/2, at the first wrong byte', () => {
       const server = new End();
       server.call.read(Buffer.from('PRI * HTTP/1'));
       expect(server.ends.map(({ details }) => details)).toEqual(['The peer does not speak HTTP/2']);
@@ -435,7 +435,7 @@ describe('GrpcCall', () => {
     });
   });
 
-  it('throws at no bytes, whoever sends them', () => {
+  it('never throws on random frames, as client or server', () => {
     const frames = fc.tuple(fc.nat(10), fc.nat(255), fc.constantFrom(0, 1, 3), fc.uint8Array({ maxLength: 40 }));
     fc.assert(
       fc.property(fc.array(frames, { maxLength: 10 }), fc.uint8Array({ maxLength: 40 }), (sent, rest) => {

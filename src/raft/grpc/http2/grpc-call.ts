@@ -247,7 +247,7 @@ export class GrpcCall {
     const { type, flags, streamId } = header;
     if (!this.#hasSettings && type !== FRAME.settings) throw new Http2Error('The peer does not speak HTTP/2');
     if (this.#headerBlock !== undefined && type !== FRAME.continuation) {
-      throw new Http2Error('The peer sent something within header fields');
+      throw new Http2Error('The peer sent another frame within header fields');
     }
     if (streamId !== 0 && (type === FRAME.settings || type === FRAME.ping || type === FRAME.goAway)) {
       throw new Http2Error(`The peer sent a frame of type ${type} on a stream`);
@@ -278,7 +278,7 @@ export class GrpcCall {
         this.#goAway(view);
         return;
       case FRAME.pushPromise:
-        throw new Http2Error('The peer promises what nobody asked for');
+        throw new Http2Error('The peer sent an unexpected PUSH_PROMISE');
       // Other frame types are ignored.
     }
   }
@@ -297,11 +297,11 @@ export class GrpcCall {
       const value = view.getUint32(at + 2);
       switch (view.getUint16(at)) {
         case SETTING.initialWindow:
-          if (value > WINDOW_BYTES_MAX) throw new Http2Error('The peer offers more room than there can be');
+          if (value > WINDOW_BYTES_MAX) throw new Http2Error('The peer set a flow-control window above the maximum');
           this.#writer.setInitialWindow(value);
           break;
         case SETTING.frameBytesMax:
-          if (value < DEFAULT_FRAME_BYTES_MAX) throw new Http2Error('The peer takes smaller frames than it must');
+          if (value < DEFAULT_FRAME_BYTES_MAX) throw new Http2Error('The peer set a frame size below the minimum');
           this.#writer.frameBytesMax = Math.min(value, FRAME_BYTES_MAX);
       }
     }
@@ -310,7 +310,7 @@ export class GrpcCall {
 
   #answer(frame: Uint8Array): void {
     if (++this.#answers > ANSWERS_MAX) {
-      throw new Http2Error('The peer does not read the answers that it asks for', ERROR_CODE.enhanceYourCalm);
+      throw new Http2Error('The peer is not reading its acknowledgements', ERROR_CODE.enhanceYourCalm);
     }
     this.#events.output([frame], () => this.#answers--);
   }
@@ -327,7 +327,7 @@ export class GrpcCall {
 
   #headers(part: Uint8Array, flags: number): void {
     const block = this.#headerBlock;
-    if (block === undefined) throw new Http2Error('The peer continues header fields that it did not begin');
+    if (block === undefined) throw new Http2Error('The peer sent CONTINUATION without HEADERS');
     block.parts.push(part);
     block.bytes += part.length;
     // An empty part costs something, too.
@@ -359,9 +359,10 @@ export class GrpcCall {
   }
 
   #dataStarts({ streamId, length }: FrameHeader): void {
-    if (!this.#hasSettings || streamId !== this.#streamId) throw new Http2Error('The peer sent data of no call');
+    if (!this.#hasSettings || streamId !== this.#streamId)
+      throw new Http2Error('The peer sent DATA on an unknown stream');
     if (this.#owedBytes + length > WINDOW_BYTES) {
-      throw new Http2Error('The peer sent more than there was room for', ERROR_CODE.flowControl);
+      throw new Http2Error('The peer exceeded the flow-control window', ERROR_CODE.flowControl);
     }
   }
 
@@ -382,7 +383,7 @@ export class GrpcCall {
     if (this.#broken) return;
     if (!this.#paused) this.#events.message(message);
     else if (this.#held.push(message) > HELD_MAX) {
-      throw new Http2Error('The peer sent too many messages that nobody takes yet', ERROR_CODE.enhanceYourCalm);
+      throw new Http2Error('The peer sent too many messages while the call was paused', ERROR_CODE.enhanceYourCalm);
     }
   }
 

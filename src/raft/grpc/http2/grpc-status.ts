@@ -52,7 +52,7 @@ export function statusOfReset(code: number): CallStatus {
 }
 
 export function tooLarge(bytes: number, bytesMax: number): CallStatus {
-  const details = `The peer sent a message of ${bytes} bytes, more than the ${bytesMax} that it may`;
+  const details = `The peer sent a message of ${bytes} bytes, above the limit of ${bytesMax}`;
   return { code: STATUS.resourceExhausted, details };
 }
 
@@ -70,7 +70,7 @@ export function decodeStatus(fields: HeaderFields): CallStatus {
   const details =
     httpStatus === '200'
       ? 'The peer ended the call without a status'
-      : `The peer answers with HTTP status ${httpStatus}`;
+      : `The peer responded with HTTP status ${httpStatus}`;
   return { code: BY_HTTP_STATUS.get(httpStatus) ?? STATUS.unknown, details };
 }
 

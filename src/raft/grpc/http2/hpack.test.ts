@@ -57,7 +57,7 @@ describe('header fields', () => {
     );
   });
 
-  it('are read whatever characters they have, and whatever name is one that everybody knows', async () => {
+  it('are decoded for all characters and all names of the static table', async () => {
     const characters = [9, ...Array.from({ length: 224 }, (_, i) => i + 32).filter((code) => code !== 127)];
     // Padded with characters that have short codes, so that the value gets compressed.
     const values = characters.map((code) => `eeeeeeeeeeeeeeeeeeeeeeeeeeee${String.fromCharCode(code)}e`);
@@ -81,7 +81,7 @@ describe('header fields', () => {
     );
   });
 
-  it('end in one kind of error if they are anything else, and stay small', () => {
+  it('are rejected with an Http2Error when malformed or too large', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (block) => {
         try {

@@ -50,7 +50,7 @@ export class MessageWriter {
     if (of === 'stream') this.#streamWindow += bytes;
     else this.#connectionWindow += bytes;
     if (Math.max(this.#streamWindow, this.#connectionWindow) > WINDOW_BYTES_MAX) {
-      throw new Http2Error('The peer offers more room than there can be', ERROR_CODE.flowControl);
+      throw new Http2Error('The peer set a flow-control window above the maximum', ERROR_CODE.flowControl);
     }
     this.#flush();
   }
