@@ -1,6 +1,7 @@
 /** `status`: one row a broker, for people or as JSON. */
 
-import { type Column, megabytes, print, style, table } from '../../src/cli/terminal.ts';
+import { type Column, print, style, table } from '../../src/cli/terminal.ts';
+import { sizeText } from '../../src/std/size-text.ts';
 import { BrokerProcess } from './broker-process.ts';
 import { ClusterFiles } from './cluster-files.ts';
 import { ConsoleProcess } from './console-process.ts';
@@ -28,7 +29,7 @@ const COLUMNS: readonly Column<BrokerRow>[] = [
   { title: 'BROKER', align: 'right', text: (row) => `${row.id}` },
   { title: 'STATE', text: (row) => row.state, format: (row) => COLORS[row.state] },
   { title: 'PID', align: 'right', text: (row) => `${row.pid ?? '-'}` },
-  { title: 'RSS', align: 'right', text: (row) => megabytes(row.rssBytes) },
+  { title: 'RSS', align: 'right', text: (row) => (row.rssBytes === null ? '-' : sizeText(row.rssBytes)) },
   { title: 'KAFKA', align: 'right', text: (row) => `${row.kafka}` },
   { title: 'RAFT', align: 'right', text: (row) => `${row.raft}` },
   { title: 'HTTP', align: 'right', text: (row) => `${row.http}` },

@@ -10,8 +10,19 @@ export interface Finding {
   /** What happens if nobody does anything. */
   readonly consequence: string;
   readonly remedy: string;
-  /** The broker that a `broker-away` finding is about. */
+  // Older brokers omit the following fields, except for the broker of `broker-away`.
+  /** The broker that the finding is about, if it is about one. */
   readonly broker?: number;
+  /** Up to 100 affected partitions, as `topic-0`. If present, `problem` lists some of them after its last colon. */
+  readonly partitions?: readonly string[];
+  /** The command that `remedy` ends with. Words in capitals are placeholders. */
+  readonly command?: string;
+}
+
+export type Advice = Pick<Finding, 'remedy' | 'command'>;
+
+export function advise(text: string, command: string): Advice {
+  return { remedy: `${text}: ${command}`, command };
 }
 
 const CODES_BY_TRAIT = {

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
+import { counted } from '../console/format.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';
@@ -97,7 +98,9 @@ async function status(client: KafkaClient, options: { json: boolean }): Promise<
   }
   print(table(COLUMNS, rows));
   print();
-  print(`Cluster ${clusterId}, controller ${controllerId}: ${topics.length} topics, ${partitions.length} partitions`);
+  print(
+    `Cluster ${clusterId}, controller ${controllerId}: ${counted(topics.length, 'topic')}, ${counted(partitions.length, 'partition')}`,
+  );
   if (featureLevel < highest) {
     print(
       `Feature level ${featureLevel} of ${highest}: flotilla cluster raise, once no older version is needed any more`,

@@ -8,11 +8,12 @@ import { areMoving, startMoves } from '../client/move-partitions.ts';
 import { runCommand } from '../client/run-command.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import { nodeTimers } from '../node/node-time.ts';
+import { capital } from '../std/capital.ts';
 import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList, wholeNumber } from './option-values.ts';
-import { brokers, capital, print, progress } from './terminal.ts';
+import { brokers, print, progress } from './terminal.ts';
 import { unregister } from './unregister.ts';
 
 const LOOK_MS = 500;

@@ -8,10 +8,11 @@ import { isLossy, isRecovery, type RecoveryOutcome, recoverCluster } from '../cl
 import { runCommand } from '../client/run-command.ts';
 import { byName, nameOf } from '../client/topic-partition.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../kafka-protocol/internal-topics.ts';
+import { capital } from '../std/capital.ts';
 import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { brokerList } from './option-values.ts';
-import { brokers, type Column, capital, print, printable, progress, table } from './terminal.ts';
+import { brokers, type Column, print, printable, progress, table } from './terminal.ts';
 
 interface RecoverOptions extends ConnectionOptions {
   readonly lost?: readonly number[];

@@ -4,6 +4,7 @@ import type { FoundCluster } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
+import { counted } from '../console/format.ts';
 import { nodeClock } from '../node/node-time.ts';
 import { sizeText } from '../std/size-text.ts';
 import { untilRestored } from './await-restore.ts';
@@ -104,7 +105,7 @@ function say(found: FoundCluster): void {
     return print(`This cluster comes from point ${found.point} of ${time} already: nothing is begun anew`);
   const size = sizeText(found.bytes);
   print(
-    `Cluster ${found.clusterId}, point ${found.point}: ${found.topics} topics, ${found.partitions} partitions, ${size}`,
+    `Cluster ${found.clusterId}, point ${found.point}: ${counted(found.topics, 'topic')}, ${counted(found.partitions, 'partition')}, ${size}`,
   );
   print(`It has ${found.isEven ? 'everything that' : 'a part of what'} was acknowledged before ${time}`);
   if (found.passedOver !== undefined) {

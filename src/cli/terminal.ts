@@ -92,10 +92,6 @@ export function hint(text: string): void {
   if (isTerminal) printError(style('dim', text));
 }
 
-export function megabytes(bytes: number | null): string {
-  return bytes === null ? '-' : `${(bytes / 2 ** 20).toFixed(0)} MB`;
-}
-
 export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }
@@ -105,10 +101,6 @@ export function brokers(ids: readonly number[]): string {
   const last = ids.at(-1);
   if (ids.length === 1) return `broker ${last}`;
   return `brokers ${ids.slice(0, -1).join(', ')} and ${last}`;
-}
-
-export function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Asks on a terminal; true without asking elsewhere. */

@@ -4,7 +4,7 @@
  */
 
 import type { Finding } from '../admin-api/finding.ts';
-import { bySeverity, hasTrait } from '../admin-api/finding.ts';
+import { advise, bySeverity, hasTrait } from '../admin-api/finding.ts';
 import { isRefusal, type KafkaClient } from './kafka-client.ts';
 import { type Visit, visitBrokers } from './visit-brokers.ts';
 
@@ -41,8 +41,10 @@ function problemsAt(visit: Visit, visits: readonly Visit[]): readonly Finding[] 
     const missed = visits.find(({ id }) => problem.code === 'broker-away' && id === problem.broker);
     if (missed === undefined) return [problem];
     if (missed.failure === undefined) return [];
-    const remedy = missed.outage === 'frozen' ? 'Kill it (kill -9 loses nothing) and start it again' : problem.remedy;
-    return [{ ...problem, cause: causeOf(missed), remedy }];
+    const cause = causeOf(missed);
+    if (missed.outage !== 'frozen') return [{ ...problem, cause }];
+    const { command: _, ...rest } = problem;
+    return [{ ...rest, cause, remedy: 'Kill it (kill -9 loses nothing) and start it again' }];
   });
 }
 
@@ -98,6 +100,7 @@ function noAnswer(visit: Visit): Finding {
   return {
     code: 'no-answer',
     severity: 'critical',
+    broker: id,
     problem: `Broker ${id} (${host}:${port}) does not answer`,
     cause: causeOf(visit),
     consequence: 'Clients that need it wait. The others take over what it leads once they miss it, too',
@@ -109,9 +112,10 @@ function unexamined({ id }: Visit): Finding {
   return {
     code: 'not-examined',
     severity: 'warning',
+    broker: id,
     problem: `Broker ${id} answers, but can not say what is wrong with it`,
     cause: 'It runs an older version, or is no Flotilla broker',
     consequence: 'Its problems are missing here',
-    remedy: 'flotilla upgrade',
+    ...advise('Upgrade it', 'flotilla upgrade'),
   };
 }

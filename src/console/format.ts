@@ -1,3 +1,5 @@
+import { scaled } from '../std/size-text.ts';
+
 /** Numbers, sizes and durations as the console writes them, on the server and in the browser. */
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
@@ -12,15 +14,6 @@ export function whole(value: number): string {
 export function short(value: number): string {
   if (value >= 1e6) return scaled(value / 1e6, ['M', 'G', 'T']);
   return value < 10 ? `${Number(value.toFixed(1))}` : whole(value);
-}
-
-export function bytes(value: number): string {
-  return value < 1000 ? `${Math.round(value)} B` : scaled(value / 1000, ['kB', 'MB', 'GB', 'TB', 'PB']);
-}
-
-function scaled(value: number, [unit, ...larger]: readonly string[]): string {
-  if (value >= 999.5 && larger.length > 0) return scaled(value / 1000, larger);
-  return `${Number(value.toFixed(value < 100 ? 1 : 0))} ${unit}`;
 }
 
 export function counted(count: number, noun: string, plural = `${noun}s`): string {

@@ -1,6 +1,7 @@
 /** Findings from this broker's last minute: slowness, breaking links and rejected clients. */
 
-import type { Finding } from '../../admin-api/finding.ts';
+import type { Advice, Finding } from '../../admin-api/finding.ts';
+import { advise } from '../../admin-api/finding.ts';
 import { counted } from '../../std/counted.ts';
 import { LEVEL } from '../../std/feature-level.ts';
 import { EXEMPT_CLIENT_IDS } from '../config/gateway-properties.ts';
@@ -17,19 +18,24 @@ const STALLS_MIN = 5;
 const LINKS_BROKEN_MIN = 5;
 const PRODUCE_ERRORS_MIN = 5;
 
-const PRODUCE_REMEDIES: Readonly<Record<string, string>> = {
-  MESSAGE_TOO_LARGE: 'Send smaller records, or: flotilla topics alter TOPIC max.message.bytes=BYTES',
-  TOPIC_AUTHORIZATION_FAILED: 'If the user is meant to write: flotilla acls add --user NAME --producer --topic TOPIC',
+const PRODUCE_REMEDIES: Readonly<Record<string, Advice>> = {
+  MESSAGE_TOO_LARGE: advise('Send smaller records, or', 'flotilla topics alter TOPIC max.message.bytes=BYTES'),
+  TOPIC_AUTHORIZATION_FAILED: advise(
+    'If the user is meant to write',
+    'flotilla acls add --user NAME --producer --topic TOPIC',
+  ),
 };
 
 export function* activityFindings({ cluster, process, lastMinute, isDiskStalled }: Sources): Generator<Finding> {
   const { brokerId } = cluster;
   const activity = lastMinute();
   const ofMachine = [...machineFindings(activity, brokerId, isDiskStalled())];
-  yield* ofMachine;
-  if (ofMachine.length === 0) yield* slowReplication(activity, brokerId);
-  yield* lossFindings(activity, brokerId, process().isLogBlocked === true);
-  yield* clientFindings(activity, brokerId);
+  const own = [
+    ...(ofMachine.length > 0 ? ofMachine : slowReplication(activity, brokerId)),
+    ...lossFindings(activity, brokerId, process().isLogBlocked === true),
+    ...clientFindings(activity, brokerId),
+  ];
+  for (const finding of own) yield { ...finding, broker: brokerId };
   yield* unprotectedProducers(activity, cluster.image.featureLevel);
 }
 
@@ -45,15 +51,18 @@ function* unprotectedProducers({ counts }: Activity, featureLevel: number): Gene
       ? `Gateways need feature level ${LEVEL.gateway}, and the cluster is at ${featureLevel}`
       : `Their client ids match ${EXEMPT_CLIENT_IDS}, or the feature level was raised within that minute`,
     consequence: 'When a leader changes, kafkajs can report success for records that it never sent',
-    remedy: isLevelLow
-      ? 'Once all brokers run this version: flotilla cluster raise'
-      : `Exempt only the client ids of admin tools: flotilla configs set --cluster ${EXEMPT_CLIENT_IDS}=IDS`,
+    ...(isLevelLow
+      ? advise('Once all brokers run this version', 'flotilla cluster raise')
+      : advise('Exempt only the client ids of admin tools', `flotilla configs set --cluster ${EXEMPT_CLIENT_IDS}=IDS`)),
   };
 }
 
 function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boolean): Generator<Finding> {
   const { slowFlushes = 0, stalls = 0 } = counts;
-  const remedy = `Check for other users of the disk (iostat -x 1) and for errors (dmesg). To replace it: flotilla drain ${id}`;
+  const advice = advise(
+    'Check for other users of the disk (iostat -x 1) and for errors (dmesg). To replace it',
+    `flotilla drain ${id}`,
+  );
   if (isDiskStalled) {
     yield {
       code: 'disk-stalled',
@@ -61,7 +70,7 @@ function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boole
       problem: `The disk of broker ${id} has stalled`,
       cause: 'A flush has been waiting for longer than raft.disk.stall.limit.ms',
       consequence: 'The broker leads no partitions, and its replicas do not count toward a quorum',
-      remedy,
+      ...advice,
     };
   } else if (slowFlushes >= SLOW_FLUSHES_MIN) {
     yield {
@@ -71,7 +80,7 @@ function* machineFindings({ counts }: Activity, id: number, isDiskStalled: boole
       cause: `${slowFlushes} flushes took more than ${SLOW_FLUSH_MS} ms in the last minute`,
       consequence:
         'Producers wait that long for the partitions that it leads, and for its other partitions once a second broker is slow or offline',
-      remedy,
+      ...advice,
     };
   }
   if (stalls >= STALLS_MIN) {
@@ -94,8 +103,10 @@ function* slowReplication({ counts: { commits = 0, slowCommits = 0 } }: Activity
     problem: `Replication from broker ${id} is slow`,
     cause: `${slowCommits} of ${commits} writes took more than ${SLOW_COMMIT_MS} ms in the last minute. Unless other brokers are reported as slow, the network between them is slow or saturated`,
     consequence: 'Producers see the same latency',
-    remedy:
-      'Measure latency and packet loss between the brokers (ping). If replicas are being copied: flotilla cluster throttle 10',
+    ...advise(
+      'Measure latency and packet loss between the brokers (ping). If replicas are being copied',
+      'flotilla cluster throttle 10',
+    ),
   };
 }
 
@@ -118,7 +129,7 @@ function* lossFindings({ counts }: Activity, id: number, isLogBlocked: boolean):
       problem: `Broker ${id} found ${counted(damageFound, 'corrupt range')} in its files in the last minute`,
       cause: 'The disk returned different bytes than were written',
       consequence: 'The files are repaired from other replicas, but the disk may be failing',
-      remedy: `Check the disk (dmesg, smartctl). To replace it: flotilla drain ${id}`,
+      ...advise('Check the disk (dmesg, smartctl). To replace it', `flotilla drain ${id}`),
     };
   }
   if (isLogBlocked || logLinesDropped > 0) {
@@ -155,7 +166,9 @@ function* clientFindings(
       problem: `Broker ${id} is rejecting records with ${error}`,
       cause: `${count} batches failed in the last minute with this error, which is not retriable`,
       consequence: 'These records are not stored',
-      remedy: PRODUCE_REMEDIES[error] ?? 'Fix the producer. The error message that it received has the details',
+      ...(PRODUCE_REMEDIES[error] ?? {
+        remedy: 'Fix the producer. The error message that it received has the details',
+      }),
     };
   }
 }

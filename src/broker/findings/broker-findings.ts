@@ -1,8 +1,10 @@
 /** Findings about this broker's machine and configuration. */
 
-import type { Finding } from '../../admin-api/finding.ts';
+import type { Advice, Finding } from '../../admin-api/finding.ts';
+import { advise } from '../../admin-api/finding.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
+import { sizeText } from '../../std/size-text.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import { named } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
@@ -20,34 +22,33 @@ const DESCRIPTOR_SHARE_MAX = 0.8;
 const COMPACTION_MS_MAX = 3_600_000;
 
 export function* brokerFindings(sources: Sources): Generator<Finding> {
-  const broker = `Broker ${sources.cluster.brokerId}`;
-  yield* diskFindings(sources, broker);
-  yield* damageFindings(sources, broker);
-  yield* clockFindings(sources, broker);
-  yield* certificateFindings(sources, broker);
-  yield* processFindings(sources, broker);
+  const broker = sources.cluster.brokerId;
+  for (const find of [diskFindings, damageFindings, clockFindings, certificateFindings, processFindings]) {
+    for (const finding of find(sources, broker)) yield { ...finding, broker };
+  }
+  yield* disagreeingClocks(sources);
 }
 
-function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Finding> {
+function* diskFindings({ disk, cluster }: Sources, broker: number): Generator<Finding> {
   const { freeBytes, totalBytes, refusesProduce } = disk();
-  const free = `${megabytes(freeBytes)} of ${megabytes(totalBytes)} are free`;
+  const free = `${sizeText(freeBytes)} of ${sizeText(totalBytes)} are free`;
   if (refusesProduce) {
     yield {
       code: 'disk-full',
       severity: 'critical',
-      problem: `The disk of ${broker.toLowerCase()} is full`,
+      problem: `The disk of broker ${broker} is full`,
       cause: `${free}, less than disk.free.min.bytes`,
       consequence: 'The broker hands over its leaderships. If a second disk fills up, writes are rejected',
-      remedy: waysToSpace(cluster),
+      ...waysToSpace(cluster),
     };
   } else if (totalBytes > 0 && freeBytes < DISK_SHARE_MIN * totalBytes) {
     yield {
       code: 'disk-nearly-full',
       severity: 'warning',
-      problem: `The disk of ${broker.toLowerCase()} is nearly full`,
+      problem: `The disk of broker ${broker} is nearly full`,
       cause: free,
       consequence: 'When it is full, this broker stops leading partitions',
-      remedy: waysToSpace(cluster),
+      ...waysToSpace(cluster),
     };
   }
 }
@@ -56,7 +57,7 @@ function* diskFindings({ disk, cluster }: Sources, broker: string): Generator<Fi
  * Suggests only what would work: retention does not shrink a compacted topic, and a reassignment needs a broker that
  * lacks the partition.
  */
-function waysToSpace(cluster: Sources['cluster']): string {
+function waysToSpace(cluster: Sources['cluster']): Advice {
   const { image, brokerId } = cluster;
   const own = [...cluster.partitions()].filter(({ topic }) => image.topics.get(topic)?.isInternal === false);
   const sizes = new Map<string, number>();
@@ -66,23 +67,23 @@ function waysToSpace(cluster: Sources['cluster']): string {
   const [largest] = [...sizes].sort(([, some], [, other]) => other - some)[0] ?? [];
   const others = cluster.liveBrokers().filter((id) => id !== brokerId && !image.drained.has(id)).length;
   const canMove = partitionsOn(image, brokerId, ({ replicas }) => replicas.length <= others).length > 0;
-  const ways = [
-    'Give it a larger disk',
-    largest !== undefined &&
-      `keep less (${flotillaCommand('topics', 'alter', { operand: largest }, 'retention.bytes=BYTES')})`,
-    canMove ? `move partitions away (flotilla drain ${brokerId})` : 'add a broker',
-    'or delete a topic',
-  ];
-  return ways.filter(Boolean).join(', ');
+  const ways = 'Give it a larger disk, delete a topic';
+  if (largest !== undefined) {
+    const command = flotillaCommand('topics', 'alter', { operand: largest }, 'retention.bytes=BYTES');
+    return advise(`${ways}, ${canMove ? 'drain the broker' : 'add a broker'}, or lower the retention`, command);
+  }
+  return canMove
+    ? advise(`${ways}, or move its partitions away`, `flotilla drain ${brokerId}`)
+    : { remedy: `${ways}, or add a broker` };
 }
 
-function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Generator<Finding> {
+function* damageFindings({ scrub, barredReplicas }: Sources, broker: number): Generator<Finding> {
   const damaged = scrub()?.damagedReplicas ?? 0;
   if (damaged > 0) {
     yield {
       code: 'damaged-files',
       severity: 'warning',
-      problem: `${broker} has corrupt files in ${counted(damaged, 'partition')}`,
+      problem: `Broker ${broker} has corrupt files in ${counted(damaged, 'partition')}`,
       cause: 'The disk returned read errors, or different bytes than were written',
       consequence:
         'The files are being repaired from other replicas. If this finding persists, no replica has these records',
@@ -94,7 +95,7 @@ function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Ge
     yield {
       code: 'barred-replicas',
       severity: 'warning',
-      problem: `${broker} has ${counted(barred, 'quarantined replica')}`,
+      problem: `Broker ${broker} has ${counted(barred, 'quarantined replica')}`,
       cause: 'They lost data on disk, so they can neither vote nor lead',
       consequence:
         'They are being re-replicated from their leaders. Until then, losing another broker can take these partitions offline',
@@ -103,18 +104,21 @@ function* damageFindings({ scrub, barredReplicas }: Sources, broker: string): Ge
   }
 }
 
-function* clockFindings({ time }: Sources, broker: string): Generator<Finding> {
+function* clockFindings({ time }: Sources, broker: number): Generator<Finding> {
   const offsetMs = time.ownOffsetMs();
   if (offsetMs !== undefined && Math.abs(offsetMs) > CLOCK_OFFSET_MS_MAX) {
     yield {
       code: 'clock-off',
       severity: 'warning',
-      problem: `The clock of ${broker.toLowerCase()} is ${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? 'ahead' : 'behind'}`,
+      problem: `The clock of broker ${broker} is ${Math.round(Math.abs(offsetMs) / 1000)} s ${offsetMs > 0 ? 'ahead' : 'behind'}`,
       cause: 'Most brokers agree on a different time',
       consequence: 'Its timestamps are wrong, and its log lines cannot be compared with those of other brokers',
       remedy: 'Start time synchronization on that machine (chrony, systemd-timesyncd)',
     };
   }
+}
+
+function* disagreeingClocks({ time }: Sources): Generator<Finding> {
   if (time.disagreementMs() > DISAGREEMENT_MS_MAX) {
     yield {
       code: 'clocks-disagree',
@@ -127,7 +131,7 @@ function* clockFindings({ time }: Sources, broker: string): Generator<Finding> {
   }
 }
 
-function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: string): Generator<Finding> {
+function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: number): Generator<Finding> {
   for (const { listener, certificate } of listeners.certificates) {
     const leftMs = certificate.expiresMs - listeners.wallMs();
     const days = Math.floor(Math.abs(leftMs) / 86_400_000);
@@ -135,7 +139,7 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
       yield {
         code: 'certificate-expires',
         severity: leftMs < 0 ? 'critical' : 'warning',
-        problem: `The certificate of listener ${listener} of ${broker.toLowerCase()} ${leftMs < 0 ? `expired ${counted(days, 'day')} ago` : `expires in ${counted(days, 'day')}`}`,
+        problem: `The certificate of listener ${listener} of broker ${broker} ${leftMs < 0 ? `expired ${counted(days, 'day')} ago` : `expires in ${counted(days, 'day')}`}`,
         cause: 'It has not been renewed',
         consequence: 'Clients refuse to connect once it has expired',
         remedy: 'Write a new certificate to ssl.keystore.location. The broker loads it without a restart',
@@ -145,7 +149,7 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
       yield {
         code: 'certificate-refused',
         severity: 'warning',
-        problem: `${broker} rejected the new certificate of listener ${listener}`,
+        problem: `Broker ${broker} rejected the new certificate of listener ${listener}`,
         cause: "It is unreadable, does not match its key, or has no chain to its CA. The broker's log says which",
         consequence: 'The broker keeps using the old certificate until it expires',
         remedy: 'Fix the file at ssl.keystore.location, and send SIGHUP to the broker',
@@ -157,7 +161,7 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
     yield {
       code: 'open-listener',
       severity: 'notice',
-      problem: `${broker} accepts remote clients without authentication`,
+      problem: `Broker ${broker} accepts remote clients without authentication`,
       cause: 'A listener that other machines can reach requires neither SASL nor a client certificate',
       consequence: 'Anyone who can reach the port can read, write and delete everything',
       remedy: 'Turn on authentication (security.md), or listen on 127.0.0.1 only',
@@ -166,7 +170,7 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
     yield {
       code: 'plaintext-links',
       severity: 'notice',
-      problem: `${broker} talks to ${counted(open, 'broker')} without TLS`,
+      problem: `Broker ${broker} talks to ${counted(open, 'broker')} without TLS`,
       cause: 'raft.tls.mode is not set to required everywhere',
       consequence: 'Records cross the network between brokers in plain text, although clients use TLS',
       remedy: 'Raise raft.tls.mode on all brokers, one step at a time (security.md)',
@@ -174,14 +178,14 @@ function* certificateFindings({ listeners, plaintextLinks }: Sources, broker: st
   }
 }
 
-function* processFindings({ process, cleaner }: Sources, broker: string): Generator<Finding> {
+function* processFindings({ process, cleaner }: Sources, broker: number): Generator<Finding> {
   const { descriptorsMax, openDescriptors } = process();
   const open = openDescriptors?.();
   if (open !== undefined && descriptorsMax !== undefined && open > DESCRIPTOR_SHARE_MAX * descriptorsMax) {
     yield {
       code: 'descriptors',
       severity: 'warning',
-      problem: `${broker} is using ${open} of its ${descriptorsMax} file descriptors`,
+      problem: `Broker ${broker} is using ${open} of its ${descriptorsMax} file descriptors`,
       cause: 'The limit of open files is too low for its clients and partitions',
       consequence: 'New clients are rejected once the limit is reached',
       remedy: 'Start it with a higher limit (ulimit -n, LimitNOFILE)',
@@ -194,8 +198,8 @@ function* processFindings({ process, cleaner }: Sources, broker: string): Genera
     yield {
       code: 'compaction-lacks-space',
       severity: 'warning',
-      problem: `${broker} cannot compact ${named(waiting.map(({ name }) => name))}`,
-      cause: `The new files do not fit beside the old ones: ${megabytes(missing)} more must be free`,
+      problem: `Broker ${broker} cannot compact ${named(waiting.map(({ name }) => name))}`,
+      cause: `The new files do not fit beside the old ones: ${sizeText(missing)} more must be free`,
       consequence: 'These partitions grow, and deleted keys stay on the disk',
       remedy: 'Free that much space or enlarge the disk. Compaction then resumes by itself',
     };
@@ -203,14 +207,10 @@ function* processFindings({ process, cleaner }: Sources, broker: string): Genera
     yield {
       code: 'compaction-behind',
       severity: 'warning',
-      problem: `Compaction on ${broker.toLowerCase()} has been lagging for ${Math.floor(behindMs / 3_600_000)} h`,
+      problem: `Compaction on broker ${broker} has been lagging for ${Math.floor(behindMs / 3_600_000)} h`,
       cause: "Compacted topics are written faster than the cleaner's I/O limit lets it compact them",
       consequence: 'These topics grow',
-      remedy: 'Raise the limit: flotilla configs set --cluster log.cleaner.io.max.bytes.per.second=BYTES',
+      ...advise('Raise the limit', 'flotilla configs set --cluster log.cleaner.io.max.bytes.per.second=BYTES'),
     };
   }
-}
-
-function megabytes(bytes: number): string {
-  return bytes < 10 * 2 ** 30 ? `${Math.round(bytes / 2 ** 20)} MB` : `${Math.round(bytes / 2 ** 30)} GB`;
 }

@@ -1,15 +1,17 @@
 /** Findings about brokers, quorums and replicas, as this broker sees them. */
 
-import type { Finding } from '../../admin-api/finding.ts';
+import type { Advice, Finding } from '../../admin-api/finding.ts';
+import { advise } from '../../admin-api/finding.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
+import { capital } from '../../std/capital.ts';
 import { counted } from '../../std/counted.ts';
 import { isLostForGood } from '../cluster/is-lost-for-good.ts';
 import { VOTERS_MIN } from '../cluster/metadata-membership.ts';
 import { absentVoters, whatElects } from '../cluster/what-elects.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
-import { named } from './named.ts';
+import { aboutPartitions } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 const RESTART_WINDOW_MS = 900_000;
@@ -37,7 +39,7 @@ function* controllerFindings({ cluster, raft }: Sources): Generator<Finding> {
     problem: 'The cluster has no controller',
     cause: `A majority of the metadata voters must be online: ${metadata.membership.voters.map((voter) => voter.brokerId).join(', ')}`,
     consequence: 'Topics cannot be created or changed, and failed replicas are not replaced',
-    remedy: capital(whatHelps(metadata.membership, isLive({ cluster, raft }))),
+    ...whatHelps(metadata.membership, isLive({ cluster, raft })),
   };
 }
 
@@ -56,24 +58,26 @@ function* absentBrokers({ cluster, raft }: Sources): Generator<Finding> {
         held > 0
           ? `${counted(held, 'partition is', 'partitions are')} under-replicated. Spare brokers, if any, take over these replicas after auto.replace.after.ms`
           : 'None, because it has no replicas',
-      remedy: absenceRemedy({ cluster, raft }, brokerId),
+      ...absenceRemedy({ cluster, raft }, brokerId),
     };
   }
 }
 
-function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): string {
+function absenceRemedy({ cluster, raft }: Sources, broker: BrokerId): Advice {
   const { image, controllerId } = cluster;
   const replace = `start a broker with node.id=${broker} and an empty directory, and its data is re-replicated`;
   const decommission = mayLeave({ cluster, raft }, broker) ? `flotilla decommission ${broker}` : undefined;
   if (image.retiredStores.has(image.brokers.get(broker)!.storeId)) {
-    return `Its data was declared lost. ${capital(replace)}${decommission === undefined ? '' : `. Or: ${decommission}`}`;
+    const remedy = `Its data was declared lost. ${capital(replace)}`;
+    return decommission === undefined ? { remedy } : advise(`${remedy}. Or`, decommission);
   }
   // Without a leader nothing can be re-replicated, and an empty directory would only lose the broker's votes.
   const isNeeded =
     controllerId === undefined ||
     partitionsOn(image, broker, ({ groupId }) => raft.leaderOf(groupId) === undefined).length > 0;
-  if (isNeeded) return 'Start it with its data. If that is lost for good: flotilla recover';
-  return `Start it. ${decommission === undefined ? `If its disk is lost, ${replace}` : `If it is gone for good: ${decommission}`}`;
+  if (isNeeded) return advise('Start it with its data. If that is lost for good', 'flotilla recover');
+  if (decommission !== undefined) return advise('Start it. If it is gone for good', decommission);
+  return { remedy: `Start it. If its disk is lost, ${replace}` };
 }
 
 /** Whether enough brokers remain to take over its replicas and its vote. */
@@ -90,6 +94,7 @@ function* restartingBrokers({ cluster, raft }: Sources): Generator<Finding> {
     if (starts < RESTARTS_MIN) continue;
     yield {
       code: 'restarts',
+      broker: brokerId,
       severity: 'warning',
       problem: `Broker ${brokerId} (${host}:${port}) keeps restarting`,
       cause: `It started ${starts} times in ${RESTART_WINDOW_MS / 60_000} minutes. It is crashing or being killed`,
@@ -115,13 +120,13 @@ function* olderBrokers({ cluster, raft }: Sources): Generator<Finding> {
     problem: `Broker${older.length === 1 ? '' : 's'} ${older.sort((a, b) => a - b).join(', ')} ${verb('run', older.length)} an older version than the others`,
     cause: `An upgrade is unfinished: other brokers support feature level ${highest}`,
     consequence: `The cluster stays at feature level ${cluster.image.featureLevel}`,
-    remedy: 'Finish it with the new version: flotilla upgrade',
+    ...advise('Finish it with the new version', 'flotilla upgrade'),
   };
 }
 
 function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
   const isThere = isLive({ cluster, raft });
-  const byCause = new Map<string, string[]>();
+  const byCause = new Map<string, { advice: Advice; names: string[] }>();
   const lost: string[] = [];
   for (const { name, partitions } of cluster.image.topics.values()) {
     for (const placement of partitions) {
@@ -135,30 +140,30 @@ function* leaderless({ cluster, raft }: Sources): Generator<Finding> {
       const own = cluster.partition(name, partition)?.group.membership;
       // Leave it to a live broker with a replica, which knows the actual voters.
       if (own === undefined && holders.some(({ brokerId }) => isThere(brokerId))) continue;
-      const remedy = whatHelps(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
-      const names = byCause.get(remedy) ?? [];
+      const advice = whatHelps(own ?? { voters: holders, votersOutgoing: [], learners: [] }, isThere);
+      const names = byCause.get(advice.remedy)?.names ?? [];
       names.push(`${name}-${partition}`);
-      byCause.set(remedy, names);
+      byCause.set(advice.remedy, { advice, names });
     }
   }
   if (lost.length > 0) {
     yield {
       code: 'majority-lost',
       severity: 'critical',
-      problem: `${counted(lost.length, 'partition')} lost the majority of replicas for good: ${named(lost.sort())}`,
+      ...aboutPartitions(`${counted(lost.length, 'partition')} lost the majority of replicas for good`, lost.sort()),
       cause: 'Their data directories were replaced by empty ones, or declared lost',
       consequence: 'They are offline, and will not recover by themselves',
-      remedy: 'See what survived and what may be lost: flotilla recover',
+      ...advise('See what survived and what may be lost', 'flotilla recover'),
     };
   }
-  for (const [remedy, names] of byCause) {
+  for (const { advice, names } of byCause.values()) {
     yield {
       code: 'no-leader',
       severity: 'critical',
-      problem: `${counted(names.length, 'partition')} without a leader: ${named(names.sort())}`,
+      ...aboutPartitions(`${counted(names.length, 'partition')} without a leader`, names.sort()),
       cause: 'An election needs a majority of the replicas, or acknowledged records could be lost',
       consequence: 'They cannot be written or read',
-      remedy: capital(remedy),
+      ...advice,
     };
   }
 }
@@ -179,13 +184,17 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
     );
     return `Their replicas on broker${brokers.size === 1 ? '' : 's'} ${[...brokers].sort((a, b) => a - b).join(', ')} are offline or lagging`;
   };
-  const names = (logs: readonly PartitionLog[]): string => named(logs.map(nameOf).sort());
+  const names = (logs: readonly PartitionLog[]): string[] => logs.map(nameOf).sort();
   const refusing = led.filter((log) => inSync(log) < log.inSyncMin);
   if (refusing.length > 0) {
     yield {
       code: 'too-few-replicas',
+      broker: cluster.brokerId,
       severity: 'critical',
-      problem: `${counted(refusing.length, 'partition')} led by broker ${cluster.brokerId} ${verb('reject', refusing.length)} writes: ${names(refusing)}`,
+      ...aboutPartitions(
+        `${counted(refusing.length, 'partition')} led by broker ${cluster.brokerId} ${verb('reject', refusing.length)} writes`,
+        names(refusing),
+      ),
       cause: `${missing(refusing)}, so the ISR is smaller than min.insync.replicas`,
       consequence: 'Producers get NOT_ENOUGH_REPLICAS until enough replicas are back',
       remedy: 'Start these brokers, or temporarily lower min.insync.replicas of the topics',
@@ -196,31 +205,38 @@ function* shortOfReplicas({ cluster }: Sources): Generator<Finding> {
   if (atLimit.length > 0) {
     yield {
       code: 'next-failure-stops-writes',
+      broker: cluster.brokerId,
       severity: 'warning',
-      problem: `${counted(atLimit.length, 'partition')} led by broker ${cluster.brokerId} will reject writes if one more replica falls behind: ${names(atLimit)}`,
+      ...aboutPartitions(
+        `${counted(atLimit.length, 'partition')} led by broker ${cluster.brokerId} will reject writes if one more replica falls behind`,
+        names(atLimit),
+      ),
       cause: missing(atLimit),
       consequence: 'The next broker that fails or restarts stops their producers',
-      remedy: 'Do not restart another broker until they are in sync again: flotilla cluster status',
+      ...advise('Do not restart another broker until they are in sync again', 'flotilla cluster status'),
     };
   } else if (short.length > 0) {
     yield {
       code: 'replicas-behind',
+      broker: cluster.brokerId,
       severity: 'notice',
-      problem: `Broker ${cluster.brokerId} leads ${counted(short.length, 'under-replicated partition')}: ${names(short)}`,
+      ...aboutPartitions(
+        `Broker ${cluster.brokerId} leads ${counted(short.length, 'under-replicated partition')}`,
+        names(short),
+      ),
       cause: missing(short),
       consequence: 'They remain available. A replica that returns catches up automatically',
-      remedy: 'Wait until they are in sync: flotilla cluster status',
+      ...advise('Wait until they are in sync', 'flotilla cluster status'),
     };
   }
 }
 
-function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolean): string {
+function whatHelps(membership: Membership, isThere: (broker: BrokerId) => boolean): Advice {
   const absent = absentVoters(membership, isThere);
-  const otherwise =
-    absent.length === 0
-      ? 'If no leader is elected, replicas are corrupt: flotilla recover'
-      : `If ${absent.length === 1 ? 'its' : 'their'} data is lost for good: flotilla recover --lost ${absent.join(',')}`;
-  return `${whatElects(membership, isThere)}. ${otherwise}`;
+  const first = capital(whatElects(membership, isThere));
+  if (absent.length === 0) return advise(`${first}. If no leader is elected, replicas are corrupt`, 'flotilla recover');
+  const whose = absent.length === 1 ? 'its' : 'their';
+  return advise(`${first}. If ${whose} data is lost for good`, `flotilla recover --lost ${absent.join(',')}`);
 }
 
 function isLive({ cluster, raft }: Sources): (broker: Parameters<Sources['raft']['isBrokerLive']>[0]) => boolean {
@@ -229,8 +245,4 @@ function isLive({ cluster, raft }: Sources): (broker: Parameters<Sources['raft']
 
 function verb(plural: string, subjects: number): string {
   return subjects === 1 ? `${plural}s` : plural;
-}
-
-function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -97,6 +97,8 @@ describe('findProblems()', () => {
       severity: 'critical',
       remedy:
         'Start brokers 2, 3, which do not run or cannot be reached. If their data is lost for good: flotilla recover --lost 2,3',
+      command: 'flotilla recover --lost 2,3',
+      partitions: ['orders-0', 'orders-1'],
     });
     expect(problem!.problem).toBe('2 partitions without a leader: orders-0, orders-1');
   });
@@ -106,7 +108,7 @@ describe('findProblems()', () => {
     starts.set(2, 2).set(3, 4);
     levels.set(1, 7).set(2, 7);
     const [restarts, older] = findProblems(sources);
-    expect(restarts).toMatchObject({ code: 'restarts', problem: 'Broker 3 (host-3:9092) keeps restarting' });
+    expect(restarts).toMatchObject({ code: 'restarts', broker: 3, problem: 'Broker 3 (host-3:9092) keeps restarting' });
     expect(older).toMatchObject({
       code: 'versions-differ',
       problem: 'Brokers 1, 2 run an older version than the others',
@@ -130,7 +132,7 @@ describe('findProblems()', () => {
   ])('finds %s', (code, change) => {
     const problems = findProblems({ ...healthy().sources, ...change });
     expect(problems.map((problem) => problem.code)).toEqual([code]);
-    for (const text of Object.values(problems[0]!)) expect(text).not.toMatch(/undefined|NaN|^$/);
+    for (const text of Object.values(problems[0]!)) expect(`${text}`).not.toMatch(/undefined|NaN|^$/);
   });
 
   test('warns on the controller of topics with one replica, where three brokers could hold them', () => {

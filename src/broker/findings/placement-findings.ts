@@ -1,13 +1,15 @@
 /** Findings about the placement of replicas and metadata voters. */
 
 import type { Finding } from '../../admin-api/finding.ts';
+import { advise } from '../../admin-api/finding.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import { counted } from '../../std/counted.ts';
+import { sizeText } from '../../std/size-text.ts';
 import { betterRacks } from '../cluster/better-racks.ts';
 import { isMoving } from '../cluster/is-moving.ts';
 import type { MetricSources } from '../metrics/metric-sources.ts';
-import { named } from './named.ts';
+import { aboutPartitions, named } from './named.ts';
 import { partitionsOn } from './partitions-on.ts';
 
 type Sources = Pick<MetricSources, 'cluster' | 'raft'>;
@@ -33,11 +35,15 @@ function* unfitCopies({ cluster }: Sources): Generator<Finding> {
   if (first === undefined) return;
   yield {
     code: 'replica-lacks-space',
+    broker: cluster.brokerId,
     severity: 'warning',
     problem: `Broker ${cluster.brokerId} has no room for ${named(unfit.map(({ topic, partition }) => `${topic}-${partition}`))}`,
-    cause: `The copy of ${first.topic}-${first.partition} reached disk.free.min.bytes after ${Math.ceil(first.unfitCopyBytes! / 2 ** 20)} MB and was discarded`,
+    cause: `The copy of ${first.topic}-${first.partition} reached disk.free.min.bytes after ${sizeText(first.unfitCopyBytes!)} and was discarded`,
     consequence: 'These replicas stay empty, and reassignments to this broker do not finish',
-    remedy: `Give it a larger disk, or choose other brokers: ${flotillaCommand('partitions', 'move', { operand: first.topic }, String(first.partition), '--to', 'BROKER,...')}`,
+    ...advise(
+      'Give it a larger disk, or choose other brokers',
+      flotillaCommand('partitions', 'move', { operand: first.topic }, String(first.partition), '--to', 'BROKER,...'),
+    ),
   };
 }
 
@@ -54,10 +60,10 @@ function* crowdedRacks({ cluster: { image, brokerId, controllerId }, raft }: Sou
   yield {
     code: 'racks-uneven',
     severity: 'warning',
-    problem: `${counted(names.length, 'partition')} could be spread over more racks: ${named(names.sort())}`,
+    ...aboutPartitions(`${counted(names.length, 'partition')} could be spread over more racks`, names.sort()),
     cause: 'Their replicas were placed while a rack was offline, or by hand',
     consequence: 'Losing one rack would cost them more replicas than necessary, and could take them offline',
-    remedy: 'flotilla rebalance',
+    ...advise('Spread them out', 'flotilla rebalance'),
   };
 }
 
@@ -66,11 +72,12 @@ function* waitingMoves({ cluster }: Sources, id: BrokerId): Generator<Finding> {
   if (names.length === 0) return;
   yield {
     code: 'move-waits',
+    broker: id,
     severity: 'warning',
-    problem: `${counted(names.length, 'partition')} cannot move to broker ${id}: ${named(names)}`,
+    ...aboutPartitions(`${counted(names.length, 'partition')} cannot move to broker ${id}`, names),
     cause: `Broker ${id} is offline`,
     consequence: 'They stay on their current brokers, and may hold up other reassignments for auto.replace.after.ms',
-    remedy: `Start it, or reassign them to other brokers: flotilla drain ${id}`,
+    ...advise('Start it, or reassign them to other brokers', `flotilla drain ${id}`),
   };
 }
 
@@ -80,11 +87,12 @@ function* stuckDrain({ cluster: { image } }: Sources, id: BrokerId): Generator<F
   if (names.length === 0) return;
   yield {
     code: 'drain-stuck',
+    broker: id,
     severity: 'warning',
-    problem: `Broker ${id} is being drained, but still has ${counted(names.length, 'partition')}: ${named(names)}`,
+    ...aboutPartitions(`Broker ${id} is being drained, but still has ${counted(names.length, 'partition')}`, names),
     cause: `They have more replicas than the ${counted(others, 'broker')} left`,
     consequence: 'The drain never finishes',
-    remedy: `Start one more broker, or: flotilla undrain ${id}`,
+    ...advise('Start one more broker, or', `flotilla undrain ${id}`),
   };
 }
 
@@ -105,7 +113,10 @@ function* singleReplicas({ cluster: { image, brokerId, controllerId } }: Sources
     problem: `${counted(found.length, 'topic')} with only one replica: ${named(found.map((each) => each.name))}`,
     cause: 'They were created with replication factor 1, as some client libraries do, or before the cluster grew',
     consequence: 'They are offline while their broker is, and their records are lost with its disk',
-    remedy: `Give each partition more replicas, for example: ${flotillaCommand('partitions', 'move', { operand: name }, single.partition, '--to', to)}`,
+    ...advise(
+      'Give each partition more replicas, for example',
+      flotillaCommand('partitions', 'move', { operand: name }, single.partition, '--to', to),
+    ),
   };
 }
 

@@ -5,8 +5,9 @@ import type { KafkaClient } from '../../client/kafka-client.ts';
 import { expectNone, RequestError } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeClientQuotasApi } from '../../kafka-protocol/messages/describe-client-quotas.ts';
+import { sizeText } from '../../std/size-text.ts';
 import { entryOf } from '../entry-of.ts';
-import { bytes, MINUTE_MS, short } from '../format.ts';
+import { MINUTE_MS, short } from '../format.ts';
 import type { ClusterWatch } from '../watch/cluster-watch.ts';
 import { LatestAnswer } from '../watch/latest-answer.ts';
 import { tellRights } from './tell-rights.ts';
@@ -15,8 +16,8 @@ import type { ViewContext } from './view.ts';
 type AccessData = Awaited<ReturnType<typeof readAccess>>;
 
 const LIMITS: Readonly<Record<string, (value: number) => string>> = {
-  producer_byte_rate: (value) => `writes ${bytes(value)}/s`,
-  consumer_byte_rate: (value) => `reads ${bytes(value)}/s`,
+  producer_byte_rate: (value) => `writes ${sizeText(value)}/s`,
+  consumer_byte_rate: (value) => `reads ${sizeText(value)}/s`,
   request_percentage: (value) => `takes ${short(value)} % of a thread's time`,
   controller_mutation_rate: (value) => `creates or deletes ${short(value)} partitions/s`,
   connection_creation_rate: (value) => `opens ${short(value)} connections/s`,

@@ -3,7 +3,8 @@
 import type { Finding } from '../../admin-api/finding.ts';
 import { hasTrait } from '../../admin-api/finding.ts';
 import { nameOf } from '../../client/topic-partition.ts';
-import { bytes, counted, DAY_MS, duration, listed } from '../format.ts';
+import { sizeText } from '../../std/size-text.ts';
+import { counted, DAY_MS, duration, listed } from '../format.ts';
 import { link, topicLink } from '../links.ts';
 import type { BrokerTrack } from './broker-track.ts';
 import type { History } from './history.ts';
@@ -23,26 +24,27 @@ export function brokerProblems(look: Look, history: History): Problem[] {
 function asOne(findings: readonly Finding[]): readonly Finding[] {
   const alike = findings.filter(({ code }) => code === 'next-failure-stops-writes');
   if (alike.length < 2) return findings;
+  const { partitions: _, ...first } = alike[0]!;
   const one: Finding = {
-    ...alike[0]!,
+    ...first,
     problem: `Partitions led by ${alike.length} brokers take no records if one more replica falls behind`,
     cause: [...new Set(alike.map(({ cause }) => cause))].join('. '),
   };
   return [...findings.filter((each) => !alike.includes(each)), one];
 }
 
-function problemOf({ code, severity, problem, cause, consequence, remedy }: Finding): Problem {
-  const [title = problem, names] = problem.split(/: (.*)/);
+function problemOf(finding: Finding): Problem {
+  const { code, severity, problem, cause, consequence, remedy, broker, partitions, command } = finding;
   return {
     // Counts and lists change while a problem lasts; the broker that it is about does not.
-    key: `${code} ${/broker (\d+)/i.exec(problem)?.[1]}`,
-    level: hasTrait({ code }, 'healsByItself') ? 'watch' : severity === 'notice' ? 'fine' : 'act',
-    stopsWrites: hasTrait({ code }, 'stopsWrites'),
-    title,
-    cause: names === undefined ? cause : `${cause} (${names})`,
+    key: `${code} ${broker}`,
+    level: hasTrait(finding, 'healsByItself') ? 'watch' : severity === 'notice' ? 'fine' : 'act',
+    stopsWrites: hasTrait(finding, 'stopsWrites'),
+    title: partitions === undefined ? problem : problem.slice(0, problem.lastIndexOf(': ')),
+    cause: partitions === undefined ? cause : `${cause} (${problem.slice(problem.lastIndexOf(': ') + 2)})`,
     consequence,
-    remedy: remedy.replace(/\bflotilla (?:\\.|'[^']*'|[^,)])+/g, '`$&`'),
-    buttons: /broker/i.test(problem) && severity !== 'notice' ? TO_BROKERS : [],
+    remedy: command === undefined ? remedy : `${remedy.slice(0, -command.length)}\`${command}\``,
+    buttons: broker !== undefined && severity !== 'notice' ? TO_BROKERS : [],
   };
 }
 
@@ -51,6 +53,7 @@ function silentBrokers({ brokers }: Look): Finding[] {
     .filter(({ state }) => state === 'silent')
     .map(({ id, address }) => ({
       code: 'no-answer',
+      broker: id,
       severity: 'critical',
       problem: `Broker ${id} (${address}) does not answer`,
       cause: 'The cluster still counts on it, but the console gets no answer at that address',
@@ -64,6 +67,7 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
   for (const { id } of brokers.filter(({ state }) => state === 'away')) {
     yield {
       code: 'broker-away',
+      broker: id,
       severity: 'warning',
       problem: `Broker ${id} is away`,
       cause: 'It holds copies of partitions, but the cluster does not list it',
@@ -77,6 +81,7 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
       code: 'no-leader',
       severity: 'critical',
       problem: `${counted(leaderless.length, 'partition has', 'partitions have')} no leader: ${names(leaderless)}`,
+      partitions: leaderless.map(nameOf),
       cause: 'Too few of their brokers run',
       consequence: 'They take and give no records',
       remedy: 'Start the brokers that are away',
@@ -90,6 +95,7 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
       code: 'replicas-behind',
       severity: 'notice',
       problem: `${counted(short.length, 'partition lacks', 'partitions lack')} a copy in sync: ${names(short)}`,
+      partitions: short.map(nameOf),
       cause: 'A broker is away or catches up',
       consequence: 'Another failure may stop their writes',
       remedy: 'Stop no other broker until this is over',
@@ -100,13 +106,13 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
 function fillingDisk([id, { disk, growth = 0, fullInMs }]: [number, BrokerTrack]): Problem[] {
   if (disk === undefined || !fullInMs || fullInMs > DISK_WARNING_MS) return [];
   const [topic, size = 0] = [...disk.bytesByTopic].sort((a, b) => b[1] - a[1])[0] ?? [];
-  const largest = topic === undefined ? '' : `. The largest topic there is \`${topic}\` with ${bytes(size)}`;
+  const largest = topic === undefined ? '' : `. The largest topic there is \`${topic}\` with ${sizeText(size)}`;
   return [
     {
       key: `disk-fills ${id}`,
       level: 'act',
       title: `Broker ${id} refuses writes in about ${duration(fullInMs, 1)}`,
-      cause: `Its disk grows by ${bytes(growth)} an hour and has ${bytes(disk.freeBytes)} left${largest}`,
+      cause: `Its disk grows by ${sizeText(growth)} an hour and has ${sizeText(disk.freeBytes)} left${largest}`,
       consequence: 'Its partitions lose a copy, and take no records where the other disks are full too',
       buttons: [
         { text: 'Look at the disk', href: link('brokers', { id }) },

@@ -1,4 +1,5 @@
-import { bytes, counted, duration, listed, whole } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, duration, listed, whole } from '../../format.ts';
 import { link, topicLink } from '../../links.ts';
 import type { BrokerRow } from '../../views/brokers-view.ts';
 import type { DataOf } from '../../views/views.ts';
@@ -47,7 +48,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
       title: 'Used',
       class: 'm nw',
       width: 150,
-      cell: ({ disk }) => disk && `${bytes(disk.usedBytes)} of ${bytes(disk.totalBytes)}`,
+      cell: ({ disk }) => disk && `${sizeText(disk.usedBytes)} of ${sizeText(disk.totalBytes)}`,
     },
     tellsLoad && { title: 'Version', class: 'm', width: 64, cell: ({ version }) => version },
     tellsLoad && {
@@ -132,7 +133,7 @@ function Disk({ id, disk, used, largest }: Chosen) {
       )
     ) : (
       <span class={isAlarming ? 'act-t' : 'sub'}>
-        {bytes(growth!)} more each hour, full in <About>{duration(fullInMs, 1)}</About>
+        {sizeText(growth!)} more each hour, full in <About>{duration(fullInMs, 1)}</About>
       </span>
     );
   return (
@@ -141,7 +142,7 @@ function Disk({ id, disk, used, largest }: Chosen) {
         label="Used space"
         curve={{ ...used, values }}
         second={forecast}
-        unit={bytes}
+        unit={sizeText}
         top={() => disk.totalBytes}
         now={usedBytes}
         isAlarming={isAlarming}
@@ -155,7 +156,7 @@ function Disk({ id, disk, used, largest }: Chosen) {
           href={([name]) => topicLink(name)}
           columns={[
             { title: 'Used by', cell: ([name]) => <Name text={name} href={topicLink(name)} /> },
-            { title: 'Stored', class: 'r', width: 96, cell: ([, size]) => bytes(size) },
+            { title: 'Stored', class: 'r', width: 96, cell: ([, size]) => sizeText(size) },
           ]}
         />
       )}

@@ -1,4 +1,5 @@
-import { bytes, counted, duration, HOUR_MS, spelled, whole } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, duration, HOUR_MS, spelled, whole } from '../../format.ts';
 import { link } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
@@ -31,7 +32,7 @@ const CATCH_UPS: readonly Column<Data['catchUps'][number]>[] = [
     class: 'w',
     width: 110,
     cell: ({ share, copiedBytes }) =>
-      copiedBytes === undefined ? <Bar share={share} level="watch" /> : `${bytes(copiedBytes)} sent`,
+      copiedBytes === undefined ? <Bar share={share} level="watch" /> : `${sizeText(copiedBytes)} sent`,
   },
   {
     title: 'Left',

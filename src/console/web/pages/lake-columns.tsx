@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
-import { bytes, duration, MINUTE_MS, short } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { duration, MINUTE_MS, short } from '../../format.ts';
 import { recordLink, topicLink } from '../../links.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call } from '../api.ts';
@@ -107,14 +108,14 @@ export const TIERS: readonly Column<Data['tiers'][number]>[] = [
     title: 'On brokers',
     class: 'r',
     width: 96,
-    cell: ({ localBytes }) => bytes(localBytes),
+    cell: ({ localBytes }) => sizeText(localBytes),
     sortBy: ({ localBytes }) => localBytes,
   },
   {
     title: 'In the store',
     class: 'r',
     width: 104,
-    cell: ({ storedBytes }) => bytes(storedBytes),
+    cell: ({ storedBytes }) => sizeText(storedBytes),
     sortBy: ({ storedBytes }) => storedBytes,
   },
   {
@@ -126,7 +127,7 @@ export const TIERS: readonly Column<Data['tiers'][number]>[] = [
     title: 'Waits for upload',
     class: 'r m',
     width: 128,
-    cell: ({ waitingBytes }) => bytes(waitingBytes),
+    cell: ({ waitingBytes }) => sizeText(waitingBytes),
     sortBy: ({ waitingBytes }) => waitingBytes,
   },
 ];

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
-import { bytes, counted, duration, listed } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, duration, listed } from '../../format.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
 import { call } from '../api.ts';
@@ -56,7 +57,7 @@ export function Lake({ data }: PageProps<'lake'>) {
               {counted(rejected, 'record')} rejected
             </span>
           ),
-          tiers.length > 0 && `${bytes(sum(tiers, ({ storedBytes }) => storedBytes))} in the object store`,
+          tiers.length > 0 && `${sizeText(sum(tiers, ({ storedBytes }) => storedBytes))} in the object store`,
           unheard.length > 0 && <span class="watch-t">broker {listed(unheard)} did not answer</span>,
         ]}
       >

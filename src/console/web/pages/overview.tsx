@@ -1,4 +1,5 @@
-import { bytes, counted, short, spelled, whole } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, short, spelled, whole } from '../../format.ts';
 import { link, topicLink } from '../../links.ts';
 import { Code, Command } from '../parts/command.tsx';
 import { Head, Section } from '../parts/layout.tsx';
@@ -116,7 +117,7 @@ export function Overview({ data }: PageProps<'overview'>) {
                   class: 'r',
                   width: 72,
                   cell: (row) =>
-                    row.disk && <span class={row.disk.isAlarming ? 'act-t' : ''}>{bytes(row.disk.freeBytes)}</span>,
+                    row.disk && <span class={row.disk.isAlarming ? 'act-t' : ''}>{sizeText(row.disk.freeBytes)}</span>,
                 },
               ]}
             />

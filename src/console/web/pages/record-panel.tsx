@@ -1,5 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
-import { bytes, counted, whole } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, whole } from '../../format.ts';
 import { skipLink } from '../../links.ts';
 import { indentJson } from '../../records/indent-json.ts';
 import type { Excerpt, RecordRow } from '../../records/record-row.ts';
@@ -96,12 +97,12 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
             {record.moreHeaders > 0 && `and ${whole(record.moreHeaders)} more`}
           </dd>
           <dt>Size</dt>
-          <dd>{value ? `${bytes(value.bytes)}${json ? ' of JSON' : kindOf(value)}` : 'no value: a tombstone'}</dd>
+          <dd>{value ? `${sizeText(value.bytes)}${json ? ' of JSON' : kindOf(value)}` : 'no value: a tombstone'}</dd>
         </dl>
       )}
       {value?.isCut && (
         <div class="cut">
-          This is the beginning of {bytes(value.bytes)}.
+          This is the beginning of {sizeText(value.bytes)}.
           {isWhole ? (
             ' Save has all of it.'
           ) : (

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
-import { bytes, counted, duration, listed, short } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, duration, listed, short } from '../../format.ts';
 import { type AnswerOf, call, useAnswer } from '../api.ts';
 import { Command } from '../parts/command.tsx';
 import { ChangeButton, Dialog, Effects } from '../parts/dialog.tsx';
@@ -86,7 +87,7 @@ export function TopicSettings({ version, ...topic }: Props & { version: number }
 const meaningOf = ({ documentation }: Setting): string => (documentation ?? '').replace(/<\/?[a-z][^>]*>|`/g, '');
 
 function valueCell({ name, value, isSensitive }: Setting) {
-  const unit = name.endsWith('.ms') ? duration : name.endsWith('.bytes') ? bytes : undefined;
+  const unit = name.endsWith('.ms') ? duration : name.endsWith('.bytes') ? sizeText : undefined;
   if (unit === undefined || !value || value === '0') return isSensitive ? 'hidden' : value;
   const amount = Number(value);
   if (amount < -1) return value;
@@ -137,7 +138,7 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
             'Deleted at the next retention check':
               loss.atOnce === loss.records ? 'all of them' : `${short(loss.atOnce)} for certain`,
             'Freed by each copy, once all are deleted': sizeBytes ? (
-              <About>{bytes((sizeBytes * loss.records) / records)}</About>
+              <About>{sizeText((sizeBytes * loss.records) / records)}</About>
             ) : (
               'not known'
             ),

@@ -1,4 +1,5 @@
-import { bytes, counted, listed, short, whole } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { counted, listed, short, whole } from '../../format.ts';
 import { link, recordLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
@@ -44,7 +45,7 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
   {
     title: 'Stored',
     class: 'r m',
-    cell: (row) => row.bytes !== undefined && bytes(row.bytes),
+    cell: (row) => row.bytes !== undefined && sizeText(row.bytes),
     sortBy: (row) => row.bytes ?? 0,
   },
   { title: 'Readers', class: 'm wide', cell: readersCell },
@@ -55,7 +56,7 @@ export function Topic({ data }: PageProps<'topic'>) {
   const records = sum(partitions, ({ start = 0, end = start }) => end - start);
   const { answer: newest, error } = useAnswer('newestRecords', { topic }, records);
   const lacking = partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length;
-  const size = data.bytes === undefined ? undefined : bytes(data.bytes);
+  const size = data.bytes === undefined ? undefined : sizeText(data.bytes);
   const { time, key, value } = recordColumns('');
   const deletion = (
     <DeleteDialog

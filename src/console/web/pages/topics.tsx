@@ -1,4 +1,5 @@
-import { bytes, rate, short, whole } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { rate, short, whole } from '../../format.ts';
 import { topicLink } from '../../links.ts';
 import { sum } from '../../sum.ts';
 import type { DataOf } from '../../views/views.ts';
@@ -29,7 +30,7 @@ const COLUMNS: readonly Column<Row>[] = [
     title: 'Stored',
     class: 'r m',
     width: 88,
-    cell: (row) => row.bytes !== undefined && bytes(row.bytes),
+    cell: (row) => row.bytes !== undefined && sizeText(row.bytes),
     sortBy: (row) => row.bytes ?? 0,
   },
   { title: 'Kept for', class: 'w', width: 104, cell: ({ retention }) => keptFor(retention) },
@@ -45,7 +46,7 @@ export function Topics({ data }: PageProps<'topics'>) {
   const { topics } = data;
   const stored = sum(topics, (topic) => topic.bytes);
   const facts = [
-    stored > 0 && `${bytes(stored)} of records, without their copies`,
+    stored > 0 && `${sizeText(stored)} of records, without their copies`,
     data.rate !== undefined && `${rate(data.rate)} written`,
   ];
   return (

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { bytes, DAY_MS, HOUR_MS, MINUTE_MS, rate } from '../../format.ts';
+import { sizeText } from '../../../std/size-text.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, rate } from '../../format.ts';
 import type { Writing } from '../../views/writing.ts';
 import type { Curve } from '../../watch/series.ts';
 import { useAnswer } from '../api.ts';
@@ -41,7 +42,7 @@ export function Written({
   }, [curve, past]);
   const aside = (
     <span class="sub">
-      {byteRate > 0 && <About>{bytes(byteRate)}/s</About>}
+      {byteRate > 0 && <About>{sizeText(byteRate)}/s</About>}
       {shown.second && <Legend solid="today" dashed="yesterday" />}
     </span>
   );
