@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
-import { counted } from '../console/format.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
+import { counted } from '../std/counted.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { wholeNumber } from './option-values.ts';
 import { addPlacementCommands } from './placement.ts';
