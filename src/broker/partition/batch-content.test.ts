@@ -83,12 +83,12 @@ describe('a batch with a digest', () => {
     expect([partition.write(0, 0, { mayRewind: true }), partition.write(1, 1)]).toEqual([7, 8]);
   });
 
-  it('is not taken for a retry of a batch whose content is unknown', () => {
+  it('is not mistaken for a retry of a batch without a digest', () => {
     const partition = new Partition();
     expect([partition.write(0, undefined), partition.write(0, 5)]).toEqual([0, 1]);
   });
 
-  it('leaves other clients their strict rule', () => {
+  it('keeps the strict sequence rule for other clients', () => {
     const partition = new Partition();
     expect([partition.write(0, undefined), partition.write(2, undefined)]).toEqual([0, `${DOUBTED}`]);
   });
@@ -101,7 +101,7 @@ describe('a batch with a digest', () => {
     expect(partition.write(0, 2, { number: 4 })).toBe(1);
   });
 
-  it('does not slip from an ended transaction into the next one unconfirmed', () => {
+  it('does not carry over from an ended transaction into the next without confirmation', () => {
     const partition = new Partition();
     partition.write(0, 1, { number: 3 });
     partition.endTransaction(3);

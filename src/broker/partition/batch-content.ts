@@ -11,7 +11,7 @@ export const NO_DIGEST = -1;
  */
 export interface BatchContent {
   readonly digest: number;
-  /** The gateway saw that the client really went back to this sequence, so this is no late copy of an old request. */
+  /** The gateway saw the client rewind to this sequence, so this is not a delayed copy of an old request. */
   readonly mayRewind: boolean;
 }
 

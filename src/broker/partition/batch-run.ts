@@ -7,12 +7,12 @@ const READ_BYTES = 2 ** 20;
 /** Whole batches back to back. */
 export interface BatchRun {
   readonly base: number;
-  /** Behind the last record, or `to` if nothing is left before. */
+  /** The offset after the last record, or `to` if compaction left no record before it. */
   readonly next: number;
   readonly bytes: Uint8Array;
 }
 
-/** A part of the batches from the one that holds `from` up to `to`, where one ends. Undefined: they were deleted. */
+/** Reads some batches, from the one containing `from` up to the batch boundary `to`. Undefined if they were deleted. */
 export async function readBatchRun(
   log: Pick<PartitionLog, 'read'>,
   from: number,
@@ -21,9 +21,9 @@ export async function readBatchRun(
   const { errorCode, problem, records } = await log.read(from, READ_BYTES, true);
   if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return undefined;
   if (errorCode !== ErrorCode.NONE || records.length === 0) {
-    throw new Error(`Offset ${from} can not be read: ${problem ?? errorName(errorCode)}`);
+    throw new Error(`Cannot read offset ${from}: ${problem ?? errorName(errorCode)}`);
   }
-  // A copy: a few bytes of a page would keep all of it in memory until they are sent.
+  // Copy, because a view would keep its whole page in memory until it is sent.
   const bytes = Buffer.concat(records);
   let at = 0;
   let next = from;

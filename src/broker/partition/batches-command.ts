@@ -1,7 +1,7 @@
 /** The two decoded forms of a command that carries record batches. */
 import type { BatchContent } from './batch-content.ts';
 
-/** The same as a `batches` command, before anybody joined its pieces. */
+/** A `batches` command whose pieces have not been concatenated. */
 export interface BatchesInPieces {
   readonly kind: 'batchesInPieces';
   readonly timeMs: number;
@@ -17,10 +17,10 @@ export interface BatchesCommand {
   readonly timeMs: number;
   readonly count: number;
   readonly batches: Uint8Array;
-  /** The leader made sure that a producer which is not known here may begin at any sequence. */
+  /** The leader verified that an unknown producer may start at any sequence. */
   readonly isResuming: true | undefined;
-  /** Of the transaction that each batch belongs to, 0 for none; undefined if none does. */
+  /** Each batch's transaction number, or 0. Undefined if no batch is transactional. */
   readonly numbers?: readonly number[] | undefined;
-  /** For each batch that is judged by its content; undefined if none is. */
+  /** Set for each batch that is deduplicated by content. Undefined if there is none. */
   readonly contents?: readonly (BatchContent | undefined)[] | undefined;
 }

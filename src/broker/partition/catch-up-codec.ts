@@ -1,14 +1,14 @@
 /**
- * The bytes of a partition's catch-up.
+ * Wire format of a partition's snapshot transfer (catch-up).
  *
  *     position = version int8 (0) | log end int64 | epoch of the last record int32 (-1 if none)
- *     piece    = kind int8 | CRC-32C uint32 of the body | body
+ *     piece    = kind int8 | CRC-32C uint32 of kind and body | body
  *     kind 1 begin: version int8 (0) | offset int64 of the first batch that follows | state length int32
- *                   version 1, if the log is compacted: the same | int64 up to where batches may be missing
- *     kind 2 data:  a run of the log's bytes; batches may be cut between pieces
- *     kind 3 state: a run of the state's bytes, after all data: the partition's state without segments, see partition-checkpoint.ts
+ *                   version 1, for a compacted log: the same | offset int64 below which there may be gaps
+ *     kind 2 data:  log bytes; a batch may span pieces
+ *     kind 3 state: after all data, the partition state without segments (see partition-checkpoint.ts)
  *
- * Each piece has its own checksum because Kafka's leaves out the first bytes of a batch, and TCP's is weak.
+ * Each piece has its own checksum, because Kafka's omits the first bytes of a batch and TCP's is weak.
  */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
@@ -27,7 +27,7 @@ export type CatchUpState = Omit<PartitionState, 'segments'>;
 
 export interface CatchUpPosition {
   readonly logEndOffset: number;
-  /** Of the last record; -1 if there is none. */
+  /** The last record's epoch, or -1 if there is none. */
   readonly lastEpoch: number;
 }
 
@@ -36,7 +36,7 @@ export type CatchUpPiece =
       readonly kind: 'begin';
       readonly fromOffset: number;
       readonly stateBytes: number;
-      /** Left out: 0. */
+      /** Defaults to 0. */
       readonly gapsTo?: number;
     }
   | { readonly kind: 'data' | 'state'; readonly bytes: Uint8Array };
@@ -52,7 +52,7 @@ export function encodeCatchUpPosition(position: CatchUpPosition): Uint8Array {
 export function decodeCatchUpPosition(bytes: Uint8Array): CatchUpPosition {
   const reader = new ByteReader(bytes);
   const version = reader.int8();
-  assert(version === VERSION, `A catch-up position has unknown version ${version}`);
+  assert(version === VERSION, `A snapshot transfer position has unknown version ${version}`);
   return { logEndOffset: reader.int64(), lastEpoch: reader.int32() };
 }
 
@@ -65,18 +65,19 @@ export function encodeCatchUpPiece(piece: CatchUpPiece): Uint8Array {
   return Buffer.concat([header, body]);
 }
 
-/** Throws on a piece that was damaged on its way, or is of an unknown kind. */
+/** Throws if the piece is corrupt or of an unknown kind. */
 export function decodeCatchUpPiece(bytes: Uint8Array): CatchUpPiece {
   const reader = new ByteReader(bytes);
   const kind = reader.int8();
   const checksum = reader.uint32();
   const body = bytes.subarray(PIECE_HEADER_BYTES);
-  if (crc32c(body, crc32c(bytes.subarray(0, 1))) !== checksum) throw new Error('A catch-up piece fails its checksum');
+  if (crc32c(body, crc32c(bytes.subarray(0, 1))) !== checksum)
+    throw new Error('A snapshot piece has a checksum mismatch');
   switch (kind) {
     case KIND.begin: {
       const version = reader.int8();
       if (version !== VERSION && version !== COMPACTED_VERSION) {
-        throw new Error(`A catch-up has unknown version ${version}`);
+        throw new Error(`The snapshot has unknown version ${version}`);
       }
       const begin = { kind: 'begin', fromOffset: reader.int64(), stateBytes: reader.int32() } as const;
       return version === VERSION ? begin : { ...begin, gapsTo: reader.int64() };
@@ -86,7 +87,7 @@ export function decodeCatchUpPiece(bytes: Uint8Array): CatchUpPiece {
     case KIND.state:
       return { kind: 'state', bytes: body };
     default:
-      throw new Error(`A catch-up piece has unknown kind ${kind}`);
+      throw new Error(`A snapshot piece has unknown kind ${kind}`);
   }
 }
 

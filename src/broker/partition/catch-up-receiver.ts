@@ -1,8 +1,9 @@
 /**
- * The follower's end of a partition's catch-up: batches become new segments behind the own log (or instead of it), verified one by one; the state comes last.
+ * The follower's side of a snapshot transfer. Verified batches become new segments that extend or replace the local
+ * log. The state comes last.
  *
- * Nothing of it is believed before all of it is there: the new segments are files that no checkpoint names, removed again if the stream fails and cut by restore after a crash. Base offsets only
- * grow, so they never meet a file of the old log.
+ * Nothing takes effect until the transfer is complete. No checkpoint references the new files, so they are removed
+ * after a failure or crash. Base offsets only grow, so their names never collide with existing files.
  */
 import { CatchUpDataError } from '../../raft/catch-up-data-error.ts';
 import type { CatchUpStream } from '../../raft/state-machine.ts';
@@ -13,16 +14,19 @@ import type { PartitionResources } from './log/partition-resources.ts';
 import type { SegmentedLog } from './log/segmented-log.ts';
 import { decodePartitionState } from './partition-checkpoint.ts';
 
-/** Then a copy that did not fit is tried again, because compaction may have made it smaller. */
+/** After this many refusals, a snapshot that did not fit is retried: compaction may have shrunk it. */
 const REFUSALS_MAX = 200;
 
 export interface ReceivedCatchUp {
   readonly state: CatchUpState;
-  /** All segments of the log from now on, the last one open. */
+  /** The log's new segment list. The last segment is active. */
   readonly segments: readonly LogSegment[];
 }
 
-/** Takes the whole stream. The own log must be written out, and stays as it is: the caller adopts the result. Rejects if anything does not fit, with no trace left. */
+/**
+ * Receives the whole stream. The local log must be written out first, and is unchanged until the caller adopts the
+ * result. On any error, removes the new files and rejects.
+ */
 export async function receiveCatchUp(
   resources: PartitionResources,
   log: SegmentedLog,
@@ -48,7 +52,7 @@ class Receiver {
   readonly #log: SegmentedLog;
   /** Undefined before the first piece. */
   #batches: IncomingBatches | undefined;
-  /** The own log is history: the leader's begins behind its end. */
+  /** The leader's log starts after the local log's end, so the local log is discarded. */
   #isReplacing = false;
   #fromOffset = 0;
   #stateBytes = 0;
@@ -62,7 +66,7 @@ class Receiver {
 
   async take(piece: CatchUpPiece): Promise<void> {
     if (piece.kind === 'begin') {
-      if (this.#batches !== undefined) throw new CatchUpDataError('A catch-up begins twice');
+      if (this.#batches !== undefined) throw new CatchUpDataError('The snapshot has two begin pieces');
       await this.#refuseUnfit(piece.fromOffset);
       this.#fromOffset = piece.fromOffset;
       this.#isReplacing = piece.fromOffset > this.#log.endOffset;
@@ -74,11 +78,12 @@ class Receiver {
       });
       this.#stateBytes = piece.stateBytes;
     } else if (this.#batches === undefined)
-      throw new CatchUpDataError('A catch-up does not begin with its first piece');
+      throw new CatchUpDataError('The snapshot does not start with a begin piece');
     else if (piece.kind === 'data') await this.#batches.take(piece.bytes);
     else {
       this.#stateReceived += piece.bytes.length;
-      if (this.#stateReceived > this.#stateBytes) throw new CatchUpDataError('A catch-up has more state than it said');
+      if (this.#stateReceived > this.#stateBytes)
+        throw new CatchUpDataError('The snapshot state is larger than announced');
       this.#statePieces.push(piece.bytes);
     }
   }
@@ -86,12 +91,12 @@ class Receiver {
   async finish(): Promise<ReceivedCatchUp> {
     const batches = this.#batches;
     if (batches === undefined || this.#stateReceived !== this.#stateBytes || !batches.isWhole) {
-      throw new CatchUpDataError('A catch-up ends early');
+      throw new CatchUpDataError('The snapshot is incomplete');
     }
     const state = decoded(() => decodePartitionState(Buffer.concat(this.#statePieces)));
     const endOffset = Math.max(batches.nextOffset, this.#isReplacing ? 0 : this.#log.endOffset);
     if (state.logEndOffset !== endOffset) {
-      throw new CatchUpDataError(`A catch-up ends at offset ${endOffset} instead of ${state.logEndOffset}`);
+      throw new CatchUpDataError(`The snapshot ends at offset ${endOffset} instead of ${state.logEndOffset}`);
     }
     await batches.write();
     const own = this.#isReplacing
@@ -108,7 +113,7 @@ class Receiver {
     this.#log.unfitCopy = { fromOffset: this.#fromOffset, sizeBytes: this.#log.incomingBytes, refusals: 0 };
   }
 
-  /** Otherwise every attempt would fill the disk again, only to be thrown away. */
+  /** Rejects early if this snapshot did not fit last time. Otherwise every attempt would fill the disk again. */
   async #refuseUnfit(fromOffset: number): Promise<void> {
     const { unfitCopy } = this.#log;
     if (unfitCopy?.fromOffset !== fromOffset || ++unfitCopy.refusals > REFUSALS_MAX) return;
@@ -121,11 +126,11 @@ class Receiver {
   }
 }
 
-/** What cannot be decoded is the stream's fault, whoever finds it. */
+/** Reports any decoding error as bad stream data. */
 function decoded<T>(decode: () => T): T {
   try {
     return decode();
   } catch (error) {
-    throw new CatchUpDataError(`A catch-up cannot be decoded: ${(error as Error).message}`, { cause: error });
+    throw new CatchUpDataError(`Cannot decode the snapshot: ${(error as Error).message}`, { cause: error });
   }
 }

@@ -1,8 +1,9 @@
 /**
- * The leader's end of a partition's catch-up: the batches from the follower's log end on, read from pinned files and checked on the way, then the state at the same index.
+ * The leader's side of a snapshot transfer. Reads and verifies the batches after the follower's log end from pinned
+ * files, then sends the state at the same index.
  *
- * A follower whose log ends below the offset from which on every replica has the records gets everything from the batch that contains that offset on, in place of what it has: the records before are in
- * the bucket, where the state names them, or history that the partition no longer has.
+ * If the follower's log ends before the common start offset, it is replaced, starting with the batch that contains that
+ * offset. Earlier records are either in tiered storage or deleted.
  */
 import type { CatchUpSource } from '../../raft/state-machine.ts';
 import type { LogIndex, Term } from '../../std/brands.ts';
@@ -13,7 +14,7 @@ import type { LogCut, SegmentedLog } from './log/segmented-log.ts';
 import { storedBaseOffset } from './log/stored-batch.ts';
 import { encodePartitionState } from './partition-checkpoint.ts';
 
-/** A paced catch-up goes in small steps: clients wait behind each at both ends, however far apart they are. */
+/** A paced transfer uses small steps, because each step delays clients on both brokers. */
 const STEPS_PER_SECOND = 100;
 
 export class PartitionCatchUpSource implements CatchUpSource {
@@ -48,7 +49,7 @@ export class PartitionCatchUpSource implements CatchUpSource {
     this.#gapsTo = state.compaction.to;
     this.index = at.index;
     this.term = at.term;
-    // A restored partition may not have copied its first records yet: the follower copies them from the backup, too.
+    // A restored partition may still lack its oldest records. The follower then copies them from the backup too.
     this.#nextOffset = Math.max(followerEndOffset, cut.commonStartOffset, cut.localStartOffset);
     this.#firstOffset = this.#nextOffset;
     log.files.pin();
@@ -59,7 +60,7 @@ export class PartitionCatchUpSource implements CatchUpSource {
       this.#begun = true;
       const wanted = this.#nextOffset;
       await this.#readOn(canWait);
-      // The first batch may begin before, or behind what compaction removed.
+      // The first batch may start before the wanted offset, or after it if compaction left a gap.
       const fromOffset =
         this.#rest === undefined ? this.#nextOffset : Math.min(wanted, storedBaseOffset(this.#rest, 0));
       const stateBytes = this.#state.length;
@@ -84,7 +85,7 @@ export class PartitionCatchUpSource implements CatchUpSource {
     this.#log.removeObsoleteSoon();
   }
 
-  /** Twice as many records were sent as were written meanwhile. A slower move might never end. */
+  /** True while records are sent at least twice as fast as they are produced. A slower transfer might never end. */
   get #gainsGround(): boolean {
     return 2 * (this.#log.endOffset - this.#cut.endOffset) <= this.#nextOffset - this.#firstOffset;
   }
@@ -92,14 +93,14 @@ export class PartitionCatchUpSource implements CatchUpSource {
   async #readOn(canWait: boolean): Promise<void> {
     while (this.#nextOffset < this.#cut.endOffset && this.#rest === undefined) {
       const part = this.#cut.segments.find(({ description }) => description.nextOffset > this.#nextOffset);
-      if (part === undefined) throw new Error(`No segment has offset ${this.#nextOffset} any more`);
+      if (part === undefined) throw new Error(`No segment contains offset ${this.#nextOffset} any more`);
       const offset = Math.max(this.#nextOffset, part.description.baseOffset);
       try {
         const { segment, description } = part;
         const pace = this.#resources.catchUpPace.of(canWait && this.#gainsGround);
         const stepBytes = Math.min(PIECE_BODY_BYTES_MAX, Math.ceil(pace.bytesPerSecond / STEPS_PER_SECOND));
         const read = await this.#log.readFile(segment, offset, stepBytes, description.sizeBytes);
-        if (read === undefined) throw new Error(`The files of ${this.#log.directory} are gone`);
+        if (read === undefined) throw new Error(`The files in ${this.#log.directory} were deleted`);
         await pace.take(read.bytes.length);
         // Compaction may have left nothing up to the end of a segment.
         this.#rest = read.bytes.length === 0 ? undefined : read.bytes;

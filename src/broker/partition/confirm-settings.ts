@@ -1,5 +1,5 @@
 /**
- * Calls back with true if the topic's settings at the time of the call still hold in the cluster, and this broker leads
- * in the same term. Whatever deletes records asks first: a leader that cannot reach the controller has old configs.
+ * Calls back with true if the topic's current settings are confirmed by the controller and this broker still leads in
+ * the same term. Required before deleting records, because a leader cut off from the controller has stale configs.
  */
 export type ConfirmSettings = (done: (isConfirmed: boolean) => void) => void;

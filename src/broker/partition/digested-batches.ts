@@ -1,7 +1,7 @@
 /**
- * The partition command for batches of which at least one is judged by its content. Proposed from feature level 9 on.
+ * The command for batches of which at least one is deduplicated by content. Requires feature level 9.
  *
- *     body  = count int32 | count × (transaction number int64, 0 for none | flags int8 | digest uint32) | record batches
+ *     body  = count int32 | count × (transaction number int64, 0 for none | flags int8 | digest uint32) | batches
  *     flags = 1: the batch has a digest · 2: it may rewind its producer's sequence
  */
 import { assert } from '../../std/assert.ts';

@@ -27,7 +27,7 @@ const outcomeOf = (...given: Parameters<ProducerStates['check']>): string | Erro
   return verdict.kind === 'refused' ? verdict.errorCode : verdict.kind;
 };
 
-it('refuses what may be a retry, also after a checkpoint, until the producer would have expired', () => {
+it('rejects a possible retry, even after a checkpoint, until the producer would have expired', () => {
   evict(0);
   write(batchOf(5));
   evict(NOW_MS + 1);
@@ -60,7 +60,7 @@ it('keeps producers whose retries it could not recognize', () => {
   expect(ids()).toEqual([1, 4]);
 });
 
-it('lets no batch pass one that found no room, and an evicted producer resume under a leader that all know', () => {
+it('lets no batch overtake one rejected for lack of memory, and lets an evicted producer resume under a long-standing leader', () => {
   let nowMs = 0;
   const newProducers = new NewProducers(() => states, { monotonicMs: () => nowMs, wallMs: () => nowMs });
   newProducers.leadershipBegan(false);

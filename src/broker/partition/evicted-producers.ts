@@ -1,23 +1,23 @@
 /**
- * What a partition keeps of the producers that it evicted for lack of memory: enough to never store a retry of theirs twice.
+ * A summary of the producers evicted for lack of memory, sufficient to avoid duplicating their retries.
  *
- * A retry has the timestamps of its original. While this state exists, a producer counts as heard of no earlier than the timestamp
- * of any batch that it wrote. So all batches of evicted producers are stamped before `beforeMs`: a batch of an unknown
- * producer with a later stamp is new, and one with an earlier stamp is refused, as it may be stored already.
+ * A retry has the original's timestamps. While this state exists, a producer's last-seen time is at least the timestamp
+ * of every batch that it wrote. So all batches of evicted producers are stamped before `beforeMs`. An unknown
+ * producer's batch with a later timestamp is new. One with an earlier timestamp may be a duplicate, and is rejected.
  *
  *     bytes = highest id int64 (-1: none) | before ms int64 | from offset int64
  */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 
-/** A producer whose clock is further ahead is kept this long, and not for ever. */
+/** Caps how long a producer with a fast clock is kept. */
 const AHEAD_MS_MAX = 86_400_000;
-/** kafkajs stamps each retry again, so only time protects its producers. Its default retries end within a few minutes. */
+/** kafkajs restamps retries, so only waiting protects its producers. Its default retries end within minutes. */
 export const RESTAMPING_MS = 600_000;
 
 export interface StampedBatch {
   readonly producerId: number;
-  /** Of its first record, as the producer gave it. */
+  /** The first record's timestamp, as the producer set it. */
   readonly timestampMs?: number | undefined;
   /** Set for kafkajs. */
   readonly content?: unknown;
@@ -26,14 +26,14 @@ export interface StampedBatch {
 export class EvictedProducers {
   highestId = -1;
   beforeMs = 0;
-  /** Producers that last wrote below are not evicted: their timestamps were not noted. */
+  /** Producers that last wrote below this offset are not evicted, because their timestamps were not tracked. */
   readonly fromOffset: number;
 
   constructor(fromOffset: number) {
     this.fromOffset = fromOffset;
   }
 
-  /** When a producer that writes this batch at `timeMs` counts as heard of. */
+  /** The last-seen time to record for a producer that writes this batch at `timeMs`. */
   heardMs({ timestampMs = -1, content }: StampedBatch, timeMs: number): number {
     const earliestMs = content === undefined ? timeMs : timeMs + RESTAMPING_MS;
     return Math.max(earliestMs, Math.min(timestampMs, timeMs + AHEAD_MS_MAX));
@@ -44,7 +44,7 @@ export class EvictedProducers {
     this.beforeMs = Math.max(this.beforeMs, heardMs + 1);
   }
 
-  /** For a producer that the partition does not know. */
+  /** Whether an unknown producer's batch may be a retry from an evicted one. */
   mayHaveWritten({ producerId, timestampMs = -1 }: StampedBatch): boolean {
     return producerId <= this.highestId && timestampMs < this.beforeMs;
   }

@@ -25,7 +25,7 @@ const judge = (...given: Parameters<typeof batch>) => {
 };
 
 describe('NewProducers', () => {
-  it('lets those resume that the first leader is certain of, from their first batch on', () => {
+  it('lets a producer resume at its earliest batch once the first leader has settled', () => {
     producers.leadershipBegan(true);
     expect(judge(7)).toBe('waits');
     nowMs = 500;
@@ -34,19 +34,19 @@ describe('NewProducers', () => {
     expect(judge(7)).toBe('proceeds');
   });
 
-  it('is certain under a later leader once clients have given up waiting for others', () => {
+  it('lets a producer resume under a later leader only after the client request timeout', () => {
     producers.leadershipBegan(false);
     expect(judge(7)).toBe('waits');
     nowMs = MINUTE_MS - 1;
     expect([judge(7), judge(8)]).toEqual(['waits', 'waits']);
     nowMs = MINUTE_MS;
     expect([judge(8), judge(7)]).toEqual(['proceeds', 'resumes']);
-    // What came before counts for nobody after another change of leaders.
+    // A leader change restarts the wait.
     producers.leadershipBegan(false);
     expect(judge(7)).toBe('waits');
   });
 
-  it('has nothing to say about a producer that begins at 0 or is known', () => {
+  it('does not delay a producer that is known or starts at sequence 0', () => {
     producers.leadershipBegan(false);
     expect([judge(0), judge(1)]).toEqual(['proceeds', 'proceeds']);
     states.didAppend(batch(0, 0, 9), 0, -1, 1);
@@ -60,7 +60,7 @@ describe('NewProducers', () => {
       producers.leadershipBegan(false);
     });
 
-    it('waits under a new leader for a batch that may be on its way', () => {
+    it('waits under a new leader for a batch that may be in flight', () => {
       expect([judge(1), judge(0), judge(1)]).toEqual(['waits', 'proceeds', 'proceeds']);
       expect(judge(5, 0, 9)).toBe('waits');
       nowMs = MINUTE_MS;
@@ -72,12 +72,12 @@ describe('NewProducers', () => {
       expect(producers.beginningOf(batch(5), true)).toBe('proceeds');
     });
 
-    it('goes on at once under a leader that every client knows', () => {
+    it('proceeds at once under a leader that every client knows', () => {
       nowMs = 6 * MINUTE_MS;
       expect([judge(5, 0, 9), judge(6, 0, 9)]).toEqual(['proceeds', 'proceeds']);
     });
 
-    it('holds later batches back while the earliest was refused or has failed', () => {
+    it('holds later batches back while the earliest was rejected or has failed', () => {
       producers.arrived(batch(0));
       expect([judge(1), judge(0), judge(1)]).toEqual(['waits', 'proceeds', 'proceeds']);
       producers.failed(batch(0));
@@ -85,7 +85,7 @@ describe('NewProducers', () => {
     });
   });
 
-  it('lets a batch come again that came before the leadership began', () => {
+  it('requires a retry of a batch that arrived before the leadership began', () => {
     producers.arrived(batch(7));
     producers.leadershipBegan(true);
     nowMs = 1_000;
@@ -93,7 +93,7 @@ describe('NewProducers', () => {
     expect(judge(7)).toBe('resumes');
   });
 
-  it('begins anew with another epoch, and after a sequence that its client has given up', () => {
+  it('starts over for a new epoch, and after the client abandons a sequence', () => {
     producers.leadershipBegan(true);
     nowMs = 1_000;
     expect([judge(7), judge(9)]).toEqual(['resumes', 'proceeds']);
@@ -102,14 +102,14 @@ describe('NewProducers', () => {
     expect(judge(11, 1)).toBe('resumes');
   });
 
-  it('knows which sequence is earlier when they begin again', () => {
+  it('orders sequences correctly when they wrap around', () => {
     producers.leadershipBegan(true);
     nowMs = 1_000;
     const last = 2 ** 31 - 1;
     expect([judge(3), judge(last), judge(3)]).toEqual(['resumes', 'resumes', 'proceeds']);
   });
 
-  it('remembers no more than it needs', () => {
+  it('tracks a bounded number of producers', () => {
     producers.leadershipBegan(false);
     for (let producerId = 0; producerId < 3_000; producerId++) judge(7, 0, producerId);
     nowMs = MINUTE_MS;

@@ -1,46 +1,46 @@
 /**
- * How an idempotent producer begins in a partition that does not know it. At sequence 0, as a rule. One whose topic was
- * deleted and created again goes on where it was, and its client may be unable to begin anew; but so looks the second of
- * two pipelined batches whose first is still on its way to a broker that led before. To take that one would put it ahead
- * of the first, so it has to be certain that the producer sent nothing earlier that is still open:
+ * Decides whether an unknown idempotent producer may start at a sequence other than 0.
  *
- *  - The leader that the partition began with saw everything that was sent to it. It waits for a moment, in which clients
- *    repeat what was refused before it led.
- *  - Any other leader waits until the batch has come again and again for as long as clients wait for an answer: by then
- *    they would have repeated an earlier one.
- *  - For a producer that may have expired or been evicted, it also counts that the leader has led for longer than clients keep metadata.
+ * After its topic is recreated, a producer continues its old sequence, and may be unable to reset it. But that looks
+ * like the second of two pipelined batches whose first went to the previous leader. Accepting it would reorder them, so
+ * the leader must be sure that no earlier batch is in flight:
  *
- * Apply takes any sequence from an id that may have expired, and a new producer can have such an id too, because each
- * broker gives out ids from a block of its own. So the leader holds back its later batches until the earliest is proposed.
+ * - The partition's first leader has seen every batch. It waits briefly for retries of those rejected before it led.
+ * - A later leader waits until the batch has been retried for a full request timeout. By then the client would have
+ *   retried an earlier one.
+ * - For a producer that may have expired or been evicted, it is enough to have led longer than clients cache metadata.
  *
- * Memory of the leader, not state: what it decides is in the entry.
+ * Apply accepts any sequence from an id that may have expired. A new producer can have such an id too, because each
+ * broker allocates ids from its own block. So the leader holds back later batches until the earliest is proposed.
+ *
+ * This is not replicated state. The leader records its decision in the entry.
  */
 import type { Clock } from '../../std/environment.ts';
 import { isSequenceBefore, type ProducerStates, type SequencedBatch } from './producer-states.ts';
 
-/** From the first leader's election on; clients have several requests under way, but not for longer than this. */
+/** How long after the first election pipelined requests from before it may still arrive. */
 const SETTLING_MS = 500;
-/** Longest that clients wait for an answer, unless told otherwise. */
+/** The longest default request timeout among clients. */
 const ANSWER_MS_MAX = 60_000;
-/** Clients refresh their metadata every five minutes, unless told otherwise. */
+/** By default, clients refresh their metadata every five minutes. */
 const KNOWN_EVERYWHERE_MS = 300_000 + ANSWER_MS_MAX;
-/** A partition that meets more new producers at once forgets the oldest: it waits longer for them then. */
+/** Beyond this many, the oldest newcomer is forgotten and its wait restarts. */
 const NEWCOMERS_MAX = 1_000;
 
 interface Newcomer {
   readonly epoch: number;
-  /** The earliest that came. */
+  /** The earliest sequence seen. */
   readonly sequence: number;
-  /** When the first batch came, and when that sequence did last. */
+  /** When the first batch arrived, and when `sequence` last did. */
   readonly sinceMs: number;
   seenMs: number;
-  /** That batch found no room, and has to come again before any later one. */
+  /** The earliest batch hit the producer limit, and must be retried before any later one. */
   isTurnedAway?: boolean;
-  /** That batch was admitted, and has not failed since. */
+  /** The earliest batch was admitted and has not failed since. */
   isAdmitted?: boolean;
 }
 
-/** `proceeds`: apply judges it; `resumes`: apply shall take it wherever it begins; `waits`: the client has to send it again. */
+/** `proceeds`: apply checks the sequence. `resumes`: apply accepts any sequence. `waits`: the client must retry. */
 export type Beginning = 'proceeds' | 'resumes' | 'waits';
 
 export class NewProducers {
@@ -51,20 +51,18 @@ export class NewProducers {
   #firstLedMs: number | undefined;
   #ledSinceMs = 0;
 
-  /** `states`: the applied ones. */
   constructor(states: () => ProducerStates, clock: Clock) {
     this.#states = states;
     this.#clock = clock;
   }
 
-  /** This broker leads anew. */
   leadershipBegan(isFirst: boolean): void {
     this.#newcomers.clear();
     this.#ledSinceMs = this.#clock.monotonicMs();
     this.#firstLedMs = isFirst ? this.#ledSinceMs : undefined;
   }
 
-  /** Called for every batch in order of arrival, also for those that are refused. */
+  /** Call for every batch in arrival order, including rejected ones. */
   arrived({ producerId, producerEpoch, baseSequence }: SequencedBatch): void {
     if (this.#states().has(producerId)) return;
     const nowMs = this.#clock.monotonicMs();
@@ -82,27 +80,27 @@ export class NewProducers {
     this.#newcomers.set(producerId, { epoch: producerEpoch, sequence: baseSequence, sinceMs, seenMs: nowMs });
   }
 
-  /** After {@link arrived}. Whether a batch may go on: not without room for its producer, nor ahead of one that found none. */
+  /** Call after {@link arrived}. False if there is no room for the producer, or was none for its earlier batch. */
   letsIn({ producerId, baseSequence }: SequencedBatch, hasRoom: boolean): boolean {
     const newcomer = this.#states().has(producerId) ? undefined : this.#newcomers.get(producerId);
     if (newcomer?.sequence === baseSequence) newcomer.isTurnedAway = !hasRoom;
     return hasRoom && newcomer?.isTurnedAway !== true;
   }
 
-  /** Asked by a leader that is ready, when the batch is about to be proposed. */
+  /** Called by a ready leader just before it proposes the batch. */
   beginningOf(
     { producerId, producerEpoch, baseSequence, content }: SequencedBatch,
     isTransactional = false,
   ): Beginning {
     const states = this.#states();
     if (states.has(producerId) || content !== undefined) return 'proceeds';
-    // A minute's wait would time the transaction out. If a batch is overtaken, its error aborts the transaction instead.
+    // A minute's wait would time the transaction out. An overtaken batch fails and aborts the transaction instead.
     if (isTransactional && producerId <= states.highestExpiredId) return 'proceeds';
     const newcomer = this.#newcomers.get(producerId);
     const isEarliest = newcomer?.epoch === producerEpoch && newcomer.sequence === baseSequence;
     if (isEarliest && baseSequence === 0) newcomer.isAdmitted = true;
     if (baseSequence === 0) return 'proceeds';
-    // Forgotten, or it came before this leadership: the next attempt is noted.
+    // The producer was forgotten or predates this leadership. Its retry will be tracked.
     if (newcomer === undefined) return 'waits';
     if (producerId <= states.highestExpiredId) {
       if (isEarliest) newcomer.isAdmitted = this.#isCertain(producerId, newcomer);
@@ -113,13 +111,13 @@ export class NewProducers {
     return isEarliest ? 'resumes' : 'proceeds';
   }
 
-  /** A batch of a producer that was not known got an error. */
+  /** Call when an unknown producer's batch fails. */
   failed({ producerId, producerEpoch, baseSequence }: SequencedBatch): void {
     const newcomer = this.#newcomers.get(producerId);
     if (newcomer?.epoch === producerEpoch && newcomer.sequence === baseSequence) newcomer.isAdmitted = false;
   }
 
-  /** Whether no batch before the earliest that came can still be on its way. */
+  /** True if no batch before the earliest one seen can still be in flight. */
   #isCertain(producerId: number, { sinceMs }: Newcomer): boolean {
     const { highestExpiredId, highestEvictedId = -1 } = this.#states();
     const nowMs = this.#clock.monotonicMs();

@@ -1,16 +1,19 @@
 /**
- * What a partition's checkpoint says, and its bytes: the payload of the WAL's checkpoint frame.
+ * Format of a partition checkpoint, the payload of the WAL's checkpoint frame.
  *
  *     payload = version int8 (0) | replicaId int64 | index int64 | term int64 | where int8 | state
  *     where 0: state bytes follow · where 1: name length int16, name, length int32, CRC-32C uint32 of the state file
  *     state = log start int64 | log end int64 | timeMs int64 | epochs | producers | segments | extension state
- *             | exported int64, if anything was, which takes feature level 3; -1 if that is not so, but the next part follows
- *             | how far it is compacted, if it is, see compaction/compaction-state.ts | up to where this replica has done so int64 int64
- *               | count int32 × (number of a segment int32, generation int32, gaps to int64), which takes feature level 6
- *             | transactions, if there were any: version int8 (2) | length int32 | see transactions/partition-transactions.ts, which takes feature level 8
- *             | what is in the bucket, see tier/tier-state.ts, if there is anything, which takes feature level 5
  *
- * The state of an idle partition is inline and some hundred bytes; a large one (many producers, epochs or segments, groups' offsets) is a file beside the segments.
+ * Optional sections follow in this order, each from the given feature level on:
+ *
+ *     3  exported offset int64; -1 if there is none but another section follows
+ *     6  compaction/compaction-state.ts | this replica's to int64, removeTo int64
+ *        | count int32 × (segment number int32, generation int32, gapsTo int64)
+ *     8  version int8 (2) | length int32 | transactions/partition-transactions.ts
+ *     5  tier/tier-state.ts
+ *
+ * An idle partition's state takes a few hundred bytes and is inline. A large state is a file next to the segments.
  */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
@@ -30,13 +33,13 @@ import { TierState } from './tier/tier-state.ts';
 
 const VERSION = 0;
 const NOT_EXPORTED = -1;
-/** What can stand in the place of transactions begins with other numbers. */
+/** Must differ from the version bytes of the other optional sections. */
 const TRANSACTIONS_VERSION = 2;
 const NO_BYTES = new Uint8Array(0);
-/** Largest state inside of a WAL frame. */
+/** The largest state stored inside a WAL frame. */
 const INLINE_BYTES_MAX = 2048;
 
-/** What can't be read back from the record batches. */
+/** Everything about a partition except its record batches. */
 export interface PartitionState {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -45,14 +48,14 @@ export interface PartitionState {
   readonly epochs: readonly EpochStart[];
   /** Encoded, see {@link encodeProducers}. */
   readonly producers: Uint8Array;
-  /** Encoded; empty if there never was one. */
+  /** Encoded. Empty if the partition never had a transaction. */
   readonly transactions: Uint8Array;
   readonly segments: readonly SegmentDescription[];
   readonly extension: Uint8Array;
-  /** Records below are in the lake; undefined if none ever was. */
+  /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
   readonly exportedOffset: number | undefined;
   readonly compaction: CompactionState;
-  /** What this replica has done of it. */
+  /** This replica's progress toward `compaction`. */
   readonly compacted: CompactedLog;
   readonly tier: TierState;
 }
@@ -79,7 +82,10 @@ export interface PartitionCheckpoint {
     | ({ readonly kind: 'file' } & StateFileReference);
 }
 
-/** The reference to a file if the state is too large for the frame: the caller writes the file first. Checkpoints of one index count their files up: an earlier one may be what a crash falls back to, or be about to be removed. */
+/**
+ * Names a state file for the caller to write, or returns undefined if the state fits inline. Checkpoints at the same
+ * index get numbered names, because an earlier file may still be needed after a crash, or be about to be removed.
+ */
 export function stateFileFor(
   state: Uint8Array,
   index: number,
@@ -129,7 +135,7 @@ export function encodeProducers(producers: ProducerStates): Uint8Array {
 export function decodeProducers(bytes: Uint8Array): ProducerStates {
   const reader = new ByteReader(bytes);
   const producers = ProducerStates.decode(reader);
-  assert(reader.remaining === 0, 'Producer states have bytes behind their end');
+  assert(reader.remaining === 0, 'Producer states have trailing bytes');
   return producers;
 }
 
@@ -242,7 +248,7 @@ function writeCompacted(
   }
 }
 
-/** Completes the segments. */
+/** Also sets `generation` and `gapsTo` in `segments`. */
 function readCompacted(
   reader: ByteReader,
   segments: SegmentDescription[],

@@ -1,7 +1,6 @@
 /**
- * The checkpoints of one replica: what its files and its state are at an index, and which of that no crash takes back.
- *
- * Files are complete before a checkpoint names them, and stay until no checkpoint does that a crash could fall back to.
+ * Writes and reads one replica's checkpoints, and tracks which is durable. Files are complete before a checkpoint
+ * references them, and are kept as long as a restart could use that checkpoint.
  */
 import type { StateCheckpoint } from '../../raft/state-machine.ts';
 import { assert } from '../../std/assert.ts';
@@ -23,7 +22,6 @@ import {
   stateFileFor,
 } from './partition-checkpoint.ts';
 
-/** What the files of a checkpoint have. */
 interface CheckpointedLog {
   readonly index: number;
   readonly localStartOffset: number;
@@ -34,9 +32,9 @@ export class PartitionCheckpoints {
   readonly #log: SegmentedLog;
   readonly #replicaId: number;
   #stateFile: StateFileReference | undefined;
-  /** Outlasts checkpoints whose state fits into their frame. */
+  /** Kept across checkpoints with inline state. */
   #lastFileName: string | undefined;
-  /** Checkpoints of the newest index that are not durable yet, oldest first. Compaction makes several of one index. */
+  /** Not yet durable checkpoints at the newest index, oldest first. Compaction creates several per index. */
   #pending: ({ readonly number: number } & CheckpointedLog)[] = [];
   #durable: CheckpointedLog = { index: 0, localStartOffset: 0, compacted: NOTHING_COMPACTED };
 
@@ -45,17 +43,15 @@ export class PartitionCheckpoints {
     this.#replicaId = replicaId;
   }
 
-  /** Of the last one that no crash falls back behind. */
   get durable(): CheckpointedLog {
     return this.#durable;
   }
 
-  /** Of the state that is being restored. */
   get stateFileName(): string | undefined {
     return this.#stateFile?.name;
   }
 
-  /** `state`: of the moment of the cut, which is now. */
+  /** `state` and `cut` must both be current. */
   async write(
     cut: LogCut,
     { index, term }: { readonly index: LogIndex; readonly term: Term },
@@ -94,28 +90,31 @@ export class PartitionCheckpoints {
 
   async read(checkpoint: StateCheckpoint): Promise<PartitionState> {
     const decoded = decodePartitionCheckpoint(checkpoint.payload);
-    assert(decoded.replicaId === this.#replicaId, `A checkpoint of replica ${decoded.replicaId} is not ours`);
-    assert(decoded.index === checkpoint.index && decoded.term === checkpoint.term, 'A checkpoint is of another index');
+    assert(decoded.replicaId === this.#replicaId, `The checkpoint belongs to another replica: ${decoded.replicaId}`);
+    assert(
+      decoded.index === checkpoint.index && decoded.term === checkpoint.term,
+      'The checkpoint has the wrong index or term',
+    );
     return decodePartitionState(await this.#readState(decoded.state));
   }
 
-  /** The log and the state are as the checkpoint says that was read; `undefined`: there is none. */
+  /** Call after restoring the log and state. Pass undefined if there was no checkpoint. */
   didRestore(restored: CheckpointedLog | undefined): void {
     if (restored === undefined) this.#stateFile = undefined;
     else this.#durable = restored;
   }
 
-  /** Why the state file of the last one is not what was written; undefined if it is, or if there is none. */
+  /** Verifies the last checkpoint's state file, if any. Returns the problem, or undefined. */
   async stateFlaw(): Promise<string | undefined> {
     const file = this.#stateFile;
     if (file === undefined) return undefined;
     let flaw: string | undefined;
     try {
       const bytes = await this.#log.files.readStateFile(file.name, file.sizeBytes);
-      if (crc32c(bytes) !== file.checksum) flaw = `${file.name} does not fit its checksum`;
+      if (crc32c(bytes) !== file.checksum) flaw = `${file.name} does not match its checksum`;
     } catch (error) {
       if (error instanceof PartitionDamageError) flaw = error.message;
-      // Removed between two looks at it: a newer checkpoint is current.
+      // A newer checkpoint may have removed the file during the read.
       else if (!(error instanceof DiskError)) throw error;
     }
     return this.#stateFile === file && !this.#log.isClosed ? flaw : undefined;
@@ -125,7 +124,7 @@ export class PartitionCheckpoints {
     if (state.kind === 'inline') return state.bytes;
     const bytes = await this.#log.files.readStateFile(state.name, state.sizeBytes);
     if (bytes.length !== state.sizeBytes || crc32c(bytes) !== state.checksum) {
-      throw new PartitionDamageError(`${this.#log.directory}/${state.name}`, 'the state does not fit its checksum');
+      throw new PartitionDamageError(`${this.#log.directory}/${state.name}`, 'the state does not match its checksum');
     }
     this.#stateFile = state;
     return bytes;

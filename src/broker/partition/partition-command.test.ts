@@ -21,7 +21,7 @@ describe('partition commands', () => {
     );
   });
 
-  it('come back as they were', () => {
+  it('survive a round trip', () => {
     const batches = [testBatch(), testBatch({ records: 3 })];
     expect(decodePartitionCommand(batchesCommand(batches, 77))).toEqual({
       kind: 'batches',

@@ -1,27 +1,30 @@
 /**
- * Commands of a partition's state machine and their bytes. Versioned from the start: an unknown kind or version stops the replica, it is never skipped.
+ * Format of partition commands. An unknown kind or version stops the replica, and is never skipped.
  *
  *     command = version int8 (0) | kind int8 | timeMs int64 | body
- *     batches body         = count int32 | record batches back to back, as Kafka stores them; base offset and leader epoch are filled in by apply
- *     moveLogStart body    = to int64
- *     expireProducers body = beforeMs int64 | beforeOffset int64
- *     extension body       = bytes of the extension's own codec
- *     resuming body        = as that of batches; proposed from feature level 2 on
- *     exported body        = next int64; proposed from feature level 3 on
- *     tiered body          = base int64 | extent, see tier/extent-row.ts; as all of the following proposed from feature level 5 on
- *     released body        = to int64
- *     swept body           = through index int64
- *     untiered body        = nothing
- *     removed body         = nonces of 8 bytes each; proposed from feature level 6 on
- *     compact body         = to int64 | removeTo int64; as the next one proposed from feature level 6 on
- *     compacted body       = to int64
- *     kind 22              = compact under the second rules; proposed from feature level 10 on
- *     kinds 30 to 33       = see transactions/transaction-command.ts
- *     kind 40              = see digested-batches.ts
- *     evictProducers body  = beforeMs int64 | index int64 up to which the leader had applied; proposed from feature level 10 on
  *
- * `timeMs` is what the leader resolved when it proposed, or -1 if it could not tell. It drives what depends on time in the state (idle producers), and a leader never stamps less than the largest one
- * that it applied. Everything else that depends on settings (limits, timestamp type) was decided before proposing and is in the batches themselves.
+ *     kind             level  body
+ *     batches                 count int32 | record batches; apply sets base offset and leader epoch
+ *     moveLogStart            to int64
+ *     expireProducers         beforeMs int64 | beforeOffset int64
+ *     extension               defined by the extension
+ *     resuming         2      as for batches
+ *     exported         3      next int64
+ *     tiered           5      base int64 | extent, see tier/extent-row.ts
+ *     released         5      to int64
+ *     swept            5      through index int64
+ *     untiered         5      empty
+ *     removed          6      nonces of 8 bytes each
+ *     compact          6      to int64 | removeTo int64
+ *     compacted        6      to int64
+ *     22               10     as for compact, under rules 2
+ *     30 to 33         8      see transactions/transaction-command.ts
+ *     40               9      see digested-batches.ts
+ *     evictProducers   10     beforeMs int64 | the leader's applied index int64
+ *
+ * `level` is the feature level required to propose the command. `timeMs` is the leader's time when it proposed, or -1
+ * if unknown. It drives producer expiry, and is never less than a time that the leader has applied. Topic settings
+ * (limits, timestamp type) take effect before proposing, so apply does not depend on them.
  */
 import { assert } from '../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from './batches-command.ts';
@@ -60,21 +63,21 @@ export const BATCHES_HEADER_BYTES = COMMON_BYTES + 4;
 export type PartitionCommand =
   | BatchesCommand
   | { readonly kind: 'moveLogStart'; readonly timeMs: number; readonly to: number }
-  /** Forgets producers that last wrote before `beforeMs` or whose last batch is below `beforeOffset`: thresholds, not ids, so that one which became active meanwhile stays. */
+  /** Expires producers by the time or offset of their last write. Thresholds spare a producer that just wrote again. */
   | {
       readonly kind: 'expireProducers';
       readonly timeMs: number;
       readonly beforeMs: number;
       readonly beforeOffset: number;
     }
-  /** Forgets producers before their time, see evicted-producers.ts. */
+  /** Drops producers before they expire. See evicted-producers.ts. */
   | {
       readonly kind: 'evictProducers';
       readonly timeMs: number;
       readonly beforeMs: number;
       readonly appliedIndex: number;
     }
-  /** Records below `next` are in the lake, and nothing has to wait for that any more. */
+  /** Records below `next` are exported to Iceberg, so retention and compaction may remove them. */
   | { readonly kind: 'exported'; readonly timeMs: number; readonly next: number }
   | { readonly kind: 'extension'; readonly timeMs: number; readonly body: Uint8Array }
   | CompactionCommand
@@ -83,7 +86,7 @@ export type PartitionCommand =
 
 /** See compaction/compaction-state.ts. */
 export type CompactionCommand =
-  /** Every replica leaves out what later records replace. */
+  /** Tells every replica to compact. */
   | {
       readonly kind: 'compact';
       readonly timeMs: number;
@@ -91,23 +94,23 @@ export type CompactionCommand =
       readonly removeTo: number;
       readonly rules?: CompactionRules;
     }
-  /** Every replica has done so for good. */
+  /** Every replica has durably compacted up to `to`. */
   | { readonly kind: 'compacted'; readonly timeMs: number; readonly to: number };
 
-/** What becomes of the records in the bucket, see tier/tier-state.ts. */
+/** See tier/tier-state.ts. */
 export type TierCommand =
-  /** The bucket has the next records, too. */
+  /** The next range of records was uploaded. */
   | { readonly kind: 'tiered'; readonly timeMs: number; readonly extent: TieredExtent }
-  /** Local disks may let go what lies below `to`. */
+  /** Replicas may delete their local records below `to`. */
   | { readonly kind: 'released'; readonly timeMs: number; readonly to: number }
-  /** The objects of all that was dropped up to this index are gone. */
+  /** The objects of all extents dropped up to this index were deleted. */
   | { readonly kind: 'swept'; readonly timeMs: number; readonly throughIndex: number }
-  /** The same of single ones, of those that were dropped. */
+  /** The objects of these dropped extents were deleted. */
   | { readonly kind: 'removed'; readonly timeMs: number; readonly nonces: readonly string[] }
-  /** Nothing in the bucket counts any more. */
+  /** Discards all tiered extents. */
   | { readonly kind: 'untiered'; readonly timeMs: number };
 
-/** What goes before the `count` batches of a `batches` command; the batches follow, each as a piece of its own, and are never copied. */
+/** The batches follow this header as separate pieces, so they are never copied. */
 export function encodeBatchesHeader(timeMs: number, count: number, isResuming = false): Uint8Array {
   assert(count >= 1, 'A batches command has at least one batch');
   const bytes = commandHeader(isResuming ? KIND.resuming : KIND.batches, timeMs, 4);
@@ -174,12 +177,11 @@ export function encodeCompactionCommand(command: CompactionCommand): Uint8Array 
   return bytes;
 }
 
-/** What goes before the pieces of an extension's own command. */
 export function encodeExtensionHeader(timeMs: number): Uint8Array {
   return commandHeader(KIND.extension, timeMs, 0);
 }
 
-/** A `batches` command as it is proposed: header and batches each in a piece of their own. Undefined for any other. */
+/** Decodes a `batches` command with one piece for the header and one per batch. Undefined for anything else. */
 export function decodeBatchesInPieces(pieces: readonly Uint8Array[]): BatchesInPieces | undefined {
   const header = pieces[0];
   if (header === undefined || header[0] !== COMMAND_VERSION) return undefined;

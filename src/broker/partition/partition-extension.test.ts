@@ -7,7 +7,7 @@ import type { TopicSettings } from '../config/topic-settings.ts';
 import { Partition } from './partition.ts';
 import type { ExtensionContext, ExtensionEffects, PartitionExtension } from './partition-extension.ts';
 
-/** Remembers named blobs; each command writes a record, and every third moves the log start behind the state's history. */
+/** Stores named blobs. Each command writes a record, and every third advances the log start. */
 class Blobs implements PartitionExtension {
   restoredState(captured: Uint8Array): Uint8Array {
     return captured;
@@ -72,7 +72,7 @@ async function withBlobs(options: ConstructorParameters<typeof PartitionFixture>
 }
 
 describe('PartitionExtension', () => {
-  it('gets its commands, and its batches and log start go through apply', async () => {
+  it('receives its commands, and can append batches and move the log start', async () => {
     const { fixture, partition, propose, blobs, group } = await withBlobs();
     fixture.stampMs = () => 77;
     expect(propose('a=xyz')).toBe('a is 3 long');
@@ -85,7 +85,7 @@ describe('PartitionExtension', () => {
     expect(blobs().leaderships).toBe(1);
   });
 
-  it('has its state in the checkpoint, also when it is large', async () => {
+  it('has its state checkpointed, even when it is large', async () => {
     const { fixture, propose, blobs } = await withBlobs();
     for (const length of [10, 200_000]) {
       propose(`a=${'x'.repeat(length)}`);
@@ -110,7 +110,7 @@ describe('PartitionExtension', () => {
     }
   });
 
-  it('has its state in the catch-up, in pieces', async () => {
+  it('has its state sent in a snapshot transfer, in pieces', async () => {
     const leader = await withBlobs();
     leader.propose(`a=${'y'.repeat(2_500_000)}`);
     leader.propose('b=2');
@@ -136,7 +136,7 @@ describe('PartitionExtension', () => {
     expect(follower.partition.highWatermark).toBe(4);
   });
 
-  it('must exist where a command of it comes', async () => {
+  it('is required to apply an extension command', async () => {
     const leader = await withBlobs();
     leader.partition.proposeExtension([Buffer.from('a=1')], () => undefined);
     const plain = new PartitionFixture();

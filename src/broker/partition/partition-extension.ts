@@ -1,66 +1,66 @@
 /**
- * Hook for a state machine that lives on a partition's log, as the group coordinator does on `__consumer_offsets`: its own commands and state, in the same entries, checkpoints and catch-ups as the
- * partition's, so that there is no second durability path.
+ * A state machine hosted on a partition, such as the group coordinator on `__consumer_offsets`. It shares the
+ * partition's entries, checkpoints and snapshot transfers, so there is no second durability path.
  *
- * How it works: `Partition.proposeExtension(pieces, done)` proposes one command in the extension's own codec (version and kind inside). On every replica, in log order,
- * {@link PartitionExtension.apply} gets its bytes, changes the extension's state, and may give back record batches that go to the log's end and a new log start behind what they replace. Its `result`
- * reaches `done` on the proposing broker. The state up to the checkpoint's index is in the checkpoint; replay starts behind it, so nothing is ever read back from the log.
+ * `Partition.proposeExtension(pieces, done)` proposes a command in the extension's own versioned format. Every replica
+ * passes it to {@link PartitionExtension.apply} in log order, and the proposer's `done` receives the result. A restart
+ * restores the checkpoint and replays later entries. It never reads the partition's records.
  *
- * Apply must be pure: no clock, settings, current term or randomness, only the command and the state. Batches are a function of the command, too: best made by the proposer and carried in
- * the command as they are. Do not keep views of `command` after apply returned.
+ * Apply must be a pure function of command and state: no clock, settings, current term or randomness. That includes
+ * emitted batches, which the proposer should build and put in the command. Do not keep views of `command`.
  */
 import type { LogIndex, Term } from '../../std/brands.ts';
 import type { CommittedTransactions, TransactionIdentity } from './transaction.ts';
 
 export interface ExtensionContext {
   readonly index: LogIndex;
-  /** Of the entry: the leader epoch that its batches are stamped with. */
+  /** The entry's term, which becomes the leader epoch of its batches. */
   readonly term: Term;
   /** Offset that the first emitted record will have. */
   readonly nextOffset: number;
   readonly logStartOffset: number;
   /** Cluster time when the leader proposed, -1 if the cluster had none. */
   readonly timeMs: number;
-  /** What the command belongs to: it counts when that is committed. Undefined: it counts at once. */
+  /** If set, the command takes effect only when this transaction commits. */
   readonly transaction?: TransactionIdentity;
 }
 
 export interface ExtensionEffects {
-  /** For the proposer; nothing durable. */
+  /** Passed to the proposer. Not stored. */
   readonly result: unknown;
   /** Whole record batches (format 2, valid; base offset and epoch are stamped here), appended in order. */
   readonly batches?: readonly Uint8Array[];
-  /** Moves the log start, after the batches were appended; ignored below the present one. */
+  /** Applied after the batches. Ignored if below the current log start. */
   readonly moveLogStartTo?: number;
   /** The command changed nothing, so it does not open a transaction here. */
   readonly isRefused?: true;
 }
 
 export interface PartitionExtension {
-  /** Must not throw for any command that a leader of a supported version can have proposed: a throw stops the broker. */
+  /** A throw stops the broker, so this must accept every command that a supported version can propose. */
   apply(command: Uint8Array, context: ExtensionContext): ExtensionEffects;
-  /** A transaction with commands here ended. */
+  /** Called when a transaction with commands in this partition ends. */
   endTransaction?(producerId: number, isCommitted: boolean, context: ExtensionContext): ExtensionEffects;
-  /** The whole state, called synchronously at a checkpoint or catch-up; equal states should have equal bytes. Large ones become a file. */
+  /** Called synchronously for a checkpoint or snapshot transfer. Equal states should give equal bytes. */
   encodeState(): Uint8Array;
-  /** Like {@link encodeState}, but only the cheap part is done now. The pieces are encoded as they are read, once, and are those of the present state. */
+  /** A lazy {@link encodeState}: captures the state now, and encodes the pieces during their single iteration. */
   freezeState?(): Iterable<Uint8Array>;
-  /** Replaces the state; empty bytes: the initial one. The bytes must not be kept. */
+  /** Empty bytes mean the initial state. Do not keep a view of `bytes`. */
   restoreState(bytes: Uint8Array): void;
   /**
-   * What becomes of a state that {@link encodeState} gave in another cluster, whose backup is restored here. A pure function, so that all replicas begin with the same. Empty bytes: the initial state.
-   * The log comes back empty at its old end. `committers`: the producers whose open transactions count.
+   * Converts a backed-up {@link encodeState} for a restore. Must be pure, so that all replicas start alike. Empty bytes
+   * mean the initial state. The log restarts empty at its old end. The open transactions of `committers` are committed.
    */
   restoredState(captured: Uint8Array, logs: RestoredLogs, committers: ReadonlySet<number>): Uint8Array;
 }
 
-/** What the state of one partition may say of others. The same for all that are restored together. */
+/** Context shared by all partitions of one restore. */
 export interface RestoredLogs {
-  /** Of the restore. */
+  /** When the restore began. */
   readonly timeMs: number;
-  /** The cluster has others of the same ids, which never wrote to this partition. */
+  /** Drop producer state, because the target cluster uses the same ids for other producers. */
   readonly forgetsProducers: boolean;
-  /** Of the transactions that are open in some partitions; the others are aborted. */
+  /** The open transactions to commit. All others are aborted. */
   readonly committed: CommittedTransactions;
   /** Exclusive; undefined if there is no such partition. */
   endOf(topicId: string, partition: number): number | undefined;

@@ -1,8 +1,8 @@
 /**
- * What handlers see of one replica of one partition. Implemented by `partition.ts` on a Raft group; reads are served from applied state only.
+ * The interface that request handlers use for a replica. Implemented in `partition.ts`.
  *
- * Offsets are dense: Raft's no-ops and configurations take none. The high watermark equals the applied log end: a record is visible once it is committed, flushed here and
- * applied, and it never goes back.
+ * Reads see applied state only. Raft's own entries take no offsets. The high watermark equals the applied log end and
+ * never moves back: a record is visible once it is committed, flushed locally and applied.
  */
 
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -13,7 +13,6 @@ import type { BatchContent } from './batch-content.ts';
 import type { StoredPart } from './tier/stored-parts.ts';
 import type { TimestampAndOffset } from './timestamp-lookup.ts';
 
-/** Answer for one partition of a Produce request. */
 export interface ProduceResult {
   readonly errorCode: ErrorCode;
   /** Offset of the first record, -1 with an error. */
@@ -21,39 +20,38 @@ export interface ProduceResult {
   /** -1 unless message.timestamp.type=LogAppendTime. */
   readonly logAppendTimeMs: number;
   readonly logStartOffset: number;
-  /** For people; null when there is none. */
   readonly errorMessage: string | null;
-  /** The records that the batch was refused for, if not as a whole. */
+  /** Set if specific records caused the rejection. */
   readonly badRecords?: readonly BadRecord[] | undefined;
 }
 
 export interface ProduceOptions {
-  /** 1 and -1 are both answered after quorum commit; 0 is not answered, but limited like the others. */
+  /** Both 1 and -1 wait for the quorum. 0 gets no response, but has the same limits. */
   readonly acks: -1 | 0 | 1;
-  /** How long acks -1 waits for the replicas; the others have no time-out. */
+  /** Applies to acks=-1 only. */
   readonly timeoutMs: number;
   /** Version of the Produce request: zstd needs 7. */
   readonly apiVersion: number;
-  /** Whose transactions the batch may belong to. */
   readonly transactionalId?: string | null;
-  /** Set if an idempotent batch is to be judged by its content. Needs feature level 9. */
+  /** Set to deduplicate an idempotent batch by content. Requires feature level 9. */
   readonly content?: BatchContent | undefined;
 }
 
-/** Bytes of record batches, whole batches back to back in pieces (a piece is a header or a range of a page or file read), ready to be sent. */
+/** `records` are pieces that concatenate to whole batches, ready to send. */
 export interface ReadResult {
   readonly errorCode: ErrorCode;
-  /** For people, where more is known than the code says. */
+  /** A human-readable detail for `errorCode`. */
   readonly problem?: string;
   readonly records: readonly Uint8Array[];
   readonly sizeBytes: number;
   readonly highWatermark: number;
-  /** See {@link PartitionLog.lastStableOffset}. */
   readonly lastStableOffset: number;
   readonly logStartOffset: number;
 }
 
-/** What a reader gets: everything, or what is committed in its transaction or belongs to none. `committedWithoutGaps`: where something is left out, a control batch has the same offsets. */
+/**
+ * `committed` omits aborted and undecided records. `committedWithoutGaps` fills omitted offsets with control batches.
+ */
 export type Isolation = 'uncommitted' | 'committed' | 'committedWithoutGaps';
 
 export interface ProducerDescription {
@@ -62,7 +60,7 @@ export interface ProducerDescription {
   /** -1 if none is remembered. */
   readonly lastSequence: number;
   readonly lastTimeMs: number;
-  /** Where its open transaction begins; -1 if none has records. */
+  /** The first offset of the producer's open transaction, or -1. */
   readonly openOffset: number;
 }
 
@@ -74,39 +72,40 @@ export interface PartitionLog {
   readonly topicId: string;
   readonly partition: number;
 
-  /** Applied state. */
   readonly logStartOffset: Offset;
-  /** Records before may only be in the bucket; the log start if nothing left this broker. */
+  /** Earlier records are only in the object store. Equals the log start if all records are local. */
   readonly localStartOffset: Offset;
-  /** The records wherever they are, oldest first and each once. */
+  /** Local and remote record ranges, oldest first and without overlap. */
   readonly parts: readonly StoredPart[];
-  /** Behind the last record in the bucket; undefined if there is none. */
+  /** The offset after the last tiered record, if any. */
   readonly tieredEndOffset: Offset | undefined;
-  /** Exclusive; equals the log end as nothing uncommitted is ever in the log. */
+  /** Exclusive. Equals the log end, because the log holds only committed entries. */
   readonly highWatermark: Offset;
-  /** Before it all transactions are decided: readers of committed records get no further. Never goes back; the high watermark if no transaction is open. */
+  /** All transactions below it are decided. Never moves back. Equals the high watermark if none is open. */
   readonly lastStableOffset: Offset;
   readonly leaderEpoch: Term;
   readonly isLeader: boolean;
-  /** Leader that may decide (own-term entry applied). */
+  /** This replica leads and has applied an entry of its own term. */
   readonly isReady: boolean;
   readonly sizeBytes: number;
-  /** On the disk already and not in the log yet: what the leader sends to a replica that is filled again. */
+  /** Bytes of a running snapshot transfer that are on disk but not yet in the log. */
   readonly incomingBytes: number;
-  /** Replicas that have to be in sync so that records are taken (acks=all). */
+  /** The ISR size required to accept records with acks=all. */
   readonly inSyncMin: number;
 
   /**
-   * Validates the batch(es) of one partition of a Produce request by their headers and proposes them, synchronously: the order of calls is the order in the log. A leader that is not ready
-   * parks up to 500 ms in arrival order, bounded; `done` is called exactly once, at once if the batch is refused. `records` must never change: after an answer that means "unknown" (6, 7, 20) the log
-   * may still hold them.
+   * Validates and queues records synchronously, so call order is log order. A leader that is not ready holds a bounded
+   * number of them for up to 500 ms. `done` is called exactly once, immediately on rejection.
+   * Never modify `records`: the log may still hold them after an error with an unknown outcome (6, 7, 20).
    */
   produce(records: Uint8Array, options: ProduceOptions, done: (result: ProduceResult) => void): void;
 
   /**
-   * Record batches from the one that contains `fetchOffset` on, at most `maxBytes`, but one whole batch at least if `atLeastOne`. Answers at once from the hot tail, else reads files.
-   * OFFSET_OUT_OF_RANGE only from a ready leader or below the log start, KAFKA_STORAGE_ERROR where the file is damaged, REQUEST_TIMED_OUT while records are only in a bucket that can not be read; error
-   * results have no records. The pieces are never changed. The bucket may take long: see {@link prepareRead}.
+   * Reads up to `maxBytes` (at least one batch if `atLeastOne`), from the batch containing `fetchOffset`. Synchronous
+   * from the tail cache. Remote reads can be slow: see {@link prepareRead}. The returned pieces never change.
+   *
+   * Errors carry no records: OFFSET_OUT_OF_RANGE (below the log start, or from a ready leader), KAFKA_STORAGE_ERROR
+   * (corrupt file), REQUEST_TIMED_OUT (object store unavailable).
    */
   read(
     fetchOffset: number,
@@ -114,33 +113,41 @@ export interface PartitionLog {
     atLeastOne: boolean,
     isolation?: Isolation,
   ): ReadResult | Promise<ReadResult>;
-  /** True if {@link read} of this offset needs the bucket, which is asked from now on. Who reads sets a limit to its patience; what came too late is there for the next read. */
+  /**
+   * Returns true, and starts a prefetch, if {@link read} needs the object store for this offset. The caller sets its
+   * own timeout. Data that arrives late is kept for the next read.
+   */
   prepareRead(fetchOffset: number): boolean;
-  /** Bytes readable from `fetchOffset` on, capped at `maxBytes`; cheap, for min_bytes. Where only files know better it says `maxBytes`: a consumer that far behind need not wait. */
+  /** A cheap estimate for min_bytes, capped at `maxBytes`. An uncached offset gives `maxBytes`: no need to wait. */
   bytesAvailable(fetchOffset: number, maxBytes: number, isolation?: Isolation): number;
-  /** Called (batched per loop turn) after the high watermark, log start or leadership changed, or the partition was deleted. Returns the unsubscribe function. */
+  /**
+   * Fires at most once per event loop turn, when the high watermark, log start or leadership changes, or the partition
+   * is deleted. Returns the unsubscribe function.
+   */
   onChange(listener: () => void): () => void;
 
-  /** First record with a timestamp ≥ `timestampMs` in offset order, with that record's own timestamp; undefined if none. Rejects with a PartitionDamageError where the file is damaged, and an ObjectStoreError while the bucket can not be read: error 56. */
+  /**
+   * The first record in offset order with a timestamp ≥ `timestampMs`, if any. Rejects with a PartitionDamageError or
+   * an ObjectStoreError.
+   */
   findByTimestamp(timestampMs: number): Promise<TimestampAndOffset | undefined>;
   /** First record with the highest timestamp (ListOffsets -3). Rejects as {@link findByTimestamp}. */
   findMaxTimestamp(): Promise<TimestampAndOffset | undefined>;
-  /** OffsetForLeaderEpoch: largest known epoch ≤ `epoch` and the offset where the next one starts, or the log end; -1, -1 if unknown. */
+  /** For OffsetForLeaderEpoch. See `EpochTable.endOffset`. */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number };
 
-  /** Where the earliest aborted transaction begins that was open at an offset; infinity if none was. */
+  /** The first offset of the earliest aborted transaction that was open at `offset`, or Infinity. */
   abortedSince(offset: number): number;
 
-  /** Producers as they are remembered, by id. */
   describeProducers(): readonly ProducerDescription[];
   /** False with `cleanup.policy=compact`. */
   readonly hasRetention?: boolean;
-  /** Set while this replica cannot be filled for lack of disk space: the copy is larger than this. */
+  /** Set while a snapshot transfer does not fit on the disk. A lower bound for its size. */
   readonly unfitCopyBytes?: number | undefined;
 
-  /** Records below are in the lake; undefined if none ever was. */
+  /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
   readonly exportedOffset: number | undefined;
-  /** Notes that records below `next` are in the lake. Best effort: whoever does it repeats it, and until then records are held longer. */
+  /** Records the export progress. Best effort: the exporter calls it again, and a miss only delays retention. */
   noteExported(next: number): void;
 
   /** Moves the log start forward by a committed command (DeleteRecords, retention). */

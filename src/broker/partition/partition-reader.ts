@@ -1,4 +1,4 @@
-/** Reads of one partition for clients: applied records wherever they are, for readers of committed ones up to the last stable offset and without what was aborted. */
+/** Serves client reads from local or tiered records, at the requested isolation level. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { PartitionDamageError } from './log/partition-damage-error.ts';
@@ -16,7 +16,7 @@ export interface PartitionReaderOptions {
   readonly resources: Pick<PartitionResources, 'onDamage'>;
   readonly metrics: { reads: number; bytesOut: number };
   readonly isDestroyed: () => boolean;
-  /** There is nothing behind the end of the log here, and no consumer was told otherwise. */
+  /** True if the local log end is authoritative, so no consumer can have seen a later offset. */
   readonly isEndKnown: () => boolean;
 }
 

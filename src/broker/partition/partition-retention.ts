@@ -1,4 +1,4 @@
-/** What the leader lets go of a partition: records beyond the limits of their topic, unless they still wait for the lake. */
+/** Enforces retention on the leader, except for records that are waiting for the Iceberg export. */
 
 import { offset } from '../../std/brands.ts';
 import type { TopicSettings } from '../config/topic-settings.ts';
@@ -14,7 +14,7 @@ export interface PartitionRetentionOptions {
   readonly machine: PartitionStateMachine;
   readonly settings: () => TopicSettings;
   readonly confirmSettings: ConfirmSettings;
-  /** Undefined: nothing waits for a lake. */
+  /** Undefined if retention never waits for the export. */
   readonly hold: RetentionHold | undefined;
   readonly restored: RestoredRecords | undefined;
 }
@@ -27,10 +27,9 @@ export class PartitionRetention {
     this.#options = options;
   }
 
-  /** `nowMs` undefined: nothing goes for its age. */
+  /** If `nowMs` is undefined, time-based retention is skipped. */
   maintain(nowMs: number | undefined): void {
     const { log, machine, settings, confirmSettings } = this.#options;
-    // What is only compacted stays for ever.
     if (!log.isReady || settings().cleanupPolicy === 'compact') return this.release();
     const { parts, lastStableOffset } = log;
     const counted = this.#sized(this.#aged(parts));
@@ -44,7 +43,7 @@ export class PartitionRetention {
     confirmSettings((isConfirmed) => (isConfirmed ? log.moveLogStart(offset(to), done) : done()));
   }
 
-  /** Nothing is held here any more. */
+  /** Releases this partition's retention hold. */
   release(): void {
     this.#options.hold?.release(this.#options.log);
   }
@@ -69,7 +68,7 @@ export class PartitionRetention {
     });
   }
 
-  /** A backup that is older than retention.ms would delete itself. */
+  /** Shifts the age of restored records. Otherwise a backup older than retention.ms would be deleted on restore. */
   #aged(parts: readonly RetainedSegment[]): readonly RetainedSegment[] {
     const { machine, restored } = this.#options;
     const { epochs, endOffset } = machine.log;
@@ -82,7 +81,7 @@ export class PartitionRetention {
     });
   }
 
-  /** What waits for the lake stays. In the bucket it takes no room from this broker. */
+  /** Keeps unexported records. Tiered ones do not count against the hold's disk budget. */
   #heldStart(parts: readonly RetainedSegment[], wanted: number | undefined): number | undefined {
     const { log, hold, settings } = this.#options;
     if (hold === undefined) return wanted;

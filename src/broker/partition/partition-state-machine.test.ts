@@ -22,7 +22,7 @@ import { encodeEndTransactions, encodeTransactionalHeader } from './transactions
 
 const DIRECTORY = 'topics/orders-3.7';
 
-/** A command of a random but reproducible history: batches of idempotent and other producers, transactions, log starts, expiries. */
+/** A seeded random command: batches, transactions, log start moves or producer expiry. */
 function randomCommand(random: SeededRandom, step: number, endOffset: number): Uint8Array {
   const timeMs = 1_000 + step;
   if (step % 5 === 4) {
@@ -49,7 +49,7 @@ function randomCommand(random: SeededRandom, step: number, endOffset: number): U
   return batchesCommand(batches, timeMs);
 }
 
-/** A history applied to a machine that never stops or writes: what every replica must look like at each index. */
+/** Applies a history without crashes or checkpoints, as the reference for every replica. */
 async function history(commands: number, seed: number) {
   const fixture = new PartitionFixture({ seed });
   await fixture.start();
@@ -79,7 +79,7 @@ function expectSameBatches(actual: readonly StoredBatch[], expected: readonly St
 }
 
 describe('PartitionStateMachine', () => {
-  it('makes the same of a command that is still in the pieces it was proposed in', async () => {
+  it('applies a command identically whether it is whole or in pieces', async () => {
     const [whole, inPieces] = [new PartitionFixture(), new PartitionFixture()];
     await whole.start();
     await inPieces.start();
@@ -99,7 +99,7 @@ describe('PartitionStateMachine', () => {
     expectSameBatches(await inPieces.readAll(), await whole.readAll());
   });
 
-  it('gives dense offsets, stamps the term of the entry, and takes no offset for a rejected batch', async () => {
+  it("assigns dense offsets, stamps the entry's term, and uses no offset for a rejected batch", async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     const idempotent = testBatch({ records: 2, options: { producerId: 5, producerEpoch: 0, baseSequence: 0 } });
@@ -143,7 +143,7 @@ describe('PartitionStateMachine', () => {
     expect((await fixture.readAll()).map(({ baseOffset }) => baseOffset)).toEqual([5]);
   });
 
-  it('costs no file while nothing was written, and a small checkpoint', async () => {
+  it('creates no file and only a small checkpoint while it is empty', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     const empty = await fixture.checkpoint();
@@ -156,12 +156,12 @@ describe('PartitionStateMachine', () => {
     expect(one.payload.length).toBeLessThan(200);
   });
 
-  it('goes on when all of it was deleted before any was written', async () => {
+  it('keeps working when all records were deleted before any was written', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     fixture.apply(batchesCommand([testBatch({ records: 2 })]));
     fixture.apply(moveLogStartCommand(2));
-    // The first one lets the files go that the segment would have had, the second one makes that durable.
+    // The first checkpoint removes the segment's nonexistent files, and the second syncs the removal.
     for (let checkpoints = 0; checkpoints < 2; checkpoints++) {
       const { index } = await fixture.checkpoint();
       fixture.machine.checkpointDurable(index);
@@ -174,7 +174,7 @@ describe('PartitionStateMachine', () => {
     expect((await fixture.readAll()).map(({ baseOffset }) => baseOffset)).toEqual([2]);
   });
 
-  it('replicas that flush, checkpoint and cut segments at different times have the same batches, results and state', async () => {
+  it('replicas that flush, checkpoint and roll at different times have the same batches, results and state', async () => {
     const reference = await history(120, 3);
     const other = new PartitionFixture({
       seed: 9,
@@ -193,7 +193,7 @@ describe('PartitionStateMachine', () => {
     expect(other.failures).toEqual([]);
   });
 
-  it('goes on after a crash at any disk operation from the last durable checkpoint, to the identical bytes', async () => {
+  it('recovers identical bytes from the last durable checkpoint after a crash at any disk operation', async () => {
     const reference = await history(60, 11);
     let crashes = 0;
     for (let seed = 0; seed < 150; seed++) {
@@ -231,7 +231,7 @@ describe('PartitionStateMachine', () => {
           if (!random.chance(0.2) || crashed) continue;
           const made = await whileAlive(fixture, fixture.machine.checkpoint(), () => crashed);
           if (made === undefined) break;
-          // The frame is flushed some time later, if at all; only then files may go.
+          // Files may be removed only after the frame is flushed, which happens later or never.
           pending = made;
         }
         fixture.platter.onOperation = () => undefined;
@@ -253,7 +253,7 @@ describe('PartitionStateMachine', () => {
     expect(crashes).toBeGreaterThan(100);
   });
 
-  it('describes one moment although entries are applied while the checkpoint is written', async () => {
+  it('writes a consistent checkpoint while entries are being applied', async () => {
     const reference = await history(80, 21);
     const fixture = new PartitionFixture({ settings: { segmentBytes: 14_000, indexIntervalBytes: 50 } });
     await fixture.start();
@@ -273,7 +273,7 @@ describe('PartitionStateMachine', () => {
       fixture.platter.onOperation = () => undefined;
     }
     expect(checkpoints.length).toBeGreaterThan(3);
-    // Nothing was reported durable, so no file went and every checkpoint can be restored.
+    // No checkpoint was reported durable, so no file was removed and each can be restored.
     for (const checkpoint of checkpoints.reverse()) {
       const platter = fixture.platter.clone();
       platter.crash(new SeededRandom(1), 'lose');
@@ -287,7 +287,7 @@ describe('PartitionStateMachine', () => {
     }
   });
 
-  it('names a segment completely although the log start passes it before all of it is written', async () => {
+  it('checkpoints a whole segment even if the log start passes it during the write', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
     await fixture.start();
     for (let i = 0; i < 30; i++) fixture.apply(batchesCommand([testBatch()]));
@@ -305,7 +305,7 @@ describe('PartitionStateMachine', () => {
     expectSameBatches(await fixture.readAll(), expected);
   });
 
-  it('keeps a large state in a file of its own, and calls a damaged one damage', async () => {
+  it('stores a large state in a separate file and detects its corruption', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     const batches = Array.from({ length: 100 }, (_, id) =>
@@ -347,7 +347,7 @@ describe('PartitionStateMachine', () => {
     expect(fixture.machine.producers.count).toBe(100);
   });
 
-  it('calls a missing or short log file damage, and does without a lost index', async () => {
+  it('reports a missing or short log file as corrupt, and tolerates a lost index', async () => {
     const fixture = new PartitionFixture({ settings: { indexIntervalBytes: 50 } });
     await fixture.start();
     for (let i = 0; i < 100; i++) fixture.apply(batchesCommand([testBatch()]));
@@ -361,11 +361,11 @@ describe('PartitionStateMachine', () => {
     expectSameBatches(await fixture.readAll(300), expected);
     fixture.platter.kill(new SeededRandom(1));
     fixture.platter.loseFile(logPath!);
-    await expect(fixture.start(checkpoint)).rejects.toThrow(/Damage in .*\.log: the file is missing/);
+    await expect(fixture.start(checkpoint)).rejects.toThrow(/Corruption in .*\.log: the file is missing/);
     expect(fixture.damages).toHaveLength(1);
   });
 
-  it('begins with nothing after a restore that failed, and leaves nothing of it', async () => {
+  it('starts empty after a failed restore and removes the old files', async () => {
     for (const fault of ['log', 'state'] as const) {
       const fixture = new PartitionFixture();
       await fixture.start();
@@ -391,7 +391,7 @@ describe('PartitionStateMachine', () => {
     }
   });
 
-  it('removes the files of passed segments only after a checkpoint without them is durable', async () => {
+  it('removes the files of dropped segments only after a checkpoint without them is durable', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 500 } });
     await fixture.start();
     for (let i = 0; i < 20; i++) fixture.apply(batchesCommand([testBatch()]));
@@ -407,7 +407,7 @@ describe('PartitionStateMachine', () => {
     // A crash now may still fall back to the checkpoint before.
     const platter = fixture.platter.clone();
     await new PartitionFixture({ platter, time: fixture.time, settings: { segmentBytes: 500 } }).start(before);
-    // What is dropped behind the cut of a checkpoint is named by it.
+    // A checkpoint still references segments that are dropped after its cut.
     fixture.apply(moveLogStartCommand(18));
     fixture.machine.checkpointDurable(after.index);
     await fixture.time.drain();
@@ -422,7 +422,7 @@ describe('PartitionStateMachine', () => {
     expect((await fixture.readAll())[0]!.baseOffset).toBeLessThanOrEqual(18);
   });
 
-  it('removes everything of itself when it is destroyed, and nothing of others', async () => {
+  it('removes all of its own files, and no others, when it is destroyed', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     fixture.apply(batchesCommand([testBatch()]));
@@ -464,7 +464,7 @@ describe('catch-up', () => {
     }
   });
 
-  it('brings every offset of a compacted log, also where nothing is left', async () => {
+  it('covers every offset of a compacted log, including gaps', async () => {
     const leader = new PartitionFixture({ settings: { segmentBytes: 500 } });
     await leader.start();
     const version = (number: number) =>
@@ -492,7 +492,7 @@ describe('catch-up', () => {
     }
   });
 
-  it('leaves no trace when the stream fails, and its files are cut after a crash', async () => {
+  it('removes the received files after a stream failure or a crash', async () => {
     const reference = await history(40, 35);
     const leader = new PartitionFixture();
     await leader.start();
@@ -529,13 +529,13 @@ describe('catch-up', () => {
     const incoming: number[] = [];
     await catchUp(leader, follower, undefined, () => incoming.push(log.incomingBytes));
     expectSameBatches(await follower.readAll(), await leader.readAll());
-    // What arrived is seen while the rest is on its way.
+    // Progress is visible during the transfer.
     expect(incoming.at(-1)).toBe(log.sizeBytes);
     expect(incoming).toEqual(incoming.toSorted((some, other) => some - other));
     expect(log.incomingBytes).toBe(0);
   });
 
-  it('refuses a piece that was damaged on its way', async () => {
+  it('rejects a piece that was corrupted in transit', async () => {
     const leader = new PartitionFixture();
     await leader.start();
     leader.apply(batchesCommand([testBatch({ records: 20 })]));
@@ -549,28 +549,28 @@ describe('catch-up', () => {
     expect(follower.machine.log.endOffset).toBe(0);
   });
 
-  it('ends without a trace where it would fill the disk, and takes everything when there is space', async () => {
+  it('aborts cleanly if it would fill the disk, and succeeds once there is space', async () => {
     const leader = new PartitionFixture();
     await leader.start();
     for (let batches = 0; batches < 4; batches++) leader.apply(batchesCommand([testBatch({ valueBytes: 1_500_000 })]));
     const follower = new PartitionFixture({ time: leader.time, catchUpFreeBytesMin: 1_000_000 });
     await follower.start();
     follower.platter.capacityBytes = 5_000_000;
-    await expect(catchUp(leader, follower)).rejects.toThrow('finds no room');
+    await expect(catchUp(leader, follower)).rejects.toThrow('Not enough disk space');
     expect([follower.platter.paths(), follower.failures]).toEqual([[], []]);
     let writes = 0;
     follower.platter.onOperation = ({ kind }) => {
       if (kind === 'write') writes++;
       return undefined;
     };
-    await expect(catchUp(leader, follower)).rejects.toThrow('finds no room');
+    await expect(catchUp(leader, follower)).rejects.toThrow('Not enough disk space');
     expect(writes, 'writes of an attempt that cannot fit').toBe(0);
     follower.platter.capacityBytes = 20_000_000;
     await catchUp(leader, follower);
     expectSameBatches(await follower.readAll(), await leader.readAll());
   });
 
-  it('refuses a follower whose last record has another epoch: both are committed, so one of them is damaged', async () => {
+  it('rejects a follower whose last committed record has a different epoch', async () => {
     const leader = new PartitionFixture();
     await leader.start();
     leader.apply(batchesCommand([testBatch()]), 2);
@@ -581,7 +581,7 @@ describe('catch-up', () => {
     await expect(catchUp(leader, follower)).rejects.toThrow('epoch 1 at the follower and 2 here');
   });
 
-  it('gives nothing to a follower that applied more than this replica yet', async () => {
+  it('sends nothing to a follower that has applied more than this replica', async () => {
     const leader = new PartitionFixture();
     const follower = new PartitionFixture({ time: leader.time });
     await leader.start();
@@ -591,7 +591,7 @@ describe('catch-up', () => {
     expect(await leader.time.settle(opened)).toBeUndefined();
   });
 
-  it('gives way to producers only while it gains on them', async () => {
+  it('yields to producers only while it outpaces them', async () => {
     const [leader, follower] = [new PartitionFixture(), new PartitionFixture()];
     await leader.start();
     await follower.start();
@@ -610,7 +610,7 @@ describe('catch-up', () => {
     await source.close();
   });
 
-  it('streams from files that stay although the log start passes them and checkpoints follow', async () => {
+  it('keeps its source files despite log start moves and checkpoints', async () => {
     const leader = new PartitionFixture({ settings: { segmentBytes: 400 } });
     await leader.start();
     for (let i = 0; i < 30; i++) leader.apply(batchesCommand([testBatch()]));
@@ -676,7 +676,7 @@ async function catchUp(
   }
 }
 
-/** The result, or undefined if the process died on the way. */
+/** Resolves to undefined if the simulated process dies first. */
 async function whileAlive<T>(
   fixture: PartitionFixture,
   promise: Promise<T>,

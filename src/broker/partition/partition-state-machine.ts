@@ -1,8 +1,8 @@
 /**
- * One replica of one partition as a replicated state machine: the log, the producers' sequences, the leader epochs, and the state of an extension if the partition has one.
+ * A partition's replicated state machine: log, producer state, leader epochs and an optional extension.
  *
- * Apply is a pure function of (state, entry): offsets, verdicts and epochs are the same on every replica; files and memory are local and are not part of it. A rejected batch takes no
- * offset. Everything up to the applied index is visible at once: nothing uncommitted ever gets here.
+ * Apply is a pure function of state and entry, so every replica computes the same offsets, results and epochs. File
+ * layout and caching are local. A rejected batch takes no offset. Applied records are visible immediately.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type {
@@ -59,19 +59,18 @@ import { controlBatch } from './transactions/control-batch.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';
 import type { TransactionCommand } from './transactions/transaction-command.ts';
 
-/** What became of one batch of a `batches` command. */
 export interface BatchResult {
   readonly errorCode: ErrorCode;
-  /** Of a duplicate: where the original is. -1 with an error. */
+  /** For a duplicate, the original's offset. -1 on error. */
   readonly baseOffset: number;
   /** -1 unless the batch has log append time. */
   readonly logAppendTimeMs: number;
   readonly isDuplicate: boolean;
 }
 
-/** What became of an extension's command that belongs to a transaction. */
+/** The result of a transactional extension command. */
 export interface TransactionalResult {
-  /** Why the extension was not asked: the transaction has ended, or is of an older epoch. */
+  /** An error means that the extension was skipped: the transaction has ended or its epoch is stale. */
   readonly errorCode: ErrorCode;
   readonly result: unknown;
 }
@@ -81,7 +80,6 @@ export interface PartitionStateMachineOptions {
   readonly topic: string;
   readonly partition: number;
   readonly replicaId: number;
-  /** The topic's settings as they are now; only what shapes this replica's files is used. */
   readonly settings: () => LogSettings;
   readonly extension?: PartitionExtension;
 }
@@ -92,12 +90,12 @@ export interface StateCapture {
   readonly term: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** A function where encoding takes long: it gives the state of this index, whenever it is called. */
+  /** A function if encoding is slow. It returns the state at `index`, whenever it is called. */
   readonly state: Uint8Array | (() => Promise<Uint8Array>);
 }
 
 export interface CompactionHold {
-  /** False: the files may lack records that they had when the hold began. */
+  /** If false, records may have been removed since the hold began. */
   isKept(): boolean;
   release(): void;
 }
@@ -113,24 +111,23 @@ export class PartitionStateMachine implements StateMachine {
   #transactions = new PartitionTransactions(this.#producers);
   #index: LogIndex = logIndex(0);
   #term: Term = term(0);
-  /** Largest command time applied. */
   #timeMs = -1;
   #exportedOffset: number | undefined;
   #compaction = NOT_COMPACTED;
-  /** What this replica has done of it, and what it is doing. */
+  /** This replica's progress toward `#compaction`. */
   #compacted = NOTHING_COMPACTED;
   #compacting: CleaningTask | undefined;
-  /** For the records that a restored replica has so far; see {@link compactCopied}. */
+  /** See {@link compactCopied}. */
   #interim: { readonly task: CleaningTask; isDone: boolean } | undefined;
   /** See {@link holdCompaction}. */
   #hold: { readonly compaction: CompactionState; readonly untilMs: number } | undefined;
   #tier = TierState.NONE;
   #bytesSinceCheckpoint = 0;
-  /** A checkpoint was to be restored: who restores nothing after that does so because it failed. */
+  /** If set, a later restore without a checkpoint means that restoring the checkpoint failed. */
   #hadCheckpoint = false;
   #isCatchingUp = false;
   #caughtUpIndex = 0;
-  /** After the log end, the log start or the extension's state changed. */
+  /** Called after the log end, the log start or the extension's state may have changed. */
   onApplied: () => void = () => undefined;
   onLeadershipChanged: () => void = () => undefined;
   onDestroyed: () => void = () => undefined;
@@ -155,7 +152,7 @@ export class PartitionStateMachine implements StateMachine {
     return this.#transactions;
   }
 
-  /** Up to here all transactions are decided. Never goes back. */
+  /** All transactions below this offset are decided. Never moves back. */
   get lastStableOffset(): number {
     return Math.max(this.log.startOffset, Math.min(this.#transactions.firstOpenOffset, this.log.endOffset));
   }
@@ -168,30 +165,29 @@ export class PartitionStateMachine implements StateMachine {
     return this.#index;
   }
 
-  /** Largest command time applied, -1 if none: what a producer's idleness is measured against. */
+  /** The largest command time applied, or -1. Producer idleness is measured against it. */
   get timeMs(): number {
     return this.#timeMs;
   }
 
-  /** Records below are in the lake; undefined if none ever was. */
+  /** Records below this offset are exported to Iceberg. Undefined if none ever was. */
   get exportedOffset(): number | undefined {
     return this.#exportedOffset;
   }
 
-  /** How far all replicas shall compact their files. */
+  /** The compaction target for all replicas. */
   get compaction(): CompactionState {
     return this.#compaction;
   }
 
-  /** The files are as {@link compaction} says. */
   get isCompacted(): boolean {
     return this.#compaction.to === this.#compacted.to && this.#compaction.removeTo === this.#compacted.removeTo;
   }
 
-  /** What is left to do of that here; undefined if nothing is. */
+  /** The compaction work that this replica has left, if any. */
   compactionTask(): CleaningTask | undefined {
     const { to, removeTo, rules } = this.#allowedCompaction();
-    // Restored records that come later would be taken for compacted ones.
+    // Wait for a restore to finish, or records copied later would wrongly count as compacted.
     const isWhole = this.log.localStartOffset <= this.log.commonStartOffset;
     if (!isWhole) return this.#interim?.isDone === false ? this.#interim.task : undefined;
     if (to === this.#compacted.to && removeTo === this.#compacted.removeTo) return undefined;
@@ -203,15 +199,15 @@ export class PartitionStateMachine implements StateMachine {
     return this.#compacting;
   }
 
-  /** The files are as the task has it, unless the log was replaced meanwhile. */
+  /** Records a finished task. Ignored if the log was replaced meanwhile. */
   didCompact(task: CleaningTask): void {
     if (task === this.#compacting) this.#compacted = { to: task.to, removeTo: task.removeTo };
     else if (task === this.#interim?.task) this.#interim.isDone = true;
   }
 
   /**
-   * Has the records compacted that a restore has copied so far, to make room for the next ones. They are copied newest
-   * first, so whatever replaces one of them is here already. False if there is nothing to do or to wait for.
+   * Requests compaction of the records that a restore has copied so far, to free space for the rest. They are copied
+   * newest first, so every superseding record is already here. Returns false if there is nothing to wait for.
    */
   compactCopied(): boolean {
     const { to, rules } = this.#allowedCompaction();
@@ -225,8 +221,8 @@ export class PartitionStateMachine implements StateMachine {
   }
 
   /**
-   * Keeps later `compact` commands from changing the files, for at most `limitMs`, so that the backup can read the records
-   * that belong to the present state. Replaces an earlier hold.
+   * Defers later `compact` commands for up to `limitMs`, so that the backup can read the records that match the current
+   * state. Replaces an earlier hold.
    */
   holdCompaction(limitMs: number): CompactionHold {
     const hold = { compaction: this.#compaction, untilMs: this.#resources.clock.monotonicMs() + limitMs };
@@ -245,22 +241,23 @@ export class PartitionStateMachine implements StateMachine {
     return this.#hold?.compaction ?? this.#compaction;
   }
 
-  /** Up to where the files are compacted. */
   get compactedTo(): number {
     return this.#compacted.to;
   }
 
-  /** No crash brings back what this replica left out below. */
+  /** Records that compaction removed below this offset cannot reappear after a crash. */
   get durablyCompactedTo(): number {
     return this.#checkpoints.durable.compacted.to;
   }
 
-  /** What the bucket has of the records. */
   get tier(): TierState {
     return this.#tier;
   }
 
-  /** BatchResult[] of a batches command, the error code of a moveLogStart or endTransactions, whether a tiered one was taken, the extension's result, a TransactionalResult, or undefined. */
+  /**
+   * Returns BatchResult[] for batches, an error code for moveLogStart and endTransactions, a boolean for tiered, and
+   * the extension's result or a TransactionalResult for extension commands.
+   */
   apply(entry: AppliedEntry): unknown {
     assert(entry.index === this.#index + 1, `Entry ${entry.index} is applied after ${this.#index}`);
     this.#index = entry.index;
@@ -286,11 +283,11 @@ export class PartitionStateMachine implements StateMachine {
 
   async restore(checkpoint: StateCheckpoint | undefined): Promise<void> {
     if (checkpoint === undefined) {
-      // An attempt that failed adopted nothing. Files of an adopted log would be removed under the names that the empty one uses again.
-      assert(this.#index === 0 && this.log.segments.length === 0, 'A state that was restored is not restored again');
+      // A failed restore adopts nothing. Dropping an adopted log would remove files whose names the new log reuses.
+      assert(this.#index === 0 && this.log.segments.length === 0, 'The state was already restored');
       this.#checkpoints.didRestore(undefined);
       await this.log.files.restore([], undefined);
-      // What is left of the lost state makes room for what the leader sends.
+      // Remove the corrupt state's files to make room for the leader's snapshot.
       if (this.#hadCheckpoint) await this.log.tidy();
       this.#extension?.restoreState(NO_BYTES);
       return;
@@ -317,17 +314,16 @@ export class PartitionStateMachine implements StateMachine {
     });
   }
 
-  /** Every record that replicas must have is on this broker's disk for good. A restored partition begins without. */
+  /** All records that replicas must keep locally are durable here. Initially false for a restored partition. */
   get hasAllRecords(): boolean {
     return this.#checkpoints.durable.localStartOffset <= this.log.commonStartOffset;
   }
 
-  /** False while it waits for its first state or receives a newer one: {@link hasAllRecords} says nothing about that. */
+  /** False until the first state is durable, and during a snapshot transfer. Independent of {@link hasAllRecords}. */
   get isFilled(): boolean {
     return !this.#isCatchingUp && this.#checkpoints.durable.index >= Math.max(1, this.#caughtUpIndex);
   }
 
-  /** See {@link prependRecords}. */
   prepend(records: Omit<EarlierRecords, 'createdTimeMs'>): Promise<boolean> {
     return prependRecords(this.#resources, this.log, { ...records, createdTimeMs: this.#timeMs });
   }
@@ -340,12 +336,12 @@ export class PartitionStateMachine implements StateMachine {
     this.#checkpoints.didBecomeDurable(index);
   }
 
-  /** Very many when files wait for a checkpoint to be let go: after a retention move the driver shall not wait until new entries fill its limit, which may be never. */
+  /** Reports the maximum while dropped files await a checkpoint, so that an idle partition frees its space too. */
   bytesSinceCheckpoint(): number {
     return this.log.files.wantsCheckpoint ? Number.MAX_SAFE_INTEGER : this.#bytesSinceCheckpoint;
   }
 
-  /** A new replica would get values whose tombstones may be gone before it has them. */
+  /** A replica that replayed the log could get values whose tombstones are removed before it receives them. */
   get forbidsReplay(): boolean {
     return this.#compaction.to > 0;
   }
@@ -374,10 +370,10 @@ export class PartitionStateMachine implements StateMachine {
     });
   }
 
-  /** What a follower gets that has nothing, but for the records. Those of a coordinator are for tools: its state is everything, so it has none here. */
+  /** Captures the state for a backup. A coordinator's log is reported as empty: its records only serve tools. */
   capture(): StateCapture {
     const cut = this.log.cutNow();
-    // Only their sizes are used: they tell a restore how much room the partition needs once it is compacted again.
+    // A restore uses only their sizes, to estimate the partition's size after compaction.
     const segments = this.#compaction.to === 0 ? [] : cut.segments.map(({ description }) => description);
     const frozen = this.#extension?.freezeState?.();
     const state = { ...this.#catchUpState(cut, frozen && NO_BYTES), segments, tier: TierState.NONE };
@@ -413,7 +409,7 @@ export class PartitionStateMachine implements StateMachine {
     });
   }
 
-  /** Why the state file of the last checkpoint is not what was written; undefined if it is, or if there is none. */
+  /** Verifies the last checkpoint's state file, if any. Returns the problem, or undefined. */
   stateFlaw(): Promise<string | undefined> {
     return this.#checkpoints.stateFlaw();
   }
@@ -453,7 +449,7 @@ export class PartitionStateMachine implements StateMachine {
         return this.#applyBatches(command, term);
       case 'batchesInPieces':
         return command.batches.map((batch, i) => {
-          assert(storedSizeBytes(batch, 0) === batch.length, 'A piece of a batches command is one whole batch');
+          assert(storedSizeBytes(batch, 0) === batch.length, 'Each piece of a batches command must be one whole batch');
           const { isResuming, numbers, contents } = command;
           return this.#applyBatch(batch, 0, batch.length, term, isResuming, numbers?.[i], contents?.[i]);
         });
@@ -472,7 +468,7 @@ export class PartitionStateMachine implements StateMachine {
         this.#producers.expire(command.beforeMs, command.beforeOffset, this.#timeMs, command.appliedIndex);
         return undefined;
       case 'extension':
-        assert(this.#extension !== undefined, 'An extension command came to a partition that has no extension');
+        assert(this.#extension !== undefined, 'An extension command reached a partition that has no extension');
         return this.#applyEffects(this.#extension.apply(command.body, this.#extensionContext(term)), term);
       case 'transactionalExtension':
         return this.#applyTransactionalExtension(command, term);
@@ -499,15 +495,15 @@ export class PartitionStateMachine implements StateMachine {
     let at = 0;
     for (let i = 0; i < count; i++) {
       const sizeBytes = storedSizeBytes(batches, at);
-      assert(at + sizeBytes <= batches.length, 'A batches command ends inside of a batch');
+      assert(at + sizeBytes <= batches.length, 'A batches command ends inside a batch');
       results.push(this.#applyBatch(batches, at, sizeBytes, term, isResuming, numbers?.[i], contents?.[i]));
       at += sizeBytes;
     }
-    assert(at === batches.length, 'A batches command has bytes behind its last batch');
+    assert(at === batches.length, 'A batches command has trailing bytes');
     return results;
   }
 
-  /** Sequence check, offset and producer state are one step: no path has one without the others. `number`: of the transaction that the batch belongs to, 0 for none. */
+  /** Checks the sequence, appends and updates the producer in one step. `number` is the transaction number, or 0. */
   #applyBatch(
     bytes: Uint8Array,
     at: number,
@@ -548,7 +544,7 @@ export class PartitionStateMachine implements StateMachine {
     }
   }
 
-  /** Moving to where the start is already, or below, has happened: a repeated command is no error. */
+  /** Idempotent: an offset at or below the log start succeeds. */
   #applyMoveLogStart(to: number): ErrorCode {
     if (to > this.log.endOffset) return ErrorCode.OFFSET_OUT_OF_RANGE;
     if (to > this.log.startOffset) {
@@ -584,7 +580,7 @@ export class PartitionStateMachine implements StateMachine {
     }
   }
 
-  /** One transaction after the other: a decision that comes again changes nothing. */
+  /** Idempotent: a repeated decision changes nothing. */
   #applyEnds({ ends, stampMs }: Extract<TransactionCommand, { kind: 'endTransactions' }>, term: Term): ErrorCode {
     let errorCode: ErrorCode = ErrorCode.NONE;
     for (const end of ends) {
@@ -607,7 +603,7 @@ export class PartitionStateMachine implements StateMachine {
     { transaction, body }: Extract<TransactionCommand, { kind: 'transactionalExtension' }>,
     term: Term,
   ): TransactionalResult {
-    assert(this.#extension !== undefined, 'An extension command came to a partition that has no extension');
+    assert(this.#extension !== undefined, 'An extension command reached a partition that has no extension');
     const errorCode = this.#producers.checkTransaction(transaction);
     if (errorCode !== undefined) return { errorCode, result: undefined };
     const effects = this.#extension.apply(body, { ...this.#extensionContext(term), transaction });
@@ -633,7 +629,7 @@ export class PartitionStateMachine implements StateMachine {
 
   #applyEffects(effects: ExtensionEffects, term: Term): unknown {
     for (const batch of effects.batches ?? []) {
-      assert(storedSizeBytes(batch, 0) === batch.length, 'An extension emits one whole batch at a time');
+      assert(storedSizeBytes(batch, 0) === batch.length, 'An extension must emit whole batches');
       this.log.append(batch, 0, batch.length, term, this.#timeMs);
     }
     if (effects.moveLogStartTo !== undefined) this.#applyMoveLogStart(effects.moveLogStartTo);

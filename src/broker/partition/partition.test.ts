@@ -73,7 +73,7 @@ function openPartition(restored?: RestoredRecords): Partition {
   });
 }
 
-/** Answers in the order they came. */
+/** `result` is set when the response arrives. */
 function produce(records: Uint8Array, options: Partial<ProduceOptions> = {}): { result: ProduceResult | undefined } {
   const answer: { result: ProduceResult | undefined } = { result: undefined };
   partition.produce(records, { acks: -1, timeoutMs: 30_000, apiVersion: 9, ...options }, (result) => {
@@ -91,7 +91,7 @@ async function read(fetchOffset: number, maxBytes = 1_000_000): Promise<ReadResu
 }
 
 describe('produce', () => {
-  it('makes one entry of everything that arrives in one loop turn, and answers each request in order after apply', async () => {
+  it('combines the batches of one event loop turn into one entry, and responds in order after apply', async () => {
     const answers = [produce(testBatch({ records: 2 })), produce(testBatch()), produce(testBatch(), { acks: 1 })];
     expect(group.proposals).toHaveLength(0);
     await turn();
@@ -107,7 +107,7 @@ describe('produce', () => {
     expect(partition.metrics).toMatchObject({ recordsIn: 4, batchesIn: 3, batchesRejected: 0 });
   });
 
-  it('gives every batch of an entry an outcome of its own', async () => {
+  it('gives each batch of an entry its own result', async () => {
     const sequenced = (baseSequence: number) =>
       testBatch({ options: { producerId: 4, producerEpoch: 0, baseSequence } });
     const answers = [produce(sequenced(0)), produce(sequenced(5)), produce(sequenced(0)), produce(sequenced(1))];
@@ -122,7 +122,7 @@ describe('produce', () => {
     expect(partition.metrics).toMatchObject({ recordsIn: 2, batchesDuplicate: 1, batchesRejected: 1 });
   });
 
-  it('refuses what Kafka refuses, before the log', () => {
+  it('rejects what Kafka rejects, before proposing', () => {
     settings = { ...SETTINGS, timestampAfterMaxMs: 1_000 };
     const late = testBatch({ timestampMs: fixture.time.wallMs() + 5_000 });
     const corrupt = Buffer.from(testBatch());
@@ -151,12 +151,12 @@ describe('produce', () => {
     expect(group.proposals).toEqual([]);
   });
 
-  it('refuses with 6 where it does not lead', () => {
+  it('rejects with NOT_LEADER_OR_FOLLOWER on a follower', () => {
     group.become('follower', false);
     expect(produce(testBatch()).result).toMatchObject({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER });
   });
 
-  it('stamps the time of the append with a valid checksum', async () => {
+  it('stamps the log append time and keeps the checksum valid', async () => {
     settings = { ...SETTINGS, timestampType: 'LogAppendTime' };
     fixture.stampMs = () => 123_456;
     const answer = produce(testBatch({ records: 2 }));
@@ -170,7 +170,7 @@ describe('produce', () => {
     expect(retry.result).toBeUndefined();
   });
 
-  it('never stamps a time before that of an earlier record, also of another leader with a clock that was ahead', async () => {
+  it('never stamps an earlier time than before, even after a leader with a fast clock', async () => {
     settings = { ...SETTINGS, timestampType: 'LogAppendTime' };
     const stamps: number[] = [];
     const append = async (clockMs: number): Promise<void> => {
@@ -187,7 +187,7 @@ describe('produce', () => {
     expect(stamps).toEqual([1_000, 1_001, 1_001, 5_000, 5_001]);
   });
 
-  it('stores times in nanoseconds as they came, and finds them by time', async () => {
+  it('stores nanosecond timestamps unchanged, and finds them by time', async () => {
     const bytes = Buffer.from(testBatch());
     for (const at of [27, 35]) bytes.writeBigInt64BE(1_700_000_000_000_000_123n, at);
     bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17);
@@ -205,7 +205,7 @@ describe('produce', () => {
     await fixture.checkpoint();
   });
 
-  it('waits while the time is in doubt, and keeps the order', async () => {
+  it('waits while the time is uncertain, and keeps the order', async () => {
     fixture.stampMs = () => undefined;
     const answers = [produce(testBatch()), produce(testBatch())];
     await fixture.time.runFor(500);
@@ -217,7 +217,7 @@ describe('produce', () => {
     expect(answers.map(({ result }) => result!.baseOffset)).toEqual([0, 1, 2]);
   });
 
-  it('answers 7 when no quorum commits in time, and nothing more when it does later', async () => {
+  it('responds once with REQUEST_TIMED_OUT when the commit comes too late', async () => {
     const slow = produce(testBatch(), { timeoutMs: 1_000 });
     const slower = produce(testBatch(), { timeoutMs: 3_000 });
     await fixture.time.runFor(1_500);
@@ -228,7 +228,7 @@ describe('produce', () => {
     expect(partition.metrics).toMatchObject({ recordsIn: 2, batchesUnknown: 1 });
   });
 
-  it("answers 6 when leadership is lost: the batch may be in the next leader's log", async () => {
+  it('responds with NOT_LEADER_OR_FOLLOWER when leadership is lost before the commit', async () => {
     const answer = produce(testBatch());
     await turn();
     group.become('follower', false);
@@ -236,7 +236,7 @@ describe('produce', () => {
     expect(answer.result).toMatchObject({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER });
   });
 
-  it('answers what the group refuses with a retriable code, unless it could never be written', async () => {
+  it('maps Raft rejections to retriable codes, except for an oversized batch', async () => {
     for (const [reason, errorCode] of [
       ['overloaded', 19],
       ['tooLarge', 10],
@@ -250,7 +250,7 @@ describe('produce', () => {
     }
   });
 
-  it('lets producers wait while WAL or disk is behind, in order, and answers 7 to those whose time is up', async () => {
+  it('queues batches in order while the WAL or disk lags, until they time out', async () => {
     group.hasRoom = false;
     const answers = [produce(testBatch({ records: 2 })), produce(testBatch(), { timeoutMs: 1_000 })];
     await fixture.time.runFor(900);
@@ -265,7 +265,7 @@ describe('produce', () => {
     expect(partition.pendingBytes).toBe(0);
   });
 
-  it('refuses only what would wait behind a lot that does not move', async () => {
+  it('rejects a batch only when a large backlog is stuck', async () => {
     group.hasRoom = false;
     const large = testBatch({ valueBytes: 1_000_000 });
     settings = { ...SETTINGS, maxMessageBytes: 2_000_000 };
@@ -278,7 +278,7 @@ describe('produce', () => {
     expect(answers.every(({ result }) => result?.errorCode === 0)).toBe(true);
   });
 
-  it('refuses acks=all with 19 before the append while too few replicas are in sync', async () => {
+  it('rejects acks=all with NOT_ENOUGH_REPLICAS before the append while the ISR is too small', async () => {
     settings = { ...SETTINGS, minInsyncReplicas: 2 };
     group.inSyncBrokers = [brokerId(1)];
     expect(produce(testBatch()).result).toMatchObject({ errorCode: ErrorCode.NOT_ENOUGH_REPLICAS });
@@ -288,7 +288,7 @@ describe('produce', () => {
     expect(one.result).toMatchObject({ errorCode: 0 });
   });
 
-  it('waits for more flushes than a majority where min.insync.replicas says so, and answers 20 on time-out', async () => {
+  it('waits for a min.insync.replicas above the majority, and times out with NOT_ENOUGH_REPLICAS_AFTER_APPEND', async () => {
     settings = { ...SETTINGS, minInsyncReplicas: 3 };
     const all = produce(testBatch(), { timeoutMs: 100 });
     const one = produce(testBatch(), { acks: 1 });
@@ -302,7 +302,7 @@ describe('produce', () => {
     expect(one.result).toBeUndefined();
   });
 
-  it('takes a min.insync.replicas above the number of replicas for all of them', async () => {
+  it('caps min.insync.replicas at the replication factor', async () => {
     settings = { ...SETTINGS, minInsyncReplicas: 5 };
     const answer = produce(testBatch());
     await turn();
@@ -313,18 +313,15 @@ describe('produce', () => {
     expect(produce(testBatch()).result).toMatchObject({ errorCode: ErrorCode.NOT_ENOUGH_REPLICAS });
   });
 
-  it.each([0, 1] as const)(
-    'has no time-out for acks %i: what is stored is never called unknown by the clock',
-    async (acks) => {
-      const answer = produce(testBatch(), { acks, timeoutMs: 1 });
-      await fixture.time.runFor(60_000);
-      expect(answer.result).toBeUndefined();
-      group.commit();
-      expect(answer.result).toMatchObject({ errorCode: 0, baseOffset: 0 });
-    },
-  );
+  it.each([0, 1] as const)('does not time out with acks=%i', async (acks) => {
+    const answer = produce(testBatch(), { acks, timeoutMs: 1 });
+    await fixture.time.runFor(60_000);
+    expect(answer.result).toBeUndefined();
+    group.commit();
+    expect(answer.result).toMatchObject({ errorCode: 0, baseOffset: 0 });
+  });
 
-  it('names the records that have a timestamp outside of the limits, and no others', () => {
+  it('reports exactly the records whose timestamps are out of range', () => {
     const nowMs = fixture.time.wallMs();
     settings = { ...SETTINGS, timestampBeforeMaxMs: 1_000, timestampAfterMaxMs: 1_000 };
     const times = [nowMs, nowMs - 1_001, -1, nowMs + 1_001, nowMs + 1_000];
@@ -346,7 +343,7 @@ describe('a producer that the partition does not know', () => {
     return answers.map(({ result }) => [result!.errorCode, result!.baseOffset] as const);
   };
 
-  it("goes on where it was with the partition's first leader, in order and without duplicates", async () => {
+  it('resumes its sequence under the first leader, in order and without duplicates', async () => {
     await fixture.time.runFor(1_000);
     expect(await outcomeOf(sequenced(7), sequenced(8), testBatch(), sequenced(0, 5))).toEqual([
       [0, 0],
@@ -361,7 +358,7 @@ describe('a producer that the partition does not know', () => {
     ]);
   });
 
-  it('sends everything again while an earlier batch may come', async () => {
+  it('must retry while an earlier batch may be in flight', async () => {
     expect(await outcomeOf(sequenced(8))).toEqual([[19, -1]]);
     await fixture.time.runFor(1_000);
     expect(await outcomeOf(sequenced(7), sequenced(8))).toEqual([
@@ -381,7 +378,7 @@ describe('a producer that the partition does not know', () => {
     ]);
   });
 
-  it('does not begin with what was sent behind a batch that was refused for good', async () => {
+  it('cannot start with a batch that follows a permanently rejected one', async () => {
     await fixture.time.runFor(1_000);
     const options = { producerId: 4, producerEpoch: 0, baseSequence: 7 };
     const [tooLarge, next] = await outcomeOf(testBatch({ valueBytes: 20_000, options }), sequenced(8));
@@ -395,7 +392,7 @@ describe('a producer that the partition does not know', () => {
     ]);
   });
 
-  it('begins at 0 while not all brokers know better, and is told so', async () => {
+  it('must start at sequence 0 below feature level 2', async () => {
     featureLevel = 1;
     await fixture.time.runFor(1_000);
     expect(await outcomeOf(sequenced(7))).toEqual([[ErrorCode.UNKNOWN_PRODUCER_ID, -1]]);
@@ -409,7 +406,7 @@ describe('a producer that the partition does not know', () => {
 describe('a leader that is not ready', () => {
   beforeEach(() => group.become('leader', false));
 
-  it('parks requests and proposes them in arrival order once it is', async () => {
+  it('parks requests and proposes them in arrival order once it is ready', async () => {
     const parked = [produce(testBatch({ records: 2 })), produce(testBatch())];
     await fixture.time.runFor(300);
     expect(group.proposals).toHaveLength(0);
@@ -421,7 +418,7 @@ describe('a leader that is not ready', () => {
     await fixture.time.runFor(1_000);
   });
 
-  it('refuses all it parked with 6 after 500 ms', async () => {
+  it('rejects all parked requests after 500 ms', async () => {
     const parked = [produce(testBatch())];
     await fixture.time.runFor(400);
     parked.push(produce(testBatch()));
@@ -432,7 +429,7 @@ describe('a leader that is not ready', () => {
     expect(group.proposals).toHaveLength(0);
   });
 
-  it('refuses all it parked when it stops being leader, or when there is too much', () => {
+  it('rejects all parked requests when it steps down or too many bytes are parked', () => {
     const parked = produce(testBatch());
     group.become('follower', false);
     expect(parked.result).toMatchObject({ errorCode: 6 });
@@ -444,7 +441,7 @@ describe('a leader that is not ready', () => {
 });
 
 describe('bytes in flight', () => {
-  it('are limited: what is above waits in order, then is refused with a retriable code', async () => {
+  it('are limited: the excess waits in order, then is rejected with a retriable code', async () => {
     settings = { ...SETTINGS, maxMessageBytes: 5_000_000 };
     const offer = () => produce(testBatch({ valueBytes: 2_000_000 }));
     const answers = Array.from({ length: 8 }, offer);
@@ -471,7 +468,7 @@ describe('read', () => {
     group.commit();
   });
 
-  it('gives the batch that contains the offset, whole batches only, and at least one', async () => {
+  it('returns whole batches from the one containing the offset, and at least one', async () => {
     const size = splitBatches((await read(0)).records)[0]!.bytes.length;
     const inside = await read(4, size * 2 + 10);
     expect(splitBatches(inside.records).map(({ baseOffset }) => baseOffset)).toEqual([3, 6]);
@@ -481,14 +478,14 @@ describe('read', () => {
     expect(await read(15)).toMatchObject({ errorCode: 0, records: [], highWatermark: 15 });
   });
 
-  it('says out of range only where it knows', async () => {
+  it('returns OFFSET_OUT_OF_RANGE only when it is certain', async () => {
     expect(await read(16)).toMatchObject({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, highWatermark: -1, records: [] });
     group.become('follower', false);
     expect(await read(16)).toMatchObject({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER });
     expect(await read(-1)).toMatchObject({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
   });
 
-  it('serves from files what a restart left there, and reports damage instead of serving it', async () => {
+  it('reads from files after a restart, and reports corruption instead of serving it', async () => {
     const checkpoint = await fixture.checkpoint();
     const expected = Buffer.concat((await read(0)).records);
     fixture.platter.kill(fixture.platter.random);
@@ -518,7 +515,7 @@ describe('read', () => {
     expect(partition.bytesAvailable(0, 10)).toBe(10);
   });
 
-  it('tells who listens once per loop turn', async () => {
+  it('notifies listeners once per event loop turn', async () => {
     let calls = 0;
     const unsubscribe = partition.onChange(() => calls++);
     produce(testBatch());
@@ -535,7 +532,7 @@ describe('read', () => {
     expect(calls).toBe(1);
   });
 
-  it('knows where epochs end, also its own without a record', async () => {
+  it('returns epoch end offsets, including for its own epoch without records', async () => {
     expect(partition.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 15 });
     group.currentTerm = term(4);
     expect(partition.endOffsetForEpoch(4)).toEqual({ leaderEpoch: 4, endOffset: 15 });
@@ -583,7 +580,7 @@ describe('the log start', () => {
     expect(group.proposals).toHaveLength(1);
   });
 
-  it('waits for the lake where the topic is exported, which checkpoints remember', async () => {
+  it('waits for the Iceberg export, whose progress survives a checkpoint', async () => {
     settings = { ...SETTINGS, isExported: true };
     featureLevel = 3;
     produce(testBatch({ records: 2, timestampMs: 50_000 }));
@@ -606,7 +603,7 @@ describe('the log start', () => {
     expect([partition.logStartOffset, hold.heldBytes]).toEqual([2, 0]);
   });
 
-  it('does not pass an open transaction for retention, but where somebody asks for it', async () => {
+  it('passes an open transaction for DeleteRecords, but not for retention', async () => {
     const identity = { producerId: 1, producerEpoch: 0 };
     const open = testBatch({ timestampMs: 50_000, options: { ...identity, baseSequence: 0, isTransactional: true } });
     group.propose([encodeTransactionalHeader(50_000, [1], false), open], () => undefined);
@@ -622,13 +619,13 @@ describe('the log start', () => {
     expect(partition.logStartOffset).toBe(3);
   });
 
-  it('notes nothing of the lake that brokers of an older version could not read', () => {
+  it('does not record export progress below feature level 3', () => {
     featureLevel = 2;
     partition.noteExported(0);
     expect(group.proposals).toEqual([]);
   });
 
-  it('keeps followers from deciding', () => {
+  it('is never moved by a follower', () => {
     group.become('follower', false);
     const answers: ErrorCode[] = [];
     partition.moveLogStart(offset(0), (errorCode) => answers.push(errorCode));
@@ -639,7 +636,7 @@ describe('the log start', () => {
 });
 
 describe('a restored partition', () => {
-  it('gives consumers that have read more than it has some time to ask where their group is', async () => {
+  it('gives consumers beyond its log end time to refetch their committed offsets', async () => {
     partition = openPartition({ index: logIndex(0), term: term(0), pauseMs: 0 });
     expect(await read(100)).toMatchObject({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER });
     await fixture.time.runFor(10 * 60_000);
@@ -648,13 +645,13 @@ describe('a restored partition', () => {
 });
 
 describe('producers', () => {
-  it('are forgotten by a command when they were idle too long by cluster time', async () => {
+  it('are expired by a command after being idle too long in cluster time', async () => {
     settings = { ...SETTINGS, retentionMs: -1 };
     fixture.stampMs = () => 1_000;
     produce(testBatch({ options: { producerId: 1, producerEpoch: 0, baseSequence: 0 } }));
     await turn();
     group.commit();
-    // Without a leader, a producer could not be heard: each one waits for it.
+    // Producers cannot write without a leader, so each new leader grants them a grace period.
     for (const leader of [1, 2]) {
       group.currentTerm = term(leader);
       partition.maintain(9_000);
@@ -670,7 +667,7 @@ describe('producers', () => {
     expect(partition.producerCount).toBe(0);
   });
 
-  it('stay bounded: the longest unused ones go, by a command', async () => {
+  it('stay bounded: a command drops the least recently used', async () => {
     for (let id = 0; id < 8_000; id++) {
       produce(testBatch({ options: { producerId: id, producerEpoch: 0, baseSequence: 0 } }));
       if (id % 1_000 === 999) await turn();
@@ -687,7 +684,7 @@ describe('producers', () => {
 });
 
 describe('a deleted partition', () => {
-  it('answers what waits, and reads with 3', async () => {
+  it('fails waiting requests and reads with UNKNOWN_TOPIC_OR_PARTITION', async () => {
     group.become('leader', false);
     const parked = produce(testBatch());
     await fixture.time.settle(fixture.machine.destroy());

@@ -1,7 +1,6 @@
 /**
- * One replica of one partition as handlers see it: requests in, proposals to its Raft group out, reads from applied state (see partition-log.ts for the promises).
- *
- * Everything that depends on clock or settings is decided here, before proposing; the state machine then applies what was decided.
+ * Implements {@link PartitionLog} on a Raft group. Everything that depends on the clock or on settings is decided here,
+ * before proposing, so that apply stays deterministic.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type BadRecord, inspectBatch } from '../../kafka-protocol/inspect-batch.ts';
@@ -44,7 +43,7 @@ import type { AskTransaction, TransactionEnd, TransactionIdentity } from './tran
 import { inOlderCodes, LedTransactions } from './transactions/led-transactions.ts';
 import type { FoundTransaction, TransactionGrant, TransactionRequest } from './transactions/transaction-gate.ts';
 
-/** Who uses this version of Produce does not add partitions to a transaction before. */
+/** From this Produce version on, clients do not send AddPartitionsToTxn first. */
 const JOINING_SINCE_VERSION = 12;
 
 export interface PartitionMetrics extends ProduceMetrics {
@@ -52,7 +51,7 @@ export interface PartitionMetrics extends ProduceMetrics {
   reads: number;
 }
 
-/** How long consumers of a cluster that was lost get to find out that records which they have read are not here. */
+/** After a restore, how long consumers get to discover that their position is beyond the log end. */
 const CONSUMERS_RETURN_MS = 10 * 60_000;
 export interface PartitionOptions {
   readonly group: RaftGroup;
@@ -62,25 +61,23 @@ export interface PartitionOptions {
   /** Base64url. */
   readonly topicId: string;
   readonly partition: number;
-  /** Effective settings as they are now. */
   readonly settings: () => TopicSettings;
   /** producer.id.expiration.ms */
   readonly producerIdExpirationMs?: number;
-  /** The cluster's, as committed; default: the lowest. */
+  /** The committed feature level. Defaults to 1. */
   readonly featureLevel?: () => number;
-  /** Undefined: nothing waits for a lake. */
+  /** Without it, retention does not wait for the Iceberg export. */
   readonly hold?: RetentionHold;
-  /** All of the log, wherever it is; undefined: it is here. */
+  /** Without it, only local records are readable. */
   readonly records?: TieredLog;
   /** Without it, the settings count as current. */
   readonly confirmSettings?: ConfirmSettings;
-  /** Without it, no record leaves the disk for the bucket. */
+  /** Without it, local copies of tiered records are never deleted. */
   readonly confirmTiered?: ConfirmExtents | undefined;
-  /** The disk of this broker is full. */
   readonly isSpaceShort?: () => boolean;
   /** Set if the partition was restored from a backup. */
   readonly restored?: RestoredRecords | undefined;
-  /** Undefined: nobody coordinates transactions. */
+  /** Without it, transactional batches are rejected. */
   readonly askTransaction?: AskTransaction | undefined;
   readonly onLeadershipChanged?: (() => void) | undefined;
 }
@@ -100,10 +97,8 @@ export class Partition implements PartitionLog {
     bytesOut: 0,
     reads: 0,
   };
-  /** Its records in the bucket. */
   readonly tier: PartitionTier;
   readonly compaction: PartitionCompaction;
-  /** All of the log, wherever it is. */
   readonly #records: TieredLog;
   readonly #reader: PartitionReader;
   readonly #retention: PartitionRetention;
@@ -121,7 +116,7 @@ export class Partition implements PartitionLog {
   #ledSinceMs = 0;
   #isNotifying = false;
   #isDestroyed = false;
-  /** Of the last command proposed here. */
+  /** The time of the last command proposed here. */
   #commandTimeMs = -1;
 
   constructor(options: PartitionOptions) {
@@ -219,7 +214,7 @@ export class Partition implements PartitionLog {
       this.#machine.log.keepsTail = this.isLeader;
       this.#noteLeadership();
       if (!this.isLeader) {
-        this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader any more');
+        this.#transactions.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
       }
       this.#queue.leadershipChanged();
       this.tier.makeRoom();
@@ -302,7 +297,7 @@ export class Partition implements PartitionLog {
     return this.#machine.producers.count;
   }
 
-  /** Bytes of produce requests that wait or are in flight. */
+  /** Bytes of queued and in-flight Produce requests. */
   get pendingBytes(): number {
     return this.#queue.pendingBytes + this.#transactions.waitingBytes;
   }
@@ -330,7 +325,7 @@ export class Partition implements PartitionLog {
       needsKeys: settings.cleanupPolicy !== 'delete',
     });
     if (inspection.kind === 'refused') {
-      // What its producer sent behind it is not the first of that producer.
+      // Track the rejected batch, so that a later one is not mistaken for the producer's first.
       const refused = sequenceIn(records);
       if (refused !== undefined) this.#noteArrival(refused);
       return refuse(inspection.errorCode, inspection.message, inspection.badRecords);
@@ -344,14 +339,17 @@ export class Partition implements PartitionLog {
     }
     const requiredFlushes = this.#requiredFlushes(options.acks);
     if (requiredFlushes === undefined) {
-      const message = `Fewer replicas are in sync than min.insync.replicas (${settings.minInsyncReplicas}) asks for`;
+      const message = `Fewer replicas are in sync than min.insync.replicas (${settings.minInsyncReplicas}) requires`;
       return refuse(ErrorCode.NOT_ENOUGH_REPLICAS, message);
     }
     if (
       sequence !== undefined &&
       !this.#newProducers.letsIn(sequence, this.#producerLimits.hasRoomFor(batch.producerId))
     ) {
-      return refuse(ErrorCode.NOT_ENOUGH_REPLICAS, 'Too many producers are remembered; the oldest are being forgotten');
+      return refuse(
+        ErrorCode.NOT_ENOUGH_REPLICAS,
+        'Too many producers are tracked; retry after the oldest are evicted',
+      );
     }
     const { maxTimestamp } = inspection;
     const queued: QueuedBatch = {
@@ -359,14 +357,15 @@ export class Partition implements PartitionLog {
       sizeBytes: batch.sizeBytes,
       recordCount: batch.recordCount,
       sequence,
-      // Whoever does not ask for all replicas is told when the batch is committed, or that this broker leads no more.
+      // Without acks=all, the response waits for the commit or the loss of leadership.
       timeoutMs: options.acks === -1 ? options.timeoutMs : undefined,
       requiredFlushes,
       done: sequence === undefined ? done : this.#notingFailure(sequence, done),
     };
     if (!batch.isTransactional) return this.#queue.add(queued);
     const { transactionalId, apiVersion } = options;
-    if (typeof transactionalId !== 'string') return refuse(ErrorCode.INVALID_TXN_STATE, 'There is no transactional id');
+    if (typeof transactionalId !== 'string')
+      return refuse(ErrorCode.INVALID_TXN_STATE, 'A transactional batch requires a transactional id');
     const { producerId, producerEpoch, sizeBytes } = batch;
     const isJoining = apiVersion >= JOINING_SINCE_VERSION;
     this.findTransaction({ transactionalId, producerId, producerEpoch, isJoining, sizeBytes }, (found) => {
@@ -380,7 +379,7 @@ export class Partition implements PartitionLog {
     this.#producerLimits.shrinkTo(count, isFull);
   }
 
-  /** The transaction that a producer writes in. Answered within seconds, and for each producer in the order of calls. */
+  /** Looks up a producer's open transaction. Calls back within seconds, in call order per producer. */
   findTransaction(request: TransactionRequest, done: (found: FoundTransaction) => void): void {
     if (this.isLeader) return this.#transactions.find(request, done);
     done({ kind: 'refused', errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: 'This broker is not the leader' });
@@ -394,7 +393,7 @@ export class Partition implements PartitionLog {
   /** See {@link LedTransactions.end}. */
   endTransactions(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void {
     this.#transactions.end(ends, done);
-    // An end is never refused, and has its producer remembered although that wrote no batch here.
+    // An end is never rejected, and adds producer state even if the producer wrote nothing here.
     this.#producerLimits.makeRoom();
   }
 
@@ -416,7 +415,7 @@ export class Partition implements PartitionLog {
   }
 
   #noteArrival(sequence: SequencedBatch): void {
-    // Requests can come before the group tells that it leads.
+    // Requests can arrive before the leadership notification.
     this.#noteLeadership();
     this.#newProducers.arrived(sequence);
   }
@@ -455,7 +454,7 @@ export class Partition implements PartitionLog {
     const { log } = this.#machine;
     const current = this.group.currentTerm;
     if (epoch > current || epoch < 0) return { leaderEpoch: -1, endOffset: -1 };
-    // A leader without a record of its own yet has an epoch that the table does not know.
+    // The epoch table lacks the current epoch until its first record.
     if (epoch === current && this.isReady) return { leaderEpoch: epoch, endOffset: log.endOffset };
     return log.epochs.endOffset(epoch, log.endOffset);
   }
@@ -499,12 +498,12 @@ export class Partition implements PartitionLog {
     this.group.propose([encodeExported(this.#nextTimeMs() ?? -1, next)], () => undefined);
   }
 
-  /** Proposes a command of the partition's extension, given in pieces that must not change again. An applied outcome carries the extension's result. */
+  /** The pieces must not be modified afterwards. An applied outcome carries the extension's result. */
   proposeExtension(pieces: readonly Uint8Array[], done: (outcome: ProposalOutcome) => void): void {
     this.group.propose([encodeExtensionHeader(this.#nextTimeMs() ?? -1), ...pieces], done);
   }
 
-  /** Leader's housekeeping, to be called every few minutes. Does nothing elsewhere. `nowMs` undefined: nothing goes for its age. */
+  /** The leader's housekeeping; call every few minutes. If `nowMs` is undefined, nothing expires by age. */
   maintain(nowMs: number | undefined): void {
     this.#retention.maintain(nowMs);
     if (!this.isReady) return;
@@ -512,13 +511,13 @@ export class Partition implements PartitionLog {
     this.#producerLimits.maintain(nowMs);
   }
 
-  /** Some clients start over when they hear that there is no such offset; of this answer they ask where their group is. */
+  /** Some clients reset on OFFSET_OUT_OF_RANGE. NOT_LEADER_OR_FOLLOWER makes them refetch their committed offset. */
   #mayBeOfLostCluster(): boolean {
     const ledMs = this.#resources.clock.monotonicMs() - this.#ledSinceMs;
     return this.#restored !== undefined && ledMs < CONSUMERS_RETURN_MS;
   }
 
-  /** A leader that has only its own first entry in the log follows on nobody. */
+  /** A leader whose log holds only its own no-op is the partition's first leader. */
   #noteLeadership(): void {
     const { role, currentTerm, lastIndex } = this.group;
     if (role !== 'leader' || currentTerm === this.#ledTerm) return;
@@ -529,7 +528,7 @@ export class Partition implements PartitionLog {
 
   #admit(batch: SequencedBatch, transaction: TransactionGrant | undefined): Admission {
     if (transaction?.isValid() === false) {
-      const message = 'The producer was forgotten while the batch waited';
+      const message = 'The producer state expired while the batch was waiting';
       return { kind: 'refused', errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, message };
     }
     switch (this.#newProducers.beginningOf(batch, transaction !== undefined)) {
@@ -539,19 +538,19 @@ export class Partition implements PartitionLog {
         return {
           kind: 'refused',
           errorCode: ErrorCode.NOT_ENOUGH_REPLICAS,
-          message: 'The producer is not known here, and an earlier batch of it may still be on its way',
+          message: 'The producer is unknown to this partition, and an earlier batch may still be in flight',
         };
       case 'resumes':
         if (this.#featureLevel() >= LEVEL.resumingProducers) return { kind: 'resuming' };
         return {
           kind: 'refused',
           errorCode: ErrorCode.UNKNOWN_PRODUCER_ID,
-          message: 'The producer is not known here; below feature level 2 it has to begin at sequence 0',
+          message: 'The producer is unknown to this partition; below feature level 2 it must start at sequence 0',
         };
     }
   }
 
-  /** Voters that must flush beyond the majority that commits; undefined if too few are in sync to try. */
+  /** How many voters must flush, or 0 if a majority suffices. Undefined if the ISR is too small. */
   #requiredFlushes(acks: number): number | undefined {
     if (acks !== -1) return 0;
     const required = this.#askedInSync();
@@ -560,7 +559,7 @@ export class Partition implements PartitionLog {
     return required > this.#majority() ? required : 0;
   }
 
-  /** By min.insync.replicas; more than there are can not be meant. */
+  /** min.insync.replicas, capped at the number of voters. */
   #askedInSync(): number {
     return Math.min(this.#settings().minInsyncReplicas, this.group.membership.voters.length);
   }
@@ -570,7 +569,7 @@ export class Partition implements PartitionLog {
     return majority(Math.max(voters.length, votersOutgoing.length));
   }
 
-  /** Time of the next command, and of the records appended by it: never before that of an earlier one, whoever led then. Undefined while the time is in doubt. */
+  /** The time for the next command. Never decreases, even across leaders. Undefined while the time is uncertain. */
   #nextTimeMs(): number | undefined {
     const stampMs = this.#resources.stampMs();
     if (stampMs === undefined) return undefined;
@@ -588,7 +587,7 @@ export class Partition implements PartitionLog {
   }
 }
 
-/** A batch as it shall be stored, but for what apply stamps: with a header of its own if its timestamps change, as it came otherwise. */
+/** The batch to propose. It is copied only if its header needs a different timestamp. */
 function resolvedBytes(batch: RecordBatch, maxTimestamp: number, logAppendTime: boolean): Uint8Array {
   if (maxTimestamp === batch.maxTimestamp && !logAppendTime) return batch.bytes;
   const header = stampedHeader(batch, { baseOffset: 0, leaderEpoch: batch.leaderEpoch, maxTimestamp, logAppendTime });
@@ -600,7 +599,7 @@ function sequenceOf(batch: RecordBatch, content?: BatchContent): SequencedBatch 
   return { producerId, producerEpoch, baseSequence, lastOffsetDelta, content };
 }
 
-/** Undefined for bytes that are no batch of an idempotent producer. */
+/** Undefined unless `records` starts with an idempotent batch. */
 function sequenceIn(records: Uint8Array): SequencedBatch | undefined {
   try {
     const batch = RecordBatch.at(records);
@@ -612,7 +611,7 @@ function sequenceIn(records: Uint8Array): SequencedBatch | undefined {
   }
 }
 
-/** Kafka's default for both limits is the largest int64: none. */
+/** Undefined means no limit, as with the default of the largest int64. */
 function timestampMin(nowMs: number, beforeMaxMs: number): number | undefined {
   return beforeMaxMs >= nowMs ? undefined : nowMs - beforeMaxMs;
 }

@@ -1,10 +1,13 @@
 /**
- * Validated batches on their way into the Raft log of one partition: in arrival order, coalesced, bounded, each answered exactly once.
+ * A bounded FIFO queue of validated batches for one partition. Each batch gets exactly one response.
  *
- * All batches that arrive in one loop turn become one entry. What cannot be proposed yet waits in the same queue, so nothing overtakes: a leader that is not ready parks up to 500 ms and,
- * giving up, refuses all it parked (P5, L6); a leader with too many bytes in flight proposes on as outcomes come in (P6), one whose WAL or disk is behind when there is room again: producers are slowed
- * down, as connections stop reading what they may not hold, and refused only where nothing moves. An answer that says "unknown" (6, 7, 20) is always retriable; nothing unknown is
- * ever answered with code 0.
+ * Batches that arrive in one event loop turn share an entry. Batches wait, in order, while:
+ *
+ * - the leader is not ready. After 500 ms, all parked batches are rejected.
+ * - too many bytes are in flight, or the WAL or disk lags. Connections then stop reading, which slows producers down.
+ *   Batches are rejected only if the backlog is very large or stuck.
+ *
+ * An unknown outcome is always reported with a retriable code (see UNKNOWN_CODES), never as success.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome, RaftGroup } from '../../raft/raft-group.ts';
@@ -24,11 +27,11 @@ import type { TransactionGrant } from './transactions/transaction-gate.ts';
 
 /** An entry takes batches until it has this many bytes. */
 const ENTRY_BYTES_MAX = 1024 * 1024;
-/** Proposed and not yet answered; below the driver's own limit of uncommitted bytes. */
+/** Proposed bytes without an outcome. Below the Raft driver's limit for uncommitted bytes. */
 const IN_FLIGHT_BYTES_MAX = 8 * 1024 * 1024;
 /** Not yet proposed. Connections limit what they have in flight, too. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** The same where nothing was applied for a while: without a quorum a partition must not hold the memory that others need. */
+/** The limit after STUCK_MS without progress, so that a partition without a quorum does not hog memory. */
 const STUCK_WAITING_BYTES_MAX = 16 * 1024 * 1024;
 const STUCK_MS = 2_000;
 const PARKED_BYTES_MAX = 8 * 1024 * 1024;
@@ -37,22 +40,21 @@ const TIME_RETRY_MS = 20;
 
 /** A batch that passed validation. */
 export interface QueuedBatch {
-  /** Header and records, asked for once, when it is proposed; must not change until answered, nor after if the answer was "unknown". */
+  /** Called once, when proposing. The bytes must not change before the response, or ever if the outcome is unknown. */
   readonly bytes: (appendTimeMs: number) => Uint8Array;
   readonly sizeBytes: number;
   readonly recordCount: number;
   /** Undefined unless its producer is idempotent. */
   readonly sequence: SequencedBatch | undefined;
-  /** That it belongs to. */
   readonly transaction?: TransactionGrant | undefined;
-  /** Undefined: waits until it is committed or refused. */
+  /** Undefined means no timeout. */
   readonly timeoutMs: number | undefined;
-  /** Voters that must have flushed before the answer; 0 for a plain majority. */
+  /** How many voters must flush before the response, or 0 for a majority. */
   readonly requiredFlushes: number;
   readonly done: (result: ProduceResult) => void;
 }
 
-/** What a ready leader does with a batch whose turn has come. A `resuming` one gets an entry of its own. */
+/** The leader's decision just before proposing a batch. A `resuming` batch gets its own entry. */
 export type Admission =
   | { readonly kind: 'normal' | 'resuming' }
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
@@ -72,7 +74,7 @@ interface Proposed {
   readonly atMs: number;
 }
 
-/** The part of the hot tail that says whether the partitions' files keep up. */
+/** Backpressure from the tail cache. */
 export interface TailRoom {
   readonly isOverfull: boolean;
   whenRoom(callback: () => void): void;
@@ -84,7 +86,7 @@ export interface ProduceMetrics {
   batchesIn: number;
   batchesDuplicate: number;
   batchesRejected: number;
-  /** Answers whose batch may or may not be in the log: 6, 7, 20. */
+  /** Batches that may or may not be in the log. See UNKNOWN_CODES. */
   batchesUnknown: number;
 }
 
@@ -100,13 +102,13 @@ export class ProduceQueue {
   readonly #catchUps: Pick<CatchUpPace, 'didCommit'>;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  /** Oldest first, as most of them end. A Set would keep their bytes alive until the whole heap is marked. */
+  /** Oldest first, the usual completion order. A Set would keep their bytes alive until a major GC. */
   readonly #proposed: Proposed[] = [];
   #inFlightBytes = 0;
   #isScheduled = false;
-  /** Until there is room, or the time is known. */
+  /** Paused until there is room or the time is known. */
   #isStopped = false;
-  /** When something was applied last, or began to wait in an empty queue. */
+  /** When an entry was last applied, or the queue became non-empty. */
   #movedMs = 0;
   #parkTimer: TimerHandle | undefined;
   #deadlineTimer: TimerHandle | undefined;
@@ -116,7 +118,7 @@ export class ProduceQueue {
     readonly group: RaftGroup;
     readonly clock: Clock;
     readonly timers: Timers;
-    /** Time of the next command; undefined while it is in doubt. */
+    /** The time for the next command. Undefined while the time is uncertain. */
     readonly nextTimeMs: () => number | undefined;
     readonly logStartOffset: () => number;
     readonly admit: (batch: SequencedBatch, transaction: TransactionGrant | undefined) => Admission;
@@ -135,12 +137,11 @@ export class ProduceQueue {
     this.#catchUps = options.catchUps;
   }
 
-  /** Bytes that wait or are in flight. */
   get pendingBytes(): number {
     return this.#waitingBytes + this.#inFlightBytes;
   }
 
-  /** Takes a batch into the queue of a leader. May answer at once if there is no room. */
+  /** Call on the leader only. Responds immediately if the queue is full. */
   add(batch: QueuedBatch): void {
     const nowMs = this.#clock.monotonicMs();
     const { timeoutMs = Number.POSITIVE_INFINITY } = batch;
@@ -151,8 +152,9 @@ export class ProduceQueue {
     const waitingMax = nowMs - this.#movedMs > STUCK_MS ? STUCK_WAITING_BYTES_MAX : WAITING_BYTES_MAX;
     const limit = isParking ? PARKED_BYTES_MAX : waitingMax;
     if (this.#waitingBytes + batch.sizeBytes > limit && this.#waiting.length > 0) {
-      if (isParking) this.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'Too many requests wait for the new leader');
-      const message = 'Too many bytes wait for a quorum';
+      if (isParking)
+        this.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'Too many requests are waiting for the new leader');
+      const message = 'Too many bytes are waiting for a quorum';
       this.#answer(waiting, isParking ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NOT_ENOUGH_REPLICAS, message);
       return;
     }
@@ -166,11 +168,11 @@ export class ProduceQueue {
   /** Role or readiness of the group changed. */
   leadershipChanged(): void {
     if (this.#group.role !== 'leader') {
-      this.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader any more');
+      this.refuseWaiting(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is no longer the leader');
     } else if (this.#group.isReady && this.#waiting.length > 0) this.#schedule();
   }
 
-  /** Answers everything that was not proposed: it is in nobody's log. */
+  /** Rejects all batches that were not proposed yet, and so are in no log. */
   refuseWaiting(errorCode: ErrorCode, message: string): void {
     this.#parkTimer?.cancel();
     this.#parkTimer = undefined;
@@ -197,7 +199,7 @@ export class ProduceQueue {
 
   #proposeWaiting(): void {
     if (!this.#group.isReady) {
-      // Lost between scheduling and now; a leader that is about to be ready keeps what it parked.
+      // Leadership may have been lost since scheduling. A leader that is not ready yet keeps its parked batches.
       if (this.#group.role !== 'leader') this.leadershipChanged();
       return;
     }
@@ -230,7 +232,7 @@ export class ProduceQueue {
     return sequence === undefined ? NORMAL : this.#admit(sequence, transaction);
   }
 
-  /** Whether what waits at `from` may be proposed; if not, the queue goes on when it may. */
+  /** Whether the batch at `from` can be proposed now. If not, arranges to resume later. */
   #hasRoom(from: number): boolean {
     const isTailFull = this.#tail.isOverfull;
     if (!isTailFull && this.#group.hasRoomFor(entryBytesAtMost(this.#waiting[from]!.batch))) return true;
@@ -238,7 +240,7 @@ export class ProduceQueue {
     return false;
   }
 
-  /** Looks at the queue again when `whenPossible` says so, once. */
+  /** Pauses the queue until `whenPossible` calls back. */
   #goOn(whenPossible: (callback: () => void) => void): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -267,7 +269,7 @@ export class ProduceQueue {
       sizeBytes += batch.sizeBytes;
     }
     payload[0] = headerOf(batches, timeMs, isResuming);
-    // The checksum of each batch was looked at when it came.
+    // Each batch's checksum was verified on arrival.
     let payloadChecksum = crc32c(payload[0]);
     for (let at = 1; at < payload.length; at++) payloadChecksum = checksumWithBatch(payload[at]!, payloadChecksum);
     const proposed: Proposed = { batches, sizeBytes, atMs: this.#clock.monotonicMs() };
@@ -284,7 +286,7 @@ export class ProduceQueue {
 
   #ended(proposed: Proposed, outcome: ProposalOutcome): void {
     const position = this.#proposed.indexOf(proposed);
-    assert(position >= 0, 'A proposal ends exactly once');
+    assert(position >= 0, 'A proposal must end exactly once');
     this.#proposed.splice(position, 1);
     this.#inFlightBytes -= proposed.sizeBytes;
     if (outcome.kind === 'applied') this.#applied(proposed, outcome.result as readonly BatchResult[]);
@@ -344,7 +346,7 @@ export class ProduceQueue {
     this.#deadlineTimer = this.#timers.after(delayMs, () => this.#timeOut());
   }
 
-  /** One timer for all: it looks through what is pending once per shortest time-out, not per request. */
+  /** Uses one timer for the earliest deadline, instead of one per request. */
   #timeOut(): void {
     const nowMs = this.#clock.monotonicMs();
     this.#deadlineMs = Number.POSITIVE_INFINITY;
@@ -363,8 +365,10 @@ export class ProduceQueue {
     }
     if (nextMs < Number.POSITIVE_INFINITY) this.#watchDeadline(nextMs);
     for (const waiting of expired) {
-      if (waiting.batch.requiredFlushes === 0) this.#answer(waiting, ErrorCode.REQUEST_TIMED_OUT, 'No quorum in time');
-      else this.#answer(waiting, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, 'Too few replicas flushed it in time');
+      if (waiting.batch.requiredFlushes === 0)
+        this.#answer(waiting, ErrorCode.REQUEST_TIMED_OUT, 'Timed out waiting for a quorum');
+      else
+        this.#answer(waiting, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, 'Timed out waiting for min.insync.replicas');
     }
   }
 }
@@ -372,7 +376,7 @@ export class ProduceQueue {
 /** The oldest form of the command that can hold these batches. */
 function headerOf(batches: readonly Waiting[], timeMs: number, isResuming: boolean): Uint8Array {
   if (batches.some(({ batch }) => batch.sequence?.content !== undefined)) {
-    assert(!isResuming, 'A batch with a digest may begin at any sequence, so it never resumes');
+    assert(!isResuming, 'A batch with a digest must not be proposed as resuming');
     const contents = batches.map(({ batch }) => batch.sequence?.content);
     return encodeDigestedHeader({ timeMs, numbers: batches.map(numberOf), contents });
   }
@@ -381,12 +385,11 @@ function headerOf(batches: readonly Waiting[], timeMs: number, isResuming: boole
     : encodeBatchesHeader(timeMs, batches.length, isResuming);
 }
 
-/** 0: it belongs to no transaction. */
+/** The batch's transaction number, or 0. */
 function numberOf({ batch: { transaction } }: Waiting): number {
   return transaction?.number ?? 0;
 }
 
-/** Of the entry that begins with this batch. */
 function entryBytesAtMost(first: QueuedBatch): number {
   return Math.max(first.sizeBytes, ENTRY_BYTES_MAX) + COMMAND_OVERHEAD_BYTES_MAX;
 }
@@ -404,26 +407,26 @@ const UNKNOWN_CODES: ReadonlySet<ErrorCode> = new Set([
 
 const REJECTIONS: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'The sequence does not follow the last one of this producer'],
-  [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, 'The batch was appended before, and its offset is no longer remembered'],
+  [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, 'The batch is a duplicate, and its original offset is no longer known'],
   [ErrorCode.INVALID_PRODUCER_EPOCH, 'A newer epoch of this producer was seen'],
   [ErrorCode.INVALID_TXN_STATE, 'The producer has an open transaction, to which the batch does not belong'],
-  [ErrorCode.TRANSACTION_ABORTABLE, 'The transaction of the batch has ended, or another one is open'],
+  [ErrorCode.TRANSACTION_ABORTABLE, "The batch's transaction has ended, or another one is open"],
 ]);
 
-/** Why nothing was written, as a code that clients repeat. A full disk is the storage error: clients then look for another leader, and a producer that gives up says the right word. */
+/** Maps a Raft rejection to an error. KAFKA_STORAGE_ERROR makes clients look for a new leader, and names the cause. */
 function refusal(reason: Extract<ProposalOutcome, { kind: 'refused' }>['reason']): readonly [ErrorCode, string] {
   switch (reason) {
     case 'notLeader':
     case 'notReady':
       return [ErrorCode.NOT_LEADER_OR_FOLLOWER, 'This broker is not the leader'];
     case 'overloaded':
-      return [ErrorCode.NOT_ENOUGH_REPLICAS, 'Too many bytes wait for a quorum'];
+      return [ErrorCode.NOT_ENOUGH_REPLICAS, 'Too many bytes are waiting for a quorum'];
     case 'tooLarge':
       return [
         ErrorCode.MESSAGE_TOO_LARGE,
         'A batch of this size needs a higher feature level of the cluster; raise it once all brokers are upgraded',
       ];
     case 'diskFull':
-      return [ErrorCode.KAFKA_STORAGE_ERROR, 'A disk of the partition is full'];
+      return [ErrorCode.KAFKA_STORAGE_ERROR, "A replica's disk is full"];
   }
 }

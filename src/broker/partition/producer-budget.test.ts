@@ -41,7 +41,7 @@ it('leaves partitions alone while there is room, however uneven they are', async
   expect([told.size, budget.count, budget.crowding]).toEqual([0, 700, undefined]);
 });
 
-it('tells the leaders of the crowded partitions their share, and says so for a while', async () => {
+it('tells the leaders of crowded partitions their share, and reports the crowding for a while', async () => {
   const { time, told, partitions, budget } = follower([400, 20, 300, 80]);
   expect(Object.fromEntries(told)).toEqual({ 0: [250, false], 2: [250, false] });
   partitions[2]!.producerCount = 450;

@@ -1,6 +1,6 @@
 /**
- * Keeps the producers that all replicas of a broker remember within `max.producer.states`. Only a partition's leader can evict them,
- * by a command, so a broker that is short of room tells the leaders of its most crowded partitions how many to keep.
+ * Keeps the producer states of all replicas on a broker within `max.producer.states`. Only leaders can evict, so a
+ * broker near the limit tells the leaders of its most crowded partitions how many producers to keep.
  *
  *     producers.crowded  version int8 (0) | is full int8 | keep int32 | group id int64 …  → nothing
  */
@@ -31,22 +31,22 @@ export interface ProducerBudgetOptions {
 export interface Crowding {
   /** New producers of the crowded partitions have to wait. */
   readonly isFull: boolean;
-  /** Of the partition with the most producers. */
+  /** The topic of the partition with the most producers. */
   readonly topic: string;
 }
 
 const SERVICE = 'producers.crowded';
 const VERSION = 0;
 const TIMEOUT_MS = 5_000;
-/** Shares of the limit. What lies above the last one is for producers that come between two checks. */
+/** Fractions of the limit. The headroom above FULL_SHARE is for producers that arrive between checks. */
 const KEPT_SHARE = 0.6;
 const EVICTING_SHARE = 0.7;
 const FULL_SHARE = 0.85;
 const CHECK_MS_MIN = 250;
 const CHECK_MS_MAX = 10_000;
-/** More than a broker can take in: with much room left, the next check can wait. */
+/** An upper bound on the growth rate, used to check less often while there is room. */
 const STATES_PER_MS_MAX = 50;
-/** Evictions come in waves, and a finding should not. */
+/** Evictions come in waves. Reporting them this long keeps the doctor's finding from flapping. */
 const REMEMBERED_MS = 600_000;
 
 export class ProducerBudget {
@@ -99,14 +99,14 @@ export class ProducerBudget {
       message.int8(Number(isFull));
       message.int32(keep);
       for (const { group } of led) message.int64(group.groupId);
-      // The next check repeats it.
+      // The next check retries.
       raft.request(leader, SERVICE, Buffer.concat(message.finish()), TIMEOUT_MS).catch(() => undefined);
     }
   }
 
   #shrink(message: ByteReader): Uint8Array {
     const version = message.int8();
-    if (version !== VERSION) throw new Error(`Messages of version ${version} are not known here`);
+    if (version !== VERSION) throw new Error(`Unsupported request version ${version}`);
     const [isFull, keep] = [message.int8() === 1, message.int32()];
     const groupIds = new Set<number>();
     while (message.remaining > 0) groupIds.add(message.int64());
@@ -117,7 +117,7 @@ export class ProducerBudget {
   }
 }
 
-/** The most that a partition may keep so that all together have `total`; the small ones leave their rest to the others. */
+/** The per-partition cap that brings the sum down to `total`. Small partitions pass on their unused share. */
 function fairShare(ascending: readonly BudgetedPartition[], total: number): number {
   let left = total;
   for (const [at, { producerCount }] of ascending.entries()) {

@@ -1,4 +1,7 @@
-/** Keeps what a partition remembers of producers bounded: its leader has those forgotten that were idle for too long, and the longest unused ones when there are too many, here or on a broker with a replica. */
+/**
+ * Bounds a partition's producer state. The leader expires idle producers, and evicts the least recently used when the
+ * partition, or a broker with one of its replicas, has too many.
+ */
 import type { RaftGroup } from '../../raft/raft-group.ts';
 import type { Clock } from '../../std/environment.ts';
 import { LEVEL } from '../../std/feature-level.ts';
@@ -7,19 +10,19 @@ import { encodeEvictProducers, encodeExpireProducers } from './partition-command
 import type { PartitionStateMachine } from './partition-state-machine.ts';
 import { encodeForgetProducers } from './transactions/transaction-command.ts';
 
-/** Producers a partition remembers before the longest unused quarter is forgotten. */
+/** At this many producers, the least recently used quarter is evicted. */
 const PRODUCERS_SOFT_MAX = 8_000;
-/** Above this, batches of unknown producers are refused until the others are forgotten. */
+/** At this many producers, unknown producers are rejected. */
 const PRODUCERS_MAX = 10_000;
-/** How long a new leader waits for producers before it takes any for idle. */
+/** A new leader waits this long before it expires any producer. */
 const PRODUCERS_RETURN_MS = 5 * 60_000;
-/** From so many producers on, a partition notes their timestamps, which eviction needs. */
+/** From this many producers on, the partition tracks their timestamps, which eviction needs. */
 const PREPARED_MIN = 16;
-/** A producer is not evicted before it was idle so long under this leader: until then its retry gets the original's answer, not an error. */
+/** Minimum idle time under this leader before eviction. Until then a retry gets the original's offset. */
 export const EVICTION_IDLE_MS = 60_000;
 /** Between two searches for producers to evict. */
 const EVICTION_PAUSE_MS = 2_000;
-/** A full broker says so again before this is over. */
+/** A broker that is still full repeats its message within this time. */
 const FULL_MS = 3_000;
 
 export interface ProducerLimitsOptions {
@@ -29,7 +32,7 @@ export interface ProducerLimitsOptions {
   /** producer.id.expiration.ms */
   readonly expirationMs: number;
   readonly featureLevel: () => number;
-  /** Of the next command; undefined while it is in doubt. */
+  /** The time for the next command. Undefined while the time is uncertain. */
   readonly nextTimeMs: () => number | undefined;
   /** For how long this broker has led. */
   readonly ledMs: () => number;
@@ -37,7 +40,7 @@ export interface ProducerLimitsOptions {
 
 export class ProducerLimits {
   readonly #options: ProducerLimitsOptions;
-  /** The term that this broker leads in, and since when it does its housekeeping. */
+  /** When housekeeping first ran in the current term. */
   #led = { term: -1, sinceMs: 0 };
   #isForgetting = false;
   #searchesAtMs = Number.NEGATIVE_INFINITY;
@@ -47,20 +50,19 @@ export class ProducerLimits {
     this.#options = options;
   }
 
-  /** For a leader. `nowMs` undefined: nobody knows who was idle. */
+  /** Call on the leader only. If `nowMs` is undefined, no producer expires. */
   maintain(nowMs: number | undefined): void {
     const { group, machine, clock, expirationMs } = this.#options;
     const atMs = clock.monotonicMs();
     const { currentTerm } = group;
     if (this.#led.term !== currentTerm) this.#led = { term: currentTerm, sinceMs: atMs };
-    // A producer that had no leader to talk to was not idle, and may still repeat what was not answered.
+    // A producer that had no leader was not idle, and may still retry.
     const isNew = atMs - this.#led.sinceMs < Math.min(PRODUCERS_RETURN_MS, expirationMs);
     if (nowMs === undefined || isNew) return;
     const beforeMs = nowMs - expirationMs;
     if (machine.producers.hasIdle(beforeMs)) this.#forget(beforeMs, 0);
   }
 
-  /** False if there is no room for one more. */
   hasRoomFor(producerId: number): boolean {
     const { machine, clock } = this.#options;
     const { producers } = machine;
@@ -69,7 +71,7 @@ export class ProducerLimits {
     return producers.count < PRODUCERS_MAX && clock.monotonicMs() >= this.#fullUntilMs;
   }
 
-  /** Has the longest unused ones forgotten if there are many. */
+  /** Evicts the least recently used producers if there are too many. */
   makeRoom(): void {
     const { group, machine, featureLevel } = this.#options;
     const { count } = machine.producers;
@@ -79,7 +81,7 @@ export class ProducerLimits {
     else if (isMany) this.#forget(0, machine.producers.evictionOffset(PRODUCERS_SOFT_MAX / 4));
   }
 
-  /** A broker with a replica is short of memory for producers. While it `isFull`, unknown producers have to wait. */
+  /** Called for a replica's broker that is near its producer limit. While it `isFull`, unknown producers wait. */
   shrinkTo(count: number, isFull: boolean): void {
     const { group, machine, clock, featureLevel } = this.#options;
     if (!group.isReady || featureLevel() < LEVEL.producerEviction) return;
@@ -91,7 +93,7 @@ export class ProducerLimits {
     const { machine, clock, nextTimeMs, ledMs } = this.#options;
     const { producers, appliedIndex } = machine;
     if (producers.highestEvictedId === undefined) {
-      // kafkajs producers that wrote before the partition was prepared did not get the time that protects their retries.
+      // kafkajs producers that wrote before timestamps were tracked lack the grace period that protects retries.
       if (producers.hasDigests()) this.#searchesAtMs = clock.monotonicMs() + RESTAMPING_MS;
       return this.#propose(encodeEvictProducers(nextTimeMs() ?? -1, 0, 0));
     }

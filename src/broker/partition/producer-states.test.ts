@@ -11,7 +11,7 @@ function batch(producerId: number, baseSequence: number, count = 1, producerEpoc
   return { producerId, producerEpoch, baseSequence, lastOffsetDelta: count - 1 };
 }
 
-/** Checks and, if it passes, remembers. */
+/** Checks the batch and records it if it is accepted. */
 function append(states: ProducerStates, next: SequencedBatch, offset: number, timeMs = 0): string {
   const verdict = states.check(next);
   if (verdict.kind === 'append') states.didAppend(next, offset, -1, timeMs);
@@ -25,7 +25,7 @@ function encoded(states: ProducerStates): Buffer {
 }
 
 describe('ProducerStates', () => {
-  it('answers a repeated batch with its original offset, up to five batches back', () => {
+  it('returns the original offset for a retry of one of the last five batches', () => {
     const states = new ProducerStates();
     for (let i = 0; i < 6; i++) expect(append(states, batch(1, i * 2, 2), i * 10)).toBe('append');
     for (let i = 1; i < 6; i++) {
@@ -34,21 +34,21 @@ describe('ProducerStates', () => {
     expect(append(states, batch(1, 0, 2), 99)).toBe(`refused ${ErrorCode.DUPLICATE_SEQUENCE_NUMBER}`);
   });
 
-  it('knows batches older than that for duplicates only if it saw the epoch from its beginning', () => {
+  it('recognizes older duplicates only if it saw the epoch from sequence 0', () => {
     const states = new ProducerStates();
     append(states, batch(1, 0), 0, 100);
     states.expire(101, 0, 200);
     for (let i = 0; i < 6; i++) expect(append(states, batch(1, 10 + i), i)).toBe('append');
-    // 9 may never have come; 10 did, but the beginning of what came is not known.
+    // 9 may never have arrived. 10 did, but the first sequence seen is not stored.
     expect(append(states, batch(1, 9), 9)).toBe('refused 45');
     expect(append(states, batch(1, 10), 9)).toBe('refused 45');
     for (let i = 0; i < 6; i++) expect(append(states, batch(1, i, 1, 1), i)).toBe('append');
     expect(append(states, batch(1, 0, 1, 1), 9)).toBe('refused 46');
-    // Partly below the window: no client cuts a batch anew.
+    // Partly below the window: clients do not regroup records when they retry.
     expect(append(states, batch(1, 0, 2, 1), 9)).toBe('refused 45');
   });
 
-  it('does not take the sequences behind the wrap for old ones', () => {
+  it('does not mistake sequences after the wraparound for old ones', () => {
     const states = new ProducerStates();
     append(states, batch(1, 0, 2 ** 30 + 1), 0);
     append(states, batch(1, 2 ** 30 + 1, 2 ** 30 - 10), 1);
@@ -57,7 +57,7 @@ describe('ProducerStates', () => {
     expect(append(states, batch(1, SEQUENCE_MAX - 9), 9)).toBe('refused 46');
   });
 
-  it('refuses gaps, and a batch that repeats only a part', () => {
+  it('rejects gaps and partial duplicates', () => {
     const states = new ProducerStates();
     append(states, batch(1, 0, 3), 0);
     expect(append(states, batch(1, 4), 3)).toBe('refused 45');
@@ -65,14 +65,14 @@ describe('ProducerStates', () => {
     expect(append(states, batch(1, 3), 3)).toBe('append');
   });
 
-  it('makes an unknown producer begin at sequence 0, so that the second of two pipelined batches cannot come first', () => {
+  it('requires an unknown producer to start at sequence 0, so that pipelined batches cannot be reordered', () => {
     const states = new ProducerStates();
     expect(append(states, batch(7, 5), 0)).toBe('refused 45');
     expect(append(states, batch(7, 0, 5), 0)).toBe('append');
     expect(append(states, batch(7, 5), 5)).toBe('append');
   });
 
-  it('lets ids up to the highest forgotten one resume anywhere', () => {
+  it('lets ids up to the highest expired one resume at any sequence', () => {
     const states = new ProducerStates();
     append(states, batch(7, 0), 0, 100);
     expect(states.expire(101, 0, 200)).toBe(1);
@@ -91,7 +91,7 @@ describe('ProducerStates', () => {
     expect(append(states, batch(1, 1, 1, 1), 2)).toBe('refused 47');
   });
 
-  it('wraps sequences to 0 behind 2^31 - 1', () => {
+  it('wraps sequences to 0 after 2^31 - 1', () => {
     expect(lastSequenceOf(SEQUENCE_MAX, 0)).toBe(SEQUENCE_MAX);
     expect(lastSequenceOf(SEQUENCE_MAX - 1, 3)).toBe(1);
     const states = new ProducerStates();
@@ -178,7 +178,7 @@ describe('ProducerStates', () => {
   });
 });
 
-/** Says the rules once more, slowly: the whole history of each producer, searched from the end. */
+/** Reference model that keeps and searches each producer's whole history. */
 class NaiveProducers {
   #history: { batch: SequencedBatch; offset: number; time: number }[] = [];
   #forgotten: number[] = [];

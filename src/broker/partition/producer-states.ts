@@ -1,17 +1,16 @@
 /**
- * What a partition knows of its idempotent producers, and the check that makes a retry harmless.
+ * A partition's idempotent producer state and duplicate check. It is a pure function of the applied commands, and holds
+ * each producer's epoch, last five batches and last-seen time.
  *
- * Applied state: a pure function of the commands applied. Per producer id: its epoch, its last five batches (as many as a client may have in flight) and when it was last
- * heard of. Unlike Kafka, an unknown producer must begin at sequence 0: otherwise, when a leader changes, the second of two pipelined batches could be taken before the first
- * one is repeated. An id up to the highest forgotten one may resume anywhere, and so may one that the leader vouches for; the leader keeps both in order (new-producers.ts). A repeated batch older than the five is known for what it is,
- * although its offset is not, if all sequences of the epoch were seen from 0 on: a client whose oldest batch timed out twice has had more than five behind it.
- *
- * Producers that are evicted before their time leave a trace, see evicted-producers.ts.
- *
- * A repetition belongs to the transaction of the original: an old client may give up a batch, abort, and use its sequence again for another one.
- *
- * A batch with a {@link BatchContent} follows another rule, because no error can repair its client's counter: it is a
- * duplicate if sequence, count and digest match, and is otherwise appended at any sequence (see `contentVerdict`).
+ * - Unlike in Kafka, an unknown producer must start at sequence 0. Otherwise a leader change could reorder two
+ *   pipelined batches. The exceptions are ids that may have expired and batches that the leader marks as resuming. The
+ *   leader keeps those in order (new-producers.ts).
+ * - A retry older than the five batches is still recognized, without its offset, if the epoch was seen from sequence 0.
+ *   That happens when a client's oldest batch times out twice.
+ * - A retry must be in the original's transaction: an old client may drop a batch, abort, and reuse its sequence.
+ * - A batch with a {@link BatchContent} is a duplicate if sequence, count and digest match, and is otherwise appended
+ *   at any sequence, because no error makes kafkajs repair its counter. See `contentVerdict`.
+ * - For evicted producers, see evicted-producers.ts.
  */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
@@ -23,10 +22,12 @@ import type { TransactionIdentity } from './transaction.ts';
 import { NO_TRANSACTIONS, type ProducerTransactions, transactionFault } from './transactions/producer-transactions.ts';
 
 const SEQUENCE_MAX = 0x7fff_ffff;
-/** Batches of one producer that a retry is recognized among; clients keep at most five requests in flight. */
+/** Clients keep at most five requests in flight. */
 const WINDOW_BATCHES = 5;
 
-/** More producers than these are evicted although their timestamps were not noted: an upgraded partition may have thousands. */
+/**
+ * Above this count, producers with untracked timestamps are evictable too. An upgraded partition may have thousands.
+ */
 const UNNOTED_KEPT_MAX = 100;
 
 const OLD_DUPLICATE_DISTANCE_MAX = 2 ** 30;
@@ -42,21 +43,21 @@ export interface RememberedBatch {
   readonly baseOffset: number;
   /** -1 unless the topic stamps log append time. */
   readonly logAppendTimeMs: number;
-  /** -1 unless the batch was judged by its content. */
+  /** -1 unless the batch was deduplicated by content. */
   readonly digest: number;
 }
 
 interface ProducerState {
   epoch: number;
-  /** The epoch began at sequence 0 here, or has to, so that everything below the last sequence was appended. */
+  /** The epoch started at sequence 0 here, or must, so every sequence below the last one was appended. */
   isFromStart: boolean;
-  /** Largest command time seen when this producer last wrote, -1 if none was known. */
+  /** The command time of the last write, or -1 if unknown. {@link EvictedProducers.heardMs} may raise it. */
   lastTimeMs: number;
-  /** Where it last wrote, or a transaction of it ended. */
+  /** The offset of the last write or transaction end. */
   lastOffset: number;
-  /** Oldest first. There are none after the end of a transaction that was not heard of, or of which the producer gets another epoch. */
+  /** Oldest first. Empty if a transaction end created this state or bumped the epoch. */
   batches: RememberedBatch[];
-  /** Undefined: it never wrote in one here. */
+  /** Undefined if the producer never had a transaction here. */
   transactions: ProducerTransactions | undefined;
 }
 
@@ -66,7 +67,7 @@ export interface SequencedBatch {
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly lastOffsetDelta: number;
-  /** Of its first record. */
+  /** The first record's timestamp. */
   readonly timestampMs?: number | undefined;
   readonly content?: BatchContent | undefined;
 }
@@ -78,7 +79,7 @@ export type SequenceVerdict =
 
 const APPEND: SequenceVerdict = { kind: 'append' };
 const OUT_OF_ORDER: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER };
-/** Clients take it for an acknowledgement without an offset. */
+/** Clients treat this as an acknowledgement without an offset. */
 const OLD_DUPLICATE: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.DUPLICATE_SEQUENCE_NUMBER };
 const FENCED: SequenceVerdict = { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_EPOCH };
 /** No client sends a batch again after this code, not even under a new epoch. */
@@ -106,12 +107,12 @@ function isRetryOf(original: RememberedBatch, { baseSequence, lastOffsetDelta, c
 }
 
 /**
- * The verdict on a batch with a digest that is no duplicate within its transaction. It is appended, with two exceptions:
+ * Decides on a batch with a digest that is not a duplicate within its transaction. It is appended, with two exceptions:
  *
- *  - Inside a transaction, a reused sequence means that the transaction holds records of a failed attempt, which the
- *    client sends again elsewhere. Only an abort removes them.
- *  - A batch from before the newest one, or a copy of one from the last transaction, may be an old request that was
- *    delayed. It would be stored twice and out of order, so its gateway must confirm that the client still wants it.
+ * - Inside a transaction, a reused sequence means that the transaction holds records of a failed attempt, which the
+ *   client resends elsewhere. Only an abort removes them.
+ * - A batch from before the newest one, or a copy of one from the last transaction, may be a delayed request. It would
+ *   be duplicated and reordered, so its gateway must confirm that the client still wants it.
  */
 function contentVerdict(
   { batches }: ProducerState,
@@ -127,7 +128,7 @@ function contentVerdict(
   return mayBeDelayed && !mayRewind ? OUT_OF_ORDER : APPEND;
 }
 
-/** Below the window, and near enough not to be one that comes after the sequences have wrapped. */
+/** The batch is below the window, and too close to it to come from after a sequence wraparound. */
 function isOldDuplicate(state: ProducerState, baseSequence: number, lastSequence: number): boolean {
   const oldest = state.batches[0]?.firstSequence ?? 0;
   const isBelow = baseSequence <= lastSequence && lastSequence < oldest;
@@ -141,27 +142,26 @@ export class ProducerStates {
   /** Undefined before the first {@link evict}. */
   #evicted: EvictedProducers | undefined;
 
-  /** Producers remembered; the leader keeps it bounded with expireProducers commands. */
   get count(): number {
     return this.#producers.size;
   }
 
-  /** Ids up to this one may have been forgotten here. */
+  /** Ids up to this one may have expired. */
   get highestExpiredId(): number {
     return this.#highestExpiredId;
   }
 
-  /** Ids up to this one may have been evicted here; undefined while the partition is not prepared to evict. */
+  /** Ids up to this one may have been evicted. Undefined before the first {@link evict}. */
   get highestEvictedId(): number | undefined {
     return this.#evicted?.highestId;
   }
 
-  /** Changes whenever producers were forgotten. Only for comparisons on this broker. */
+  /** Increases whenever producers are expired or evicted. Local, not replicated. */
   get expiries(): number {
     return this.#expiries;
   }
 
-  /** Whether it is known where the next batch of a producer has to begin. */
+  /** Whether the producer's next sequence is known. */
   has(producerId: number): boolean {
     const state = this.#producers.get(producerId);
     return state !== undefined && (state.isFromStart || state.batches.length > 0);
@@ -173,7 +173,7 @@ export class ProducerStates {
     }
   }
 
-  /** Whether a kafkajs producer is among them. */
+  /** Whether any producer uses kafkajs. */
   hasDigests(): boolean {
     return [...this.#producers.values()].some(({ batches }) => batches.some(({ digest }) => digest !== NO_DIGEST));
   }
@@ -186,11 +186,11 @@ export class ProducerStates {
     return this.#producers.get(producerId)?.transactions ?? NO_TRANSACTIONS;
   }
 
-  /** What becomes of a batch of transaction `number`, 0 for none; changes nothing. `isResuming`: its producer may begin anywhere if it is not known. */
+  /** Has no side effects. `isResuming` lets an unknown producer start anywhere. `number` is the transaction, or 0. */
   check(batch: SequencedBatch, isResuming = false, number = 0): SequenceVerdict {
     const { producerId, producerEpoch, baseSequence, content } = batch;
     const state = this.#producers.get(producerId);
-    // A transaction keeps its producer here while it is open, and its batches are refused afterwards.
+    // Transactions are exempt: an open one prevents eviction, and an ended one rejects its batches.
     if (state === undefined && number === 0 && this.#evicted?.mayHaveWritten(batch)) return MAY_BE_STORED;
     if (state === undefined) return this.#checkBeginning(batch, isResuming || content !== undefined);
     if (producerEpoch < state.epoch) return FENCED;
@@ -212,8 +212,8 @@ export class ProducerStates {
   }
 
   /**
-   * Gives a batch with a digest another one if {@link check} would take it for a batch whose sequence has been used again
-   * since. After ON, OFF and ON at one sequence, the last is a new send or a delayed copy, and no retry.
+   * Changes the digest if {@link check} would match an earlier batch whose sequence has since been reused. After ON,
+   * OFF and ON at one sequence, the last is a new send or a delayed copy, not a retry.
    */
   distinguish(batch: SequencedBatch): SequencedBatch {
     const { content, baseSequence } = batch;
@@ -225,7 +225,7 @@ export class ProducerStates {
     return this.distinguish({ ...batch, content: { ...content, digest: (content.digest + 1) % 2 ** 32 } });
   }
 
-  /** Why something other than a batch can not belong to a transaction; undefined if it can. */
+  /** Like {@link check}, for a transactional command without records. Returns undefined if it is allowed. */
   checkTransaction({ producerId, producerEpoch, number }: TransactionIdentity): ErrorCode | undefined {
     const state = this.#producers.get(producerId);
     if (state === undefined) return undefined;
@@ -235,11 +235,11 @@ export class ProducerStates {
 
   #checkBeginning({ producerId, baseSequence }: SequencedBatch, isResuming: boolean): SequenceVerdict {
     if (baseSequence === 0 || isResuming || producerId <= this.#highestExpiredId) return APPEND;
-    // It may have been evicted after the leader admitted the batch. OUT_OF_ORDER would end a producer of librdkafka.
+    // The producer may have been evicted after the leader admitted the batch. OUT_OF_ORDER is fatal in librdkafka.
     return producerId <= (this.highestEvictedId ?? -1) ? SEND_AGAIN : OUT_OF_ORDER;
   }
 
-  /** Remembers a batch that {@link check} let pass, at the offset it was given. */
+  /** Records a batch that {@link check} accepted. */
   didAppend(batch: SequencedBatch, baseOffset: number, logAppendTimeMs: number, timeMs: number, number = 0): void {
     let state = this.#producers.get(batch.producerId);
     if (state === undefined) {
@@ -282,7 +282,10 @@ export class ProducerStates {
     else state.batches.push(remembered);
   }
 
-  /** A transaction opened without a batch, or ended: the producer is as young as one that writes at `offset`, and older epochs are fenced. Where the epoch is new, sequences begin anew. */
+  /**
+   * Records that a transaction opened without a batch, or ended. This counts as producer activity and fences older
+   * epochs. A new epoch restarts the sequence.
+   */
   noteTransaction(
     { producerId, producerEpoch }: { readonly producerId: number; readonly producerEpoch: number },
     at: { readonly offset: number; readonly timeMs: number },
@@ -301,7 +304,7 @@ export class ProducerStates {
     });
   }
 
-  /** Nothing that is open goes on. */
+  /** Marks all open transactions as ended. */
   endTransactions(): void {
     for (const { transactions } of this.#producers.values()) {
       if (transactions === undefined) continue;
@@ -311,10 +314,11 @@ export class ProducerStates {
   }
 
   /**
-   * Forgets producers that last wrote before `beforeMs`, and those whose last batch is below `beforeOffset` (0: none). One whose time is unknown, because the cluster had none when it wrote, counts
-   * as heard of at `timeMs` from now on. Returns how many were forgotten.
+   * Removes producers that last wrote before `beforeMs` or below `beforeOffset` (0: none), and returns their count.
+   * Producers with an unknown last-seen time get `timeMs`.
    *
-   * Who has an open transaction stays, and so does one whose last transaction ended behind `appliedIndex`, up to which the leader had applied: it may have proposed a batch of that transaction, which nothing else would refuse.
+   * Keeps producers with an open transaction, or with one that ended after the leader's `appliedIndex`. The leader may
+   * have proposed a batch of that transaction, and only this state can reject it.
    */
   expire(beforeMs: number, beforeOffset: number, timeMs: number, appliedIndex = 0): number {
     let expired = 0;
@@ -339,12 +343,15 @@ export class ProducerStates {
     return expired;
   }
 
-  /** All that were evicted would have expired by now, and count as expired from then on. */
+  /** Whether all evicted producers would have expired by now. They then count as expired. */
   #areEvictedIdle(beforeMs: number): boolean {
     return this.#evicted !== undefined && this.#evicted.highestId >= 0 && this.#evicted.beforeMs <= beforeMs;
   }
 
-  /** Evicts producers that were last heard of before `beforeMs`, but none that {@link expire} would keep for a transaction. The first call prepares the partition for it. */
+  /**
+   * Evicts producers last seen before `beforeMs`, except those that {@link expire} keeps for a transaction. The first
+   * call starts tracking timestamps.
+   */
   evict(beforeMs: number, appliedIndex: number, endOffset: number): void {
     this.#evicted ??= new EvictedProducers(this.count <= UNNOTED_KEPT_MAX ? endOffset : 0);
     const { count } = this;
@@ -356,7 +363,7 @@ export class ProducerStates {
     if (this.count < count) this.#expiries++;
   }
 
-  /** `beforeMs` for {@link evict} that takes the `count` oldest of those that were last heard of before `idleMs`; undefined if there is none. */
+  /** The `beforeMs` that evicts the `count` oldest producers last seen before `idleMs`, if there are any. */
   evictionTime(count: number, idleMs: number, appliedIndex: number): number | undefined {
     const times: number[] = [];
     for (const state of this.#producers.values()) {
@@ -376,7 +383,7 @@ export class ProducerStates {
     return lastTimeMs >= 0 && lastTimeMs < beforeMs && lastOffset >= (this.#evicted?.fromOffset ?? 0);
   }
 
-  /** `beforeOffset` for {@link expire} that forgets the `count` producers whose last batch is oldest: the leader's choice when there are too many. */
+  /** The `beforeOffset` that makes {@link expire} remove the `count` least recently used producers. */
   evictionOffset(count: number): number {
     const offsets = [...this.#producers.values()]
       .filter(({ transactions }) => (transactions ?? NO_TRANSACTIONS).openNumber === 0)
@@ -446,7 +453,7 @@ export class ProducerStates {
     return states;
   }
 
-  /** What {@link encode} leaves out, because it was written before there were transactions. */
+  /** Encoded separately, because the format of {@link encode} predates transactions. */
   encodeTransactions(writer: ByteWriter): void {
     const rows = [...this.#producers].filter(([, { transactions }]) => transactions !== undefined);
     writer.int32(rows.length);
@@ -460,12 +467,12 @@ export class ProducerStates {
     }
   }
 
-  /** Completes what {@link decode} gave. */
+  /** Call after {@link decode}. */
   decodeTransactions(reader: ByteReader): void {
     for (let left = reader.int32(); left > 0; left--) {
       const producerId = reader.int64();
       const state = this.#producers.get(producerId);
-      assert(state !== undefined, `Transactions of producer ${producerId}, which is not known`);
+      assert(state !== undefined, `The transaction state refers to unknown producer ${producerId}`);
       state.lastOffset = reader.int64();
       state.transactions = {
         openNumber: reader.int64(),

@@ -1,4 +1,4 @@
-/** How a partition of a backup begins in the cluster that it is restored into. */
+/** Builds the initial state of a partition that is restored from a backup. */
 import { encodeCatchUpPiece, PIECE_BODY_BYTES_MAX } from './catch-up-codec.ts';
 import { NOT_COMPACTED } from './compaction/compaction-state.ts';
 import { EpochTable } from './log/epoch-table.ts';
@@ -15,13 +15,13 @@ import { TierState } from './tier/tier-state.ts';
 import { PartitionTransactions } from './transactions/partition-transactions.ts';
 
 export interface CapturedPartition {
-  /** As a leader gives it to a follower. */
+  /** Encoded as in a snapshot transfer. */
   readonly state: Uint8Array;
-  /** The records before were not captured. */
+  /** Earlier records are not in the backup. */
   readonly logStartOffset: number;
 }
 
-/** Of which the backup has nothing, because nothing was ever written to it. */
+/** Stands in for a partition that is not in the backup because it was never written to. */
 export const NO_PARTITION: CapturedPartition = {
   state: encodePartitionState({
     logStartOffset: 0,
@@ -40,7 +40,7 @@ export const NO_PARTITION: CapturedPartition = {
   logStartOffset: 0,
 };
 
-/** What a leader would send to a follower that has nothing, without the records: they are copied later. */
+/** A snapshot transfer without records. They are copied later. */
 export function* restoredPieces(
   { state, logStartOffset }: CapturedPartition,
   extension: PartitionExtension | undefined,
@@ -72,15 +72,15 @@ export function restoredState(
     logStartOffset,
     segments: [],
     epochs: epochs.rows,
-    // What has no time of its own is as old as the restore.
+    // Anything without its own timestamp ages from the time of the restore.
     timeMs: Math.max(state.timeMs, logs.timeMs),
     producers: encodeProducers(producers),
     transactions: transactions.encode(producers),
     extension: extension?.restoredState(state.extension, logs, committers) ?? state.extension,
-    // The tables of the other cluster are not this one's, and neither are its objects: the backup has copies of their records.
+    // The source cluster's tables and tiered objects do not belong to this one. The backup supplies the records.
     exportedOffset: undefined,
     tier: TierState.NONE,
-    // The backup has what compaction removed since, and deletions of it may go only after all replicas here have dropped that again.
+    // The backup may hold superseded values, so tombstones must stay until all replicas have compacted again.
     compaction: { ...state.compaction, removeTo: 0, dropped: undefined },
   });
 }

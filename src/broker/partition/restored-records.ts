@@ -1,8 +1,8 @@
 import type { LogIndex, Term } from '../../std/brands.ts';
 
-/** Records of terms up to this one are from a backup, and did not age for so long. */
+/** Records up to `term` come from a backup. Retention subtracts `pauseMs` from their age. */
 export interface RestoredRecords {
-  /** The log of this cluster begins behind it. */
+  /** This cluster's Raft log starts after this index. */
   readonly index: LogIndex;
   readonly term: Term;
   readonly pauseMs: number;

@@ -12,7 +12,7 @@ function hold(bytesMax: number) {
 }
 
 describe('RetentionHold', () => {
-  it('lets go what is in the lake, in whole segments', () => {
+  it('releases exported records in whole segments', () => {
     const { made } = hold(1_000);
     expect(made.limit({ topic: 'a' }, SEGMENTS, 30, 40)).toBe(30);
     expect(made.limit({ topic: 'a' }, SEGMENTS, 30, 25)).toBe(20);
@@ -31,7 +31,7 @@ describe('RetentionHold', () => {
     expect(made.heldBytes).toBe(200);
   });
 
-  it('keeps records in the bucket for the lake, whatever other partitions hold on a full disk', () => {
+  it('keeps unexported tiered records even when the disk is full', () => {
     const { made, state } = hold(1_000);
     made.limit({ topic: 'a' }, SEGMENTS, 30, 0);
     state.isSpaceShort = true;

@@ -1,12 +1,12 @@
 /**
- * Records that retention would delete wait until they are in the lake, up to a number of bytes of this broker. Beyond it, and
- * where the disk has no space, retention goes on: producing never stops for the lake.
+ * Delays retention until records are exported to Iceberg, up to a broker-wide byte limit. Above the limit, or on a full
+ * disk, retention proceeds, so that the export never blocks producers.
  */
 import type { Clock } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 import type { LogSegment } from './log/log-segment.ts';
 
-/** From this share of the limit on the operator is told. */
+/** A warning is logged from this fraction of the limit on. */
 const WARNING_SHARE = 0.5;
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -18,7 +18,6 @@ export interface RetentionHoldOptions {
   readonly isSpaceShort: () => boolean;
 }
 
-/** Who holds. */
 export interface HoldingPartition {
   readonly topic: string;
 }
@@ -47,12 +46,11 @@ export class RetentionHold {
     return this.#held;
   }
 
-  /** How much may be held now. */
   get limitBytes(): number {
     return this.#options.isSpaceShort() ? 0 : this.bytesMax;
   }
 
-  /** The log start that a partition may have, if retention wants `wanted` and records below `exported` are in the lake. */
+  /** Limits the log start `wanted` by retention, given the export progress. Undefined if it must not move. */
   limit(
     partition: HoldingPartition,
     segments: readonly HeldSegment[],
@@ -66,7 +64,7 @@ export class RetentionHold {
     let to: number | undefined;
     for (const { nextOffset, sizeBytes } of going) {
       if (nextOffset > exported) {
-        // What is left is in the bucket, so to give it up would free nothing.
+        // With no held bytes left, the rest is tiered and deleting it would free no disk space.
         if (excessBytes <= 0 || heldBytes === 0) break;
         excessBytes -= sizeBytes;
         heldBytes -= sizeBytes;
@@ -78,7 +76,7 @@ export class RetentionHold {
     return to;
   }
 
-  /** Nothing of this partition is held any more: it waits for no lake, or is led by another broker. */
+  /** Call when the partition no longer waits for the export, or is led by another broker. */
   release(partition: HoldingPartition): void {
     this.#held.delete(partition);
   }
@@ -90,7 +88,7 @@ export class RetentionHold {
     this.#warnedMs = clock.monotonicMs();
     log.warn(
       { heldBytes, bytesMax },
-      'Records wait for the lake instead of being deleted; beyond iceberg.retention.hold.bytes they are lost to it',
+      'Retention is waiting for the Iceberg export; above iceberg.retention.hold.bytes, records are deleted unexported',
     );
   }
 }

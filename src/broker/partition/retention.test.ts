@@ -13,24 +13,24 @@ function segments(...maxTimestamps: number[]) {
 }
 
 describe('retentionLogStart', () => {
-  it('lets whole segments go by the age of their newest record, oldest first', () => {
+  it('deletes whole segments by the age of their newest record, oldest first', () => {
     expect(retentionLogStart(segments(500, 600, 700), settings, 600, -1)).toBeUndefined();
     expect(retentionLogStart(segments(500, 600, 700), settings, 601, -1)).toBe(10);
-    // A newer segment protects what is behind it.
+    // A recent segment protects the segments after it.
     expect(retentionLogStart(segments(900, 100, 950), settings, 960, -1)).toBeUndefined();
   });
 
-  it('lets the last segment go as well', () => {
+  it('deletes the active segment too', () => {
     expect(retentionLogStart(segments(500, 600, 700), settings, 800, -1)).toBe(20);
     expect(retentionLogStart(segments(500, 600, 700), settings, 801, -1)).toBe(30);
   });
 
-  it('deletes nothing for its age without an agreed time', () => {
+  it('deletes nothing by age without a cluster time', () => {
     expect(retentionLogStart(segments(500, 600), settings, undefined, -1)).toBeUndefined();
     expect(retentionLogStart(segments(500, 600), { ...settings, retentionMs: -1 }, 1e12, -1)).toBeUndefined();
   });
 
-  it('takes records without a time to be as old as the end of their segment', () => {
+  it('ages records without timestamps from the end of their segment', () => {
     const [first, last] = segments(500, 600).map((segment) => ({ ...segment, maxTimestampMs: -1 }));
     expect(retentionLogStart([first!, last!], settings, 650, 700)).toBeUndefined();
     expect(retentionLogStart([first!, last!], settings, 651, 700)).toBe(10);

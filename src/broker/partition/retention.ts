@@ -1,6 +1,6 @@
 /**
- * Where the log start belongs by `retention.ms` and `retention.bytes`, segment by segment as in Kafka, the last one included. The leader asks and proposes the answer as a command; replicas only
- * follow that.
+ * Applies `retention.ms` and `retention.bytes` to whole segments, including the active one, as Kafka does. Only the
+ * leader evaluates this, and proposes the result as a command.
  */
 import type { LogSegment } from './log/log-segment.ts';
 
@@ -12,8 +12,8 @@ export interface RetentionSettings {
 export type RetainedSegment = Pick<LogSegment, 'nextOffset' | 'sizeBytes' | 'maxTimestampMs' | 'createdTimeMs'>;
 
 /**
- * When a segment's newest record was written at the latest, also if its timestamp is missing or in the future. For
- * what must not wait for ever on such a record, and deletes nothing that retention keeps. -1 if it is not known.
+ * The latest time at which a segment's newest record can have been written, or -1. Tolerates missing and future
+ * timestamps, which would block compaction and local retention forever. Do not use it to move the log start.
  */
 export function writtenByMs(segments: readonly RetainedSegment[], index: number, writtenMs: number): number {
   const times = [segments[index]!.maxTimestampMs, segments[index + 1]?.createdTimeMs ?? writtenMs].filter(
@@ -23,8 +23,8 @@ export function writtenByMs(segments: readonly RetainedSegment[], index: number,
 }
 
 /**
- * The new log start: the end of the last segment that may go, or undefined if none may. `nowMs` is a time on which the brokers agree, because one wrong clock must not delete everything; without it
- * nothing goes for its age. `writtenMs`: the log was not written to since, -1 if unknown.
+ * The end of the last deletable segment, if any. `nowMs` is cluster time, so that one wrong clock cannot delete
+ * everything; if undefined, nothing is deleted by age. `writtenMs` is at or after the last write, or -1 if unknown.
  */
 export function retentionLogStart(
   segments: readonly RetainedSegment[],
@@ -39,7 +39,7 @@ export function retentionLogStart(
   for (const [index, { maxTimestampMs, sizeBytes, nextOffset }] of segments.entries()) {
     excessBytes -= sizeBytes;
     const isTooMuch = retentionBytes >= 0 && excessBytes >= 0;
-    // Records without a time are as old as the end of their segment.
+    // Records without timestamps age from the end of their segment.
     const newestMs = maxTimestampMs >= 0 ? maxTimestampMs : (segments[index + 1]?.createdTimeMs ?? writtenMs);
     const isTooOld = nowMs !== undefined && retentionMs >= 0 && newestMs >= 0 && nowMs - newestMs > retentionMs;
     if (!isTooMuch && !isTooOld) break;

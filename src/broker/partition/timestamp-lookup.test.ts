@@ -71,14 +71,14 @@ describe('timestamp lookup', () => {
     }
   });
 
-  it('does not believe a damaged time index', async () => {
+  it('is correct despite a corrupt time index', async () => {
     for (let round = 0; round < 12; round++) {
       const fixture = await withTimestamps(round, { settings: { indexIntervalBytes: 50 } });
       const checkpoint = await fixture.checkpoint();
       const path = fixture.platter.paths().find((name) => name.endsWith('.timeindex'))!;
       fixture.platter.kill(new SeededRandom(1));
       const entries = fixture.platter.readBytes(path).length / 12;
-      // The timestamps become small, so that the search believes it may begin late.
+      // Small timestamps would make the search start too late.
       for (let entry = 0; entry < entries; entry++)
         fixture.platter.damage(path, entry * 12, Buffer.alloc(round % 2 === 0 ? 7 : 8));
       await fixture.start(checkpoint);
@@ -88,7 +88,7 @@ describe('timestamp lookup', () => {
     }
   });
 
-  it('names the epoch of the record', async () => {
+  it("returns the record's leader epoch", async () => {
     const fixture = await withTimestamps(1, {});
     const first = await fixture.time.settle(findByTimestamp(fixture.machine.log, 0));
     expect(first).toMatchObject({ offset: 0, leaderEpoch: 1 });
@@ -117,7 +117,7 @@ describe('timestamp lookup', () => {
     expect(await findMaxTimestamp(fixture.machine.log)).toBeUndefined();
   });
 
-  it('takes the header for records that nobody can decompress', async () => {
+  it('falls back to the batch header if the records cannot be decompressed', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     const compress = (): Uint8Array => Buffer.from('not gzip at all');

@@ -1,8 +1,6 @@
 /**
- * ListOffsets by timestamp: time index, then batch headers, then the records of one batch (decompressed within a bound), for the exact record.
- *
- * Answers a record that is in the log now with its own timestamp, or none. What lies below the log start is not there, also inside of a batch. Only what is on this broker is looked at: the rest is
- * the matter of tier/tiered-log.ts.
+ * ListOffsets by timestamp. Searches the time index, then batch headers, then the records of one batch. Ignores records
+ * below the log start, even inside a batch. Covers local records only; see tier/tiered-log.ts for the rest.
  */
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 import { RecordBatch } from '../../kafka-protocol/record-batch.ts';
@@ -71,7 +69,7 @@ export function findInStoredBatch(
   return { timestampMs: found.timestamp, offset: found.offset, leaderEpoch: batch.leaderEpoch };
 }
 
-/** By the records, where a batch is only partly in the log. */
+/** The segment's max timestamp at or after the log start, which may be inside a batch. */
 async function maxTimestampFrom(log: SegmentedLog, segment: LogSegment): Promise<number> {
   let maxTimestampMs = -1;
   await scan(log, log.startOffset, segment.nextOffset, (bytes, at) => {
@@ -89,11 +87,11 @@ function maxTimestampIn(batch: RecordBatch, log: SegmentedLog): number {
 
 function batchAt(bytes: Uint8Array, at: number): RecordBatch {
   const batch = RecordBatch.at(bytes, at);
-  assert(batch !== undefined, 'A read of the log gives whole batches');
+  assert(batch !== undefined, 'A log read must return whole batches');
   return batch;
 }
 
-/** Compressed records are stored as they came, unread: a producer may have sent what nobody can decompress. Then the header stands for them. */
+/** Compressed records are stored unvalidated and may be unreadable. Callers then fall back to the batch header. */
 function orIfUnreadable<T>(otherwise: T, read: () => T): T {
   try {
     return read();
@@ -103,7 +101,7 @@ function orIfUnreadable<T>(otherwise: T, read: () => T): T {
   }
 }
 
-/** Calls `visit` for each batch that has an offset in [from, end) until it gives something. */
+/** Visits the batches that overlap [from, end) until `visit` returns a value. */
 async function scan<T>(
   log: SegmentedLog,
   from: number,
@@ -114,7 +112,7 @@ async function scan<T>(
   while (offset < Math.min(end, log.endOffset)) {
     const read = await log.read(offset, READ_BYTES, true);
     if (read === undefined) {
-      // The segment left while its file was read.
+      // The segment was dropped during the read.
       if (log.localStartOffset <= offset) return undefined;
       offset = log.localStartOffset;
       continue;

@@ -18,7 +18,7 @@ import { rebuildSegment } from './rebuild-segment.ts';
 
 const GZIP = { codec: Codec.gzip, compress: (bytes: Uint8Array): Uint8Array => gzipSync(bytes) };
 
-/** Few keys, some deletions, some records without a key, some batches compressed. */
+/** A batch with few distinct keys. It may have tombstones, null keys and compression. */
 function randomBatch(random: SeededRandom, options: BatchOptions = {}): Uint8Array {
   const records = Array.from({ length: 1 + random.below(6) }, () => ({
     timestamp: 1_000 + random.below(1_000),
@@ -55,7 +55,7 @@ const recordsOf = (batches: readonly StoredBatch[]): Record[] =>
     .flatMap((batch) => (batch.isControl ? [] : readRecords(batch)))
     .map(({ offset, timestamp, key, value }) => ({ offset, timestamp, key: textOf(key), value: textOf(value) }));
 
-/** What must be left, by the rule alone. */
+/** Reference model: the records that compaction must keep. */
 function compacted(records: readonly Record[], to: number, removeTo: number): Record[] {
   const last = new Map(records.filter(({ offset }) => offset < to).map(({ key, offset }) => [key, offset]));
   return records.filter((record) => {
@@ -64,7 +64,7 @@ function compacted(records: readonly Record[], to: number, removeTo: number): Re
   });
 }
 
-/** The machine loses power and starts again: only what is flushed is there, and the newest records come from the files, too. */
+/** Simulates power loss and a restart, so that all reads come from flushed files. */
 async function restart(fixture: PartitionFixture, checkpoint: StateCheckpoint): Promise<void> {
   fixture.machine.checkpointDurable(checkpoint.index);
   fixture.platter.crash(new SeededRandom(checkpoint.index), 'lose');
@@ -73,7 +73,7 @@ async function restart(fixture: PartitionFixture, checkpoint: StateCheckpoint): 
 
 describe('cleanLog()', () => {
   it.each(Array.from({ length: 12 }, (_, seed) => seed))(
-    'leaves the same bytes on every replica, by the rule, whenever each does its work (history %i)',
+    'matches the model and leaves identical bytes on replicas that compact at different times (history %i)',
     async (seed) => {
       const random = new SeededRandom(seed);
       const replicas = [
@@ -93,7 +93,7 @@ describe('cleanLog()', () => {
           removeTo = Math.max(removeTo, Math.floor(to * random.next()));
           for (const fixture of replicas) fixture.apply(compact(to, removeTo, seed % 2 === 0 ? 1 : 2));
         }
-        // The first one has room for few keys, the second one does everything at the end.
+        // The first replica has a small key table. The second compacts only at the end.
         if (random.chance(0.1)) expect(await replicas[0]!.compact(16 * 24)).toBe(true);
         if (random.chance(0.1)) expect(await replicas[2]!.compact()).toBe(true);
         if (random.chance(0.05)) await restart(replicas[2]!, await replicas[2]!.checkpoint());
@@ -104,13 +104,13 @@ describe('cleanLog()', () => {
         expect(await fixture.compact()).toBe(true);
         const checkpoint = await fixture.checkpoint();
         fixture.machine.checkpointDurable(checkpoint.index);
-        // What is left in memory is no more than what is in the files.
+        // Reads must return the same records from memory as from the files.
         if (random.chance(0.5)) await restart(fixture, checkpoint);
         const batches = await fixture.readAll(1 + random.below(3_000));
         expect(recordsOf(batches)).toEqual(compacted(recordsOf(all), to, removeTo));
         contents.push(Buffer.concat(batches.map(({ bytes }) => bytes)));
         expect(fixture.machine.durablyCompactedTo).toBe(to);
-        // From every offset the next batch that is left is found.
+        // A read at any offset finds the next remaining batch.
         for (let offset = 0; offset < all.at(-1)!.nextOffset; offset += 1 + random.below(20)) {
           const read = await fixture.time.settle(Promise.resolve(fixture.machine.log.read(offset, 1, true)));
           const next = batches.find(({ nextOffset }) => nextOffset > offset)!;
@@ -122,11 +122,11 @@ describe('cleanLog()', () => {
     },
   );
 
-  it.each([0, 9])('keeps a compressed batch as it is whose second record claims offset delta %i', async (delta) => {
+  it.each([0, 9])('leaves a compressed batch unchanged if its second record claims offset delta %i', async (delta) => {
     const fixture = new PartitionFixture();
     await fixture.start();
     const record = { timestamp: 0, key: Buffer.from('key'), value: Buffer.from('value') };
-    // Nobody looks into it while its topic is not compacted yet.
+    // Compressed records are not validated while the topic is not compacted.
     const compress = (bytes: Uint8Array): Uint8Array => gzipSync(bytes.with(bytes.length / 2 + 3, 2 * delta));
     fixture.apply(batchesCommand([encodeRecordBatch([record, record], { compression: { ...GZIP, compress } })]));
     for (let count = 0; count < 10; count++) fixture.apply(batchesCommand([encodeRecordBatch([record])]));
@@ -135,7 +135,7 @@ describe('cleanLog()', () => {
     expect((await fixture.readAll()).map(({ nextOffset }) => nextOffset)).toEqual([2, 11, 12]);
   });
 
-  it('lets others have their turn within a large batch', async () => {
+  it('yields to the event loop within a large batch', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     const records = Array.from({ length: 5_000 }, () => ({ timestamp: 0, key: Buffer.from('key'), value: null }));
@@ -147,7 +147,7 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll()).map(({ offset }) => offset)).toEqual([4_998, 4_999]);
   });
 
-  it('leaves what was committed of transactions, and nothing else', async () => {
+  it('keeps only the committed records of transactions', async () => {
     for (const seed of [1, 2, 3, 4, 5]) {
       const random = new SeededRandom(seed);
       const replicas = [
@@ -207,7 +207,7 @@ describe('cleanLog()', () => {
     }
   });
 
-  it('goes on with the old files after a crash, and removes what it had begun', async () => {
+  it('uses the old files after a crash and removes the unfinished new ones', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
     await fixture.start();
     const random = new SeededRandom(7);
@@ -219,7 +219,7 @@ describe('cleanLog()', () => {
     fixture.machine.checkpointDurable(checkpoint.index);
     expect(await fixture.compact()).toBe(true);
     const files = fixture.platter.paths().length;
-    // No later checkpoint is durable: what it names is what counts.
+    // No later checkpoint is durable, so the restart uses this one's files.
     fixture.platter.crash(random);
     await fixture.start(checkpoint);
     expect(recordsOf(await fixture.readAll())).toEqual(all);
@@ -230,7 +230,7 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, to, 0));
   });
 
-  it('leaves nothing in memory that is not in the files any more, also behind a segment that loses nothing', async () => {
+  it('evicts removed records from memory, even after an unchanged segment', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
     await fixture.start();
     const append = (key: string): void => {
@@ -246,7 +246,7 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, to, 0));
   });
 
-  it('gives up what retention removes meanwhile, and begins anew', async () => {
+  it('starts over when retention deletes a segment during compaction', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
     await fixture.start();
     const random = new SeededRandom(9);
@@ -261,7 +261,7 @@ describe('cleanLog()', () => {
     expect(log.segments[0]!.baseOffset).toBeGreaterThanOrEqual(start);
   });
 
-  it('keeps the old files until the checkpoint that drops them is durable, also if an earlier one has its index', async () => {
+  it('keeps the old files until the checkpoint that drops them is durable, even if an earlier one has the same index', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
     await fixture.start();
     const random = new SeededRandom(13);
@@ -278,7 +278,7 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll())).toEqual(all);
   });
 
-  it('cuts files at segment.bytes when batches grow, and leaves no trace if they outgrow the disk', async () => {
+  it('rolls files at segment.bytes when batches grow, and removes them if the disk is too small', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 100_000 } });
     const { platter } = fixture;
     await fixture.start();
@@ -299,7 +299,7 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 
-  it('keeps compressed batches compressed under the second rules, also after a restart', async () => {
+  it('keeps compressed batches compressed under rules 2, even after a restart', async () => {
     const fixture = new PartitionFixture();
     await fixture.start();
     for (let i = 0; i < 10; i++) fixture.apply(batchesCommand([compressibleBatch(i)]));
@@ -311,7 +311,7 @@ describe('cleanLog()', () => {
     expect(recordsOf(await fixture.readAll())).toEqual(compacted(all, all.length - 1, 0));
   });
 
-  it('makes a damaged segment anew from a replica that is compacted as far, however that cuts its files', async () => {
+  it('rebuilds a corrupt segment from an equally compacted replica with different segment boundaries', async () => {
     const damaged = new PartitionFixture({ settings: { segmentBytes: 1_000 } });
     const other = new PartitionFixture({ settings: { segmentBytes: 2_500 } });
     const random = new SeededRandom(11);

@@ -1,12 +1,15 @@
 /**
- * Compacts the files of one replica: what is kept is in new files, which then take the place of the old ones. Appends, readers and retention go on meanwhile. A crash finds either the old files or the new
- * ones in the last checkpoint, never a mixture, and the work begins anew.
+ * Compacts one replica by writing the surviving records to new files that replace the old ones. Appends, reads and
+ * retention continue meanwhile. A checkpoint references either a segment's old files or its new ones, never a mixture,
+ * and after a crash the task starts over.
  *
- * Of transactions only what was committed is left, without the records that end them: what was aborted covers nothing, and below the last stable offset all are decided.
+ * Aborted records and transaction markers are removed, and aborted records supersede nothing. Compaction stays below
+ * the last stable offset, where every transaction is decided.
  *
- * The result depends on the log and on `to`, `removeTo` and `rules` alone. A table that is too small for all keys only makes for more rounds.
+ * The result depends only on the log, `to`, `removeTo` and `rules`. A small key table only causes more rounds.
  *
- * Segments whose new files do not fit on the disk are skipped, so that the others still free their space. The task is then not done.
+ * Segments whose new files do not fit on the disk are skipped, so that the others still free their space. The task then
+ * remains unfinished.
  */
 import { assert } from '../../../std/assert.ts';
 import type { Timers } from '../../../std/environment.ts';
@@ -32,25 +35,25 @@ import { KeyTable } from './key-table.ts';
 import { ReplacementSegments } from './replacement-segments.ts';
 
 const READ_BYTES = 128 * 1024;
-/** Records looked at before others have their turn. In a new table each of them may cost a page fault. */
+/** Records to process before yielding to the event loop. In a new table, each may cost a page fault. */
 const RECORDS_AT_A_TIME = 32;
 /** How long to wait for replaced files to be removed. A snapshot transfer may keep them for hours. */
 const REMOVAL_WAIT_MS = 5_000;
 const REMOVAL_CHECK_MS = 50;
 
 export interface CleaningTask {
-  /** Below, only the last record of a key stays. */
+  /** Below this offset, only the last record of each key is kept. */
   readonly to: number;
-  /** Below, records without a value go, too. */
+  /** Below this offset, tombstones are removed too. */
   readonly removeTo: number;
   readonly rules: CompactionRules;
-  /** Below, this replica has compacted already. */
+  /** This replica is already compacted below this offset. */
   readonly doneTo: number;
   readonly aborted: Pick<AbortedTransactions, 'within'>;
 }
 
 export interface CleaningCounters {
-  /** Each round reads what may go twice. */
+  /** New records are read twice: to fill the key table, and to rewrite them. */
   readBytes: number;
   removedBytes: number;
 }
@@ -61,9 +64,9 @@ export interface CleaningTools {
   /** log.cleaner.dedupe.buffer.size */
   readonly tableBytes: number;
   readonly counters: CleaningCounters;
-  /** What a record counts for the pace beside its size. */
+  /** Bytes charged to the throttle per record, on top of its size. */
   recordPriceBytes(): number;
-  /** For one table. */
+  /** A hash secret for one key table. */
   newSecret(): Uint8Array;
   isStopped(): boolean;
   room(): Promise<CleaningRoom>;
@@ -81,7 +84,7 @@ export type CleaningOutcome =
 const DONE: CleaningOutcome = { kind: 'done' };
 const INTERRUPTED: CleaningOutcome = { kind: 'interrupted' };
 
-/** Rejects with a PartitionDamageError. */
+/** Rejects with a PartitionDamageError on corruption. */
 export async function cleanLog(log: SegmentedLog, task: CleaningTask, tools: CleaningTools): Promise<CleaningOutcome> {
   log.sealBelow(task.to);
   await log.writeOutNow();
@@ -95,20 +98,20 @@ export async function cleanLog(log: SegmentedLog, task: CleaningTask, tools: Cle
   }
 }
 
-/** The table has the last offset below `to` of each key that is new in this round. */
+/** `table` maps each key seen in this round to its last offset below `to`. */
 interface Round {
   readonly table: KeyTable;
   readonly to: number;
 }
 
-/** What a round leaves of some segments. */
+/** The result of filtering a group of segments. */
 interface Filtered {
   readonly sizeBytes: number;
   readonly isChanged: boolean;
   readonly isCommitted: boolean;
 }
 
-/** `aborted`: what is among the bytes. False: no more. */
+/** `aborted` covers the batches in `bytes`. Return false to stop. */
 type Visit = (bytes: Uint8Array, at: number, aborted: AbortedRecords) => Promise<boolean>;
 
 class LogCleaning {
@@ -116,7 +119,7 @@ class LogCleaning {
   readonly #task: CleaningTask;
   readonly #tools: CleaningTools;
   #records = 0;
-  /** The first batch that stays whole because it cannot be read here. It may have values that later tombstones delete. */
+  /** The first batch kept because it is unreadable. It may hold values that later tombstones delete. */
   #unreadableOffset = Number.POSITIVE_INFINITY;
 
   constructor(log: SegmentedLog, task: CleaningTask, tools: CleaningTools) {
@@ -125,7 +128,7 @@ class LogCleaning {
     this.#tools = tools;
   }
 
-  /** The last offsets of the keys from `from` on, up to where the table is full. */
+  /** Fills a key table, starting at `from`, until it is full. Undefined if the log changed. */
   async fill(from: number): Promise<Round | undefined> {
     const { to } = this.#task;
     for (let bytes = this.#tools.tableBytes; ; bytes *= 2) {
@@ -139,12 +142,12 @@ class LogCleaning {
         return isTaken;
       });
       if (!isRead) return undefined;
-      // A single batch has more keys than there is room for.
+      // If not even the first batch fitted, retry with a larger table.
       if (end > from || from >= to) return { table, to: end };
     }
   }
 
-  /** Leaves out what the table says, and whatever `removeTo` lets go. */
+  /** Rewrites the segments without superseded records and without tombstones below `removeTo`. */
   async rewrite(round: Round): Promise<CleaningOutcome> {
     let outcome = DONE;
     const segments = this.#log.segments.filter(({ baseOffset }) => baseOffset < round.to);
@@ -161,7 +164,7 @@ class LogCleaning {
     return outcome;
   }
 
-  /** If the room is less than wanted, waits until the files that were replaced before are removed. */
+  /** If space is short, first waits for previously replaced files to be removed. */
   async #roomFor(wantedBytes: number): Promise<CleaningRoom> {
     const log = this.#log;
     const tools = this.#tools;
@@ -195,7 +198,7 @@ class LogCleaning {
     }
   }
 
-  /** When the room runs out, removes the new files at once and only measures the rest. Undefined: the log changed. */
+  /** If space runs out, removes the new files and only measures the rest. Undefined if the log changed. */
   async #filterGroup(group: readonly LogSegment[], round: Round, isWritten: boolean): Promise<Filtered | undefined> {
     const oldBytes = sizeOf(group);
     let output = isWritten ? new ReplacementSegments(this.#log, group, round.to) : undefined;
@@ -235,7 +238,7 @@ class LogCleaning {
     }
   }
 
-  /** Undefined: nothing of the batch stays. */
+  /** Returns undefined if the whole batch is removed. */
   async #filter(
     bytes: Uint8Array,
     at: number,
@@ -258,7 +261,7 @@ class LogCleaning {
       : filterBatch(bytes, at, keeps, this.#rest, rules, onUnreadable);
   }
 
-  /** Under the second rules `to` may be the end of the log, and consumers wait until a batch takes them there. */
+  /** Under rules 2, `to` may be the log end. Some batch must end there, or consumers would never reach it. */
   #holdsEnd(bytes: Uint8Array, at: number): boolean {
     return this.#task.rules === 2 && storedNextOffset(bytes, at) === this.#task.to;
   }
@@ -269,7 +272,7 @@ class LogCleaning {
     return fillerBatch(to - 1, to, storedLeaderEpoch(bytes, at));
   }
 
-  /** Calls `visit` for the batches in [from, to) until it gives false. False: the log changed. */
+  /** Calls `visit` for the batches in [from, to) until it returns false. Resolves to false if the log changed. */
   async #eachBatch(from: number, to: number, visit: Visit): Promise<boolean> {
     let isWanted = true;
     for (const segment of [...this.#log.segments]) {
@@ -288,7 +291,7 @@ class LogCleaning {
     return true;
   }
 
-  /** False: the segment left the log meanwhile. */
+  /** Resolves to false if the segment was dropped or the cleaner stopped. */
   async #eachBatchOf(segment: LogSegment, from: number, visit: Visit): Promise<boolean> {
     const log = this.#log;
     for (let offset = from; offset < segment.nextOffset; ) {

@@ -1,4 +1,4 @@
-/** How much of the disk compaction may use. It never takes a broker below `disk.free.min.bytes`, where producers would be rejected. */
+/** Limits compaction's use of the disk, so that it never pushes a broker below `disk.free.min.bytes`. */
 
 export interface CleaningRoom {
   /** For new files, while the old ones still exist. */

@@ -30,7 +30,7 @@ async function compactedLog() {
   return { fixture, log, put, compact, offsetsOf };
 }
 
-it('a read of a compacted log gives the next batches or none, whatever its offset and limit', async () => {
+it('a read of a compacted log returns the next batches or none, for any offset and limit', async () => {
   const records = fc.array(fc.tuple(fc.nat(9), fc.constantFrom(10, 300, 900)), { minLength: 10, maxLength: 30 });
   await fc.assert(
     fc.asyncProperty(records, async (written) => {
@@ -50,7 +50,7 @@ it('a read of a compacted log gives the next batches or none, whatever its offse
   );
 });
 
-it('a read in the gap at the end of a segment skips nothing that is merged with that segment meanwhile', async () => {
+it("a read in the gap at a segment's end skips no records when the segment is merged concurrently", async () => {
   const { fixture, log, put, compact, offsetsOf } = await compactedLog();
   for (const key of 'abxxcdxxefghijkx') put(key);
   await compact();
@@ -91,7 +91,7 @@ it('a lookup by time skips no segment that compaction replaces meanwhile', async
   expect((await fixture.time.settle(found))?.offset).toBe(3);
 });
 
-it('a tombstone stays if it follows a batch that cannot be read, which may have its key', async () => {
+it('a tombstone is kept if it follows an unreadable batch, which may contain its key', async () => {
   const { fixture, put, compact } = await compactedLog();
   put('before', 0);
   const compression = { codec: Codec.gzip, compress: () => Buffer.from('unreadable') };

@@ -1,20 +1,22 @@
 /**
- * How far a partition is compacted, as all its replicas know it. What that makes of the log is a function of the log and of these numbers, so that every replica does the work by itself and comes to the same records.
+ * A partition's replicated compaction state. The compacted log is a function of the log and this state, so every
+ * replica compacts independently and gets the same records.
  *
- *     bytes = version int8 (1; 3 under the second rules) | to int64 | removeTo int64 | dropped int64, -1 if there is nothing | its time int64
+ *     bytes = version int8 (1; 3 under rules 2) | to int64 | removeTo int64
+ *             | dropped offset int64 (-1 if none) | dropped time int64
  */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 
 /**
- * What compaction makes of batches.
+ * The version of the compaction algorithm.
  *
- * 1. A batch that loses records is stored uncompressed. The last record of the log is left alone.
- * 2. Such a batch is compressed again. The last record counts, too: if it goes, a control batch keeps its offset.
+ * 1. A batch that loses records is stored uncompressed. The log's last record is never compacted.
+ * 2. Such a batch is recompressed. If the last record is removed, a control batch keeps its offset.
  */
 export type CompactionRules = 1 | 2;
 
-/** By rules. Whatever else can follow in a state begins with another number. */
+/** Version bytes by rules. They must differ from those of the other optional sections of a partition state. */
 const VERSIONS = { 1: 1, 2: 3 } as const;
 
 export function isCompactionVersion(version: number | undefined): boolean {
@@ -22,12 +24,12 @@ export function isCompactionVersion(version: number | undefined): boolean {
 }
 
 export interface CompactionState {
-  /** Below, a record goes when a later one below has its key. */
+  /** Below this offset, only the last record of each key is kept. */
   readonly to: number;
-  /** Below, records without a value go, too. */
+  /** Below this offset, tombstones are removed too. */
   readonly removeTo: number;
   readonly rules: CompactionRules;
-  /** All replicas have dropped for good what goes below this offset, and since when: records without a value are needed for some time after that. */
+  /** Since `timeMs`, all replicas are durably compacted below `offset`. Tombstone retention counts from then. */
   readonly dropped: { readonly offset: number; readonly timeMs: number } | undefined;
 }
 
@@ -49,7 +51,7 @@ export function withCompaction(
   };
 }
 
-/** The first offset that waits for its time stays until it is used. */
+/** A pending `dropped` offset is not replaced until its tombstones have been removed. */
 export function withDropped(state: CompactionState, offset: number, timeMs: number): CompactionState {
   const isNews = state.dropped === undefined && offset > state.removeTo && offset <= state.to && timeMs >= 0;
   return isNews ? { ...state, dropped: { offset, timeMs } } : state;

@@ -7,7 +7,7 @@ import { filterBatch } from './filter-batch.ts';
 const BASE_TIMESTAMP_AT = 27;
 const MAX_TIMESTAMP_AT = 35;
 
-test('a batch that is thinned out keeps any base timestamp, also one in nanoseconds', () =>
+test('a filtered batch keeps any base timestamp, even one in nanoseconds', () =>
   fc.assert(
     fc.asyncProperty(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), async (timestamp) => {
       const records = ['a', 'b'].map((key) => ({ timestamp: 0, key: Buffer.from(key), value: Buffer.from(key) }));

@@ -1,8 +1,9 @@
 /**
- * What compaction leaves of one batch: the same bytes on every replica, from whichever state it starts.
+ * Filters one batch for compaction. Every replica gets the same bytes, however often it has filtered the batch before.
  *
- * A batch that loses nothing stays as it is. In any other one, the records that stay keep their bytes, offsets and times. It ends with its last record, because some clients look for every offset up to
- * the end that a batch names. If it was compressed, it becomes gzip, which every client reads, or uncompressed under the first rules.
+ * A batch that loses no record is unchanged. Otherwise the surviving records keep their bytes, offsets and timestamps,
+ * and the batch ends at the last of them, because some clients wait for the last offset in the header. A compressed
+ * batch becomes gzip, which every client reads (uncompressed under rules 1).
  */
 import { Codec, decompress } from '../../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../../kafka-protocol/protocol-error.ts';
@@ -18,16 +19,15 @@ import { assert } from '../../../std/assert.ts';
 import type { CompactionRules } from './compaction-state.ts';
 import { repeatableGzip } from './repeatable-gzip.ts';
 
-/** Compressing so many bytes takes about as long as looking at one record. */
+/** Compressing this many bytes takes about as long as checking one record. */
 const RECORD_WORTH_BYTES = 128;
 
-/** Whether a record with a key stays. */
 export type KeepsRecord = (key: Uint8Array, offset: number, isTombstone: boolean) => boolean;
 
-/** Called for each record, as one batch may have a hundred thousand. Gives a promise when others are to have a turn. */
+/** Called per record, since a batch may have 100,000. Returns a promise when the caller should yield. */
 export type Rest = (records?: number) => Promise<void> | undefined;
 
-/** A batch at `at` of `bytes`. Undefined: nothing of it stays. */
+/** Returns undefined if no record survives. */
 export async function filterBatch(
   bytes: Uint8Array,
   at: number,
@@ -37,7 +37,7 @@ export async function filterBatch(
   onUnreadable?: () => void,
 ): Promise<Uint8Array | undefined> {
   const batch = RecordBatch.at(bytes, at);
-  assert(batch !== undefined, 'A read of the log gives whole batches');
+  assert(batch !== undefined, 'A log read must return whole batches');
   const cursor = openRecords(batch);
   if (cursor === undefined) {
     if (!batch.isControl) onUnreadable?.();
@@ -86,7 +86,7 @@ export async function filterBatch(
   return filtered;
 }
 
-/** Calls back with each key of a batch, in the order of offsets. Nothing of a batch that can not be read covers anything. */
+/** Visits a batch's keys in offset order. An unreadable batch is skipped, so it supersedes nothing. */
 export async function eachKey(
   bytes: Uint8Array,
   at: number,
@@ -94,7 +94,7 @@ export async function eachKey(
   rest: Rest,
 ): Promise<boolean> {
   const batch = RecordBatch.at(bytes, at);
-  assert(batch !== undefined, 'A read of the log gives whole batches');
+  assert(batch !== undefined, 'A log read must return whole batches');
   const cursor = openRecords(batch);
   if (cursor === undefined) return true;
   const { baseOffset } = batch;
@@ -107,13 +107,13 @@ export async function eachKey(
   return true;
 }
 
-/** Undefined for a batch that has no records of producers, or none that can be read: producers may have stored what nobody can decompress. */
+/** Undefined for a control batch or an unreadable one: a producer may have sent invalid compressed data. */
 function openRecords(batch: RecordBatch): RecordCursor | undefined {
   if (batch.isControl) return undefined;
   try {
     const records = decompress(batch.codec, batch.records, DECOMPRESSED_BYTES_MAX_DEFAULT);
     const open = (): RecordCursor => new RecordCursor(records, batch.recordCount);
-    // What was written without compression was walked before it was taken.
+    // Uncompressed records were validated when they were produced.
     return batch.codec === Codec.none || hasOrderedOffsets(open(), batch) ? open() : undefined;
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;
@@ -121,7 +121,7 @@ function openRecords(batch: RecordBatch): RecordCursor | undefined {
   }
 }
 
-/** A batch that was compacted before has gaps. One from a producer has as many records as offsets, so it cannot have any. */
+/** Allows the gaps of an earlier compaction. A producer's batch has one record per offset, so it cannot have any. */
 function hasOrderedOffsets(cursor: RecordCursor, { lastOffsetDelta }: RecordBatch): boolean {
   let previous = -1;
   while (cursor.next()) {

@@ -3,7 +3,7 @@ import { KeyTable } from './key-table.ts';
 
 const SECRET = new Uint8Array(16).fill(7);
 
-it('KeyTable tells keys apart that only differ in length, whichever was hashed before', () => {
+it('KeyTable distinguishes keys that differ only in length, in any order', () => {
   const keys = [3, 0, 100_000, 1, 99_999].map((length) => new Uint8Array(length));
   const table = new KeyTable(1 << 20, keys.length, SECRET);
   for (const [offset, key] of keys.entries()) expect(table.put(key, offset)).toBe(true);
@@ -11,7 +11,7 @@ it('KeyTable tells keys apart that only differ in length, whichever was hashed b
   expect(table.lastOffset(new Uint8Array(2))).toBe(-1);
 });
 
-it('KeyTable takes only known keys when it is full', () => {
+it('KeyTable accepts only known keys when it is full', () => {
   const table = new KeyTable(100 * 24, 1_000, SECRET);
   let count = 0;
   while (table.put(Uint8Array.of(count), count)) count++;

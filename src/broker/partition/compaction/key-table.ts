@@ -1,5 +1,6 @@
 /**
- * The last offset of each key of a stretch of a log, in memory of a fixed size. Keys are known by a hash of 128 bits that begins with a secret, so that nobody can prepare two that are taken for one.
+ * A fixed-size map from key to last offset. Keys are stored as 128-bit hashes, salted with a secret so that a producer
+ * cannot craft a collision.
  */
 import { hash as digestOf } from 'node:crypto';
 import { assert } from '../../../std/assert.ts';
@@ -11,17 +12,17 @@ const FULL_SHARE = 0.9;
 
 export class KeyTable {
   readonly #secretBytes: number;
-  /** The secret, and behind it the key that is being hashed. */
+  /** The secret, followed by the key being hashed. */
   #input: Buffer;
   readonly #digest = new Uint32Array(HASH_WORDS);
   readonly #digestBytes = new Uint8Array(this.#digest.buffer);
   readonly #capacity: number;
   readonly #hashes: Uint32Array;
-  /** One more than the offset; 0: free. */
+  /** Offset + 1, or 0 for a free slot. */
   readonly #offsets: Float64Array;
   #count = 0;
 
-  /** Takes less than `bytes` if no more than `keysMax` keys can come. */
+  /** Allocates less than `bytes` if `keysMax` keys need less. */
   constructor(bytes: number, keysMax: number, secret: Uint8Array) {
     this.#secretBytes = secret.length;
     this.#input = Buffer.from(secret);
@@ -30,7 +31,7 @@ export class KeyTable {
     this.#offsets = new Float64Array(this.#capacity);
   }
 
-  /** False: there is no room for a key that is not here yet. Offsets only grow. */
+  /** Returns false if the key is new and the table is full. Offsets must ascend. */
   put(key: Uint8Array, offset: number): boolean {
     const hash = this.#hash(key);
     const at = this.#find(hash);
@@ -39,17 +40,17 @@ export class KeyTable {
       this.#count++;
       this.#hashes.set(hash, at * HASH_WORDS);
     }
-    assert(offset >= this.#offsets[at]!, 'Keys are put in the order of their offsets');
+    assert(offset >= this.#offsets[at]!, 'Keys must be put in offset order');
     this.#offsets[at] = offset + 1;
     return true;
   }
 
-  /** -1: the key is not here. */
+  /** Returns -1 for an unknown key. */
   lastOffset(key: Uint8Array): number {
     return this.#offsets[this.#find(this.#hash(key))]! - 1;
   }
 
-  /** Where a hash is, or would be. */
+  /** The slot that holds `hash`, or the free slot for it. */
   #find(hash: Uint32Array): number {
     const hashes = this.#hashes;
     for (let at = hash[0]! % this.#capacity; ; at = at + 1 === this.#capacity ? 0 : at + 1) {
@@ -66,7 +67,7 @@ export class KeyTable {
     }
   }
 
-  /** Valid until the next call. One call that gives a string costs a sixth of a hash object that gives a buffer. */
+  /** Valid until the next call. A one-shot string digest is six times faster than a Hash object and a Buffer. */
   #hash(key: Uint8Array): Uint32Array {
     const end = this.#secretBytes + key.length;
     if (end > this.#input.length) this.#input = Buffer.concat([this.#input], 2 * end);

@@ -1,9 +1,9 @@
 /**
- * Compacts the partitions of a broker: decides for those that it leads, and does the work for every replica here, one after the other.
+ * Schedules compaction for the partitions that this broker leads, and compacts its replicas one at a time.
  *
- * Brokers ask each other how far a replica is compacted for good:
+ * A leader asks its followers how far they are durably compacted:
  *
- *     partition.compacted: version int8 (0) | group int64 → version int8 (0) | offset int64, -1 if the replica is not here
+ *     partition.compacted: version int8 (0) | group int64 → version int8 (0) | offset int64 (-1: no such replica)
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
@@ -48,27 +48,27 @@ export interface LogCleanerOptions {
   readonly tableBytes: number;
   /** log.cleaner.io.max.bytes.per.second */
   readonly bytesPerSecond: () => number;
-  /** By all replicas of the broker, so far. */
+  /** Running total over all replicas of this broker. */
   readonly entriesApplied: () => number;
   partitions(): Iterable<LedPartition>;
   replicas(): Iterable<readonly [GroupId, CleanedReplica]>;
   replicaOf(group: GroupId): CleanedReplica | undefined;
-  /** A time on which the brokers agree; undefined: nothing is old enough. */
+  /** Cluster time. If undefined, no record counts as old enough. */
   nextTimeMs(): number | undefined;
   /** disk.free.min.bytes */
   readonly freeMinBytes: number;
   isSpaceShort(): boolean;
-  /** Topic and partition, for people. */
+  /** Topic and partition, for messages. */
   nameOf(group: GroupId): string;
-  /** Makes what was done durable, although nothing was applied since. */
+  /** Makes a compaction durable, even if no entry was applied since the last checkpoint. */
   checkpoint(group: GroupId): void;
   onDamage(error: PartitionDamageError, log: SegmentedLog): void;
-  /** Something failed that is not damage: the broker stops. */
+  /** Stops the broker. Called for any error other than corruption. */
   fail(error: unknown): void;
 }
 
 export interface CleanerMetrics extends CleaningCounters {
-  /** Times that a replica was compacted. */
+  /** Completed replica compactions. */
   runs: number;
 }
 
@@ -81,7 +81,7 @@ export interface WaitingReplica {
 interface Shortage extends WaitingReplica {
   readonly task: CleaningTask;
   readonly neededBytes: number;
-  /** When retention moves it, less may be needed. */
+  /** When retention advances the log start, less space may be needed. */
   readonly startOffset: number;
 }
 
@@ -93,7 +93,7 @@ export class LogCleaner {
   readonly #shortages = new Map<GroupId, Shortage>();
   #timer: TimerHandle | undefined;
   #isStopped = false;
-  /** Since when some replica here has waited for its turn all the time; undefined: none does. */
+  /** Since when there has continuously been a backlog. Undefined if there is none. */
   #behindSinceMs: number | undefined;
 
   constructor(options: LogCleanerOptions) {
@@ -117,7 +117,7 @@ export class LogCleaner {
     this.#timer?.cancel();
   }
 
-  /** How long replicas here have not been compacted as far as they should be. */
+  /** The age of the compaction backlog, or 0. */
   get behindMs(): number {
     return this.#behindSinceMs === undefined ? 0 : this.#options.environment.clock.monotonicMs() - this.#behindSinceMs;
   }
@@ -181,7 +181,8 @@ export class LogCleaner {
       if (outcome.kind === 'noRoom') {
         const name = this.#options.nameOf(group);
         const { missingBytes } = outcome;
-        if (!this.#shortages.has(group)) log.warn({ partition: name, missingBytes }, 'Compaction waits for disk space');
+        if (!this.#shortages.has(group))
+          log.warn({ partition: name, missingBytes }, 'Compaction is waiting for disk space');
         this.#shortages.set(group, { ...outcome, name, task, startOffset: replica.log.startOffset });
       }
       if (outcome.kind !== 'done') return false;
@@ -193,12 +194,12 @@ export class LogCleaner {
       if (error instanceof PartitionDamageError) onDamage(error, replica.log);
       else if (error instanceof DiskError && !replica.log.isClosed) throw error;
       else if (!(error instanceof DiskError)) throw error;
-      log.warn({ reason: error.message }, 'A partition could not be compacted now');
+      log.warn({ reason: error.message }, 'Failed to compact a partition');
       return false;
     }
   }
 
-  /** Up to where all other replicas are compacted for good. Who does not answer joins `silent`, and nobody waits for it again. */
+  /** The offset to which all other replicas are durably compacted. `silent` collects brokers to skip this round. */
   async #askOthers(
     { groupId: group, membership }: LedPartition['group'],
     silent: Set<BrokerId>,
@@ -217,7 +218,7 @@ export class LogCleaner {
         if (answer.int8() !== VERSION) return undefined;
         least = Math.min(least, answer.int64());
       } catch {
-        // Away, or older than this service.
+        // The broker is offline, or its version lacks this service.
         silent.add(broker);
         return undefined;
       }

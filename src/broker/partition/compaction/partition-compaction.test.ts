@@ -130,7 +130,7 @@ it('PartitionCompaction meets the maximum lag while new records stay below the m
   expect(replica.compaction.to).toBe(7);
 });
 
-it('PartitionCompaction does not wait for a large segment to fill, unless its records are too young', async () => {
+it('PartitionCompaction does not wait for a large segment to fill, unless its records are too recent', async () => {
   const fixture = new PartitionFixture({ settings: { segmentBytes: 1024 * MEGABYTE } });
   const replica = await fixture.start();
   const compaction = { dirtyShareMin: 0.5, lagMinMs: 100, lagMaxMs: Number.POSITIVE_INFINITY, deleteRetentionMs: 0 };

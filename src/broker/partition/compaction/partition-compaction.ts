@@ -1,7 +1,8 @@
 /**
- * What the leader of a partition decides about its compaction: up to where, when it is worth it, and from when on records without a value are not needed any more. Everything takes effect as a command.
+ * The leader's compaction decisions: when to compact, how far, and when to remove tombstones. Each becomes a command.
  *
- * A record without a value says that its key is deleted. It goes only after every replica has left out for good what it covers, and after `delete.retention.ms` more, in which readers that began before can reach it.
+ * A tombstone is removed only after every replica has durably dropped the records that it deletes, plus
+ * `delete.retention.ms`, so that consumers which read those records can still reach it.
  */
 import type { RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
@@ -15,12 +16,12 @@ import { writtenByMs } from '../retention.ts';
 import { bytesFrom } from '../tier/stored-parts.ts';
 import type { CompactionRules, CompactionState } from './compaction-state.ts';
 
-/** An open segment with so many new bytes is compacted, too: else a small partition grows to `segment.bytes` first. */
+/** The active segment is compacted at this many dirty bytes, so small partitions do not grow to `segment.bytes`. */
 const OPEN_BYTES_MIN = 16 * 1024 * 1024;
-/** How long the second rules wait for replicas to finish under the first ones, whose uncompressed batches may never fit on a disk. */
+/** How long rules 2 wait for replicas to finish under rules 1, whose uncompressed batches may never fit on disk. */
 const RULES_WAIT_MS = 10 * 60_000;
 
-/** Up to where all other replicas are durably compacted; undefined if one does not respond. */
+/** Resolves to the offset to which all other replicas are durably compacted, or undefined if one does not respond. */
 type AskOthers = () => Promise<number | undefined>;
 
 export interface CompactedReplica {
@@ -28,7 +29,7 @@ export interface CompactedReplica {
   readonly compaction: CompactionState;
   readonly durablyCompactedTo: number;
   readonly lastStableOffset: number;
-  /** Of the last command. */
+  /** The latest command time. */
   readonly timeMs: number;
 }
 
@@ -40,9 +41,9 @@ export interface PartitionCompactionOptions {
   readonly confirmSettings: ConfirmSettings;
   readonly featureLevel: () => number;
   readonly isReady: () => boolean;
-  /** Records below are in the lake. */
+  /** Records below this offset have been exported to Iceberg. */
   readonly exportedOffset: () => number | undefined;
-  /** Of the next command; -1 if that is in doubt. */
+  /** The time for the next command, or -1 if the time is uncertain. */
   readonly nextTimeMs: () => number;
 }
 
@@ -55,7 +56,7 @@ export class PartitionCompaction {
     this.#options = options;
   }
 
-  /** To be called every `log.cleaner.backoff.ms`. `nowMs` undefined: nothing is old enough. */
+  /** Call every `log.cleaner.backoff.ms`. If `nowMs` is undefined, no record counts as old enough. */
   async maintain(nowMs: number | undefined, askOthers: AskOthers): Promise<void> {
     const { replica, settings, isReady, featureLevel, group } = this.#options;
     const { cleanupPolicy, compaction } = settings();
@@ -67,7 +68,7 @@ export class PartitionCompaction {
     if (rules > replica.compaction.rules && to > 0) {
       return this.#propose({ kind: 'compact', timeMs: this.#options.nextTimeMs(), to, removeTo, rules });
     }
-    // One after the other: what is done here is a measure of what the others can do.
+    // Run one task at a time. The leader's progress is an estimate of the followers'.
     if (replica.durablyCompactedTo < to) return;
     if (dropped === undefined && removeTo < to) {
       const others = await askOthers();
@@ -79,12 +80,12 @@ export class PartitionCompaction {
     const isDue =
       dropped !== undefined &&
       Math.min(nowMs ?? -1, this.#options.nextTimeMs()) - dropped.timeMs >= compaction.deleteRetentionMs;
-    // Tombstones also go when nothing new is written. Under the first rules only `to` tells how far a replica is.
+    // Tombstones expire on an idle topic too, except under rules 1, where progress is tracked by `to` alone.
     const next = this.#nextOffset(nowMs, rules) ?? (isDue && rules === 2 ? to : undefined);
     if (next === undefined) return;
     // The settings may have changed while the other replicas were asked.
     if (settings().cleanupPolicy !== cleanupPolicy || this.#isProposing) return;
-    // Not awaited: the cleaner has other partitions and its own rewrites, also while the controller is away.
+    // Not awaited: the cleaner has other work to do, even while the controller is unreachable.
     this.#isProposing = true;
     this.#options.confirmSettings((isConfirmed) => {
       this.#isProposing = false;
@@ -105,19 +106,19 @@ export class PartitionCompaction {
     return replica.durablyCompactedTo >= to && ((await askOthers()) ?? 0) >= to ? 2 : 1;
   }
 
-  /** Up to where to compact now; undefined if it is not worth it yet. */
+  /** The offset to compact to, or undefined if compaction is not worthwhile yet. */
   #nextOffset(nowMs: number | undefined, rules: CompactionRules): number | undefined {
     const { replica, settings } = this.#options;
     const { dirtyShareMin, lagMinMs, lagMaxMs } = settings().compaction;
     const { log, compaction } = replica;
     const isOldEnough = (index: number): boolean =>
       lagMinMs === 0 || (nowMs !== undefined && nowMs - writtenByMs(log.segments, index, replica.timeMs) >= lagMinMs);
-    // A segment that was begun while the time was unknown counts as very old.
+    // A segment created while the time was unknown counts as very old.
     const isLate = (segment: LogSegment | undefined): boolean =>
       nowMs !== undefined && segment !== undefined && nowMs - segment.createdTimeMs > lagMaxMs;
     const isOverdue = isLate(log.segments.find(({ nextOffset }) => nextOffset > compaction.to));
     const open = log.segments.at(-1);
-    // New records would keep it too young for ever.
+    // Roll the active segment, or new records would keep it within the minimum lag forever.
     if (isLate(open) && !isOldEnough(log.segments.length - 1)) log.sealBelow(log.endOffset);
     const isOpenLarge = open !== undefined && bytesFrom(open, compaction.to) >= OPEN_BYTES_MIN;
     const candidates = isOverdue || isOpenLarge ? log.segments : log.segments.slice(0, -1);

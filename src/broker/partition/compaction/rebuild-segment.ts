@@ -1,7 +1,8 @@
 /**
- * Makes a damaged segment of a compacted log anew from the files of another replica. Replicas compact each in its own time, so a batch of the other one may be larger or smaller and can not take the place of a damaged one.
+ * Rebuilds a corrupt segment of a compacted log from another replica. Replicas compact at different times, so their
+ * batch sizes may differ and the segment cannot be patched in place.
  *
- * The other replica must be compacted as far as this one: else it would bring back what this one has said to be gone.
+ * The other replica must be compacted at least as far, or it would bring back records that this one reported removed.
  */
 import type { LogSegment } from '../log/log-segment.ts';
 import { batchFlaw } from '../log/segment-reader.ts';
@@ -9,10 +10,12 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { BATCH_HEADER_BYTES, storedBaseOffset, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
 import { ReplacementSegments } from './replacement-segments.ts';
 
-/** Whole batches from the first one that ends after `offset`. Undefined: the other replica cannot help, or there is no room for them. */
+/**
+ * Reads whole batches, from the first that ends after `offset`. Undefined if the peer cannot help or space is short.
+ */
 export type ReadCompacted = (offset: number) => Promise<Uint8Array | undefined>;
 
-/** Gives the size of the new files; undefined if the segment was not rebuilt. */
+/** Returns the size of the new files, or undefined if the segment was not rebuilt. */
 export async function rebuildSegment(
   log: SegmentedLog,
   damaged: LogSegment,
@@ -21,7 +24,7 @@ export async function rebuildSegment(
   log.sealBelow(damaged.nextOffset);
   await log.writeOutNow();
   const { baseOffset, nextOffset } = damaged;
-  // Nobody serves what is before the log start, so that becomes a gap.
+  // Peers do not serve records before the log start, so that range becomes a gap.
   const { localStartOffset } = log;
   const rebuilt = new ReplacementSegments(log, [damaged], Math.max(log.gapsTo, localStartOffset));
   try {
@@ -45,7 +48,7 @@ interface Place {
   readonly rebuilt: ReplacementSegments;
 }
 
-/** Adds the batches of a response that belong to the segment, and gives the next offset. Undefined if one has a flaw, or there is none. */
+/** Adds the batches that belong to the segment. Returns the next offset, or undefined if corrupt or empty. */
 function addIntact(bytes: Uint8Array, { offset, nextOffset, log, rebuilt }: Place): number | undefined {
   let at = 0;
   let next = offset;

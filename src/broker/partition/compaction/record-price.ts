@@ -1,16 +1,16 @@
 /**
- * What a record counts for the pace of compaction beside its size, for the CPU time that it takes: else small or well
- * compressed ones would take a whole core. Clients that write need the same event loop, so the price is higher beside
- * them. It comes down again as the cleaner falls behind, which thus keeps up with whatever the configured rate can.
+ * Bytes charged to the compaction throttle per record, for its CPU time. Otherwise small or well-compressed records
+ * would take a whole core. The price is higher while producers need the event loop. It falls as the backlog ages, so
+ * that the cleaner keeps up if the configured rate allows.
  */
 import type { Clock } from '../../../std/environment.ts';
 
 const BYTES_ALONE = 128;
 const BYTES_BESIDE_CLIENTS = 1280;
-/** Behind for so long, the cleaner gives way no more. */
+/** With a backlog this old, the cleaner stops yielding to producers. */
 const PATIENCE_MS = 300_000;
 const LOOK_MS = 500;
-/** Fewer entries between two looks are the cluster's own housekeeping. */
+/** Fewer entries than this between two samples count as housekeeping. */
 const ENTRIES_MIN = 5;
 
 export class RecordPrice {
@@ -18,7 +18,7 @@ export class RecordPrice {
   readonly #entriesApplied: () => number;
   #look = { atMs: Number.NEGATIVE_INFINITY, entries: 0, areClientsWriting: false };
 
-  /** `entriesApplied`: by all replicas of the broker, so far. */
+  /** `entriesApplied` is a running total over all replicas of this broker. */
   constructor(clock: Clock, entriesApplied: () => number) {
     this.#clock = clock;
     this.#entriesApplied = entriesApplied;

@@ -1,4 +1,4 @@
-/** Gzip that gives the same bytes on every machine and in every release. Node's own depends on its version and on the CPU. */
+/** Gzip with the same output on every machine and release. Node's output depends on its version and the CPU. */
 import { Deflate } from 'pako';
 import { assert } from '../../../std/assert.ts';
 

@@ -1,4 +1,4 @@
-/** New files that take the place of neighbouring segments. They are cut at `segment.bytes`, as the new batches may be larger than the old ones. */
+/** New files that replace adjacent segments. They roll at `segment.bytes`, because rewritten batches may grow. */
 import { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { storedBaseOffset, storedMaxTimestampMs, storedNextOffset } from '../log/stored-batch.ts';
@@ -34,7 +34,7 @@ export class ReplacementSegments {
     this.unwrittenBytes += batch.length;
   }
 
-  /** False: the log was closed, or an original left it. */
+  /** Resolves to false if the log was closed or an original segment was dropped. */
   write(): Promise<boolean> {
     const log = this.#log;
     return log.exclusive(async () => {

@@ -1,4 +1,4 @@
-/** Index files that were loaded for lookups in old segments: a broker-wide budget, the longest unused one goes first. */
+/** A broker-wide LRU cache of index files, limited in bytes. */
 export class ByteCache {
   readonly #budgetBytes: number;
   #usedBytes = 0;

@@ -5,7 +5,7 @@ import { CatchUpPace } from './catch-up-pace.ts';
 const MB = 1_000_000;
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
-/** A broker with a commit every 10 ms. `commitMs` says how long one takes while so many bytes a second are sent. */
+/** A broker that commits every 10 ms. `commitMs` maps the transfer rate to the commit latency. */
 function broker(commitMs: (rate: number) => number, throttle = UNLIMITED) {
   const time = new SimulatedTime();
   const machine = time.machine();
@@ -37,13 +37,13 @@ test.each([20 * MB, 300 * MB])('finds the rate above which producers wait longer
   }
 });
 
-test('goes on however slow commits have become', async () => {
+test('keeps a minimum rate however slow commits become', async () => {
   const { run } = broker((rate) => (rate > 0 ? 500 : 2));
   await run(5, false);
   expect(await run(10, true)).toBe(8 * MB);
 });
 
-test('holds nothing back that can not wait, or while nobody writes', async () => {
+test('does not limit urgent transfers, or any transfer while producers are idle', async () => {
   const { time, pace, run } = broker(() => 2);
   await run(1, false);
   expect(pace.of(false).bytesPerSecond).toBe(UNLIMITED);
@@ -52,7 +52,7 @@ test('holds nothing back that can not wait, or while nobody writes', async () =>
   expect(pace.of(true).bytesPerSecond).toBe(UNLIMITED);
 });
 
-test.each([1 * MB, 500 * MB])('a throttle of %i is the rate of all', async (throttle) => {
+test.each([1 * MB, 500 * MB])('a throttle of %i applies to all transfers', async (throttle) => {
   const { pace, run } = broker((rate) => (rate > 0 ? 500 : 2), throttle);
   await run(1, false);
   expect(await run(3, true)).toBe(throttle);

@@ -1,20 +1,20 @@
 /**
- * How fast a broker sends its files to replicas that it fills. A throttle holds for all of them. Without one, those
- * that can wait give way to producers: they slow down while commits take longer than usual, and speed up otherwise.
+ * Paces a broker's outgoing snapshot transfers. A configured throttle applies to all of them. Without one, non-urgent
+ * transfers yield to producers: they slow down while commit latency is above its baseline, and speed up otherwise.
  */
 import type { Environment } from '../../../std/environment.ts';
 import { Pace } from '../../../std/pace.ts';
 
-/** Whatever else slows commits down, moves go on. */
+/** Bytes per second. Keeps reassignments going when something else slows commits down. */
 const RATE_MIN = 8_000_000;
 const LOOK_MS = 250;
 const SLOWER = 0.6;
 const FASTER = 1.1;
 const TOLERATED_SHARE = 1.25;
 const TOLERATED_MS = 0.5;
-/** For so long without a commit nobody is in the way, and for so long without a step nothing moves. */
+/** Producers, or transfers, count as idle after this long without a commit, or a step. */
 const QUIET_MS = 2_000;
-/** What is usual is a mean over about so many commits, in which one that took very long counts for little. */
+/** The baseline is a moving average over about this many commits, with outliers capped. */
 const USUAL_COMMITS = 2_000;
 const OUTLIER_SHARE = 4;
 
@@ -28,14 +28,14 @@ export class CatchUpPace {
   #commitAtMs = Number.NEGATIVE_INFINITY;
   #stepAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `throttle`: bytes a second, infinite if there is none. */
+  /** `throttle` returns bytes per second, or Infinity. */
   constructor(environment: Pick<Environment, 'clock' | 'timers'>, throttle: () => number) {
     this.#environment = environment;
     this.#throttled = new Pace(environment, throttle);
     this.#yielding = new Pace(environment, () => this.#rate);
   }
 
-  /** Records of producers were committed in a partition that this broker leads. */
+  /** Call when produced records are committed in a partition that this broker leads. */
   didCommit(proposedAtMs: number, nowMs: number): void {
     const tookMs = nowMs - proposedAtMs;
     this.#commitAtMs = nowMs;
@@ -48,7 +48,7 @@ export class CatchUpPace {
     usual.ms += (countedMs - usual.ms) / usual.commits;
   }
 
-  /** For the next step of a catch-up. */
+  /** The pace for a transfer's next step. */
   of(canWait: boolean): Pick<Pace, 'bytesPerSecond' | 'take'> {
     const nowMs = this.#environment.clock.monotonicMs();
     this.#stepAtMs = nowMs;
@@ -68,7 +68,7 @@ export class CatchUpPace {
     const { atMs, commits, commitMs, sentBytes } = this.#look;
     this.#look = { atMs: nowMs, commits: 0, commitMs: 0, sentBytes: 0 };
     const isFelt = commitMs > commits * (TOLERATED_SHARE * this.#usual.ms + TOLERATED_MS);
-    // A rate far above what the machines achieve would take long to come down.
+    // Cap the rate near the achieved throughput, or it would take long to come down.
     const achieved = (1000 * sentBytes) / (nowMs - atMs);
     const next = Math.min(2 * achieved, this.#rate * (isFelt ? SLOWER : FASTER));
     this.#rate = Math.max(RATE_MIN, next);

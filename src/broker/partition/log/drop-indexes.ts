@@ -1,13 +1,13 @@
 import type { Disk } from '../../../std/disk.ts';
 import { PARTITIONS_DIRECTORY } from './log-files.ts';
 
-/** A start writes a few small files. */
+/** Startup writes a few small files. */
 const START_BYTES = 16 * 1024;
 const INDEX_FILE = /\.(time)?index$/;
 
 /**
- * Frees space for a start on a full disk by removing index files: they are rebuilt from their logs. Call it
- * before any partition is opened. Gives the number of files removed.
+ * Frees space to start on a full disk by removing index files, which are rebuilt later. Call before opening any
+ * partition. Returns the number of files removed.
  */
 export async function dropIndexes(disk: Disk): Promise<number> {
   const hasRoom = async (): Promise<boolean> => (await disk.space()).freeBytes >= START_BYTES;

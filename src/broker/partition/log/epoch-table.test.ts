@@ -10,7 +10,7 @@ describe('EpochTable', () => {
       { epoch: 6, startOffset: 12 },
     ]);
 
-  it('answers where an epoch ends: where the next one begins, or at the log end', () => {
+  it('ends an epoch where the next one starts, or at the log end', () => {
     expect(table().endOffset(2, 20)).toEqual({ leaderEpoch: 2, endOffset: 10 });
     expect(table().endOffset(4, 20)).toEqual({ leaderEpoch: 2, endOffset: 10 });
     expect(table().endOffset(6, 20)).toEqual({ leaderEpoch: 6, endOffset: 20 });
@@ -20,7 +20,7 @@ describe('EpochTable', () => {
     expect(table().endOffset(-1, 20)).toEqual({ leaderEpoch: -1, endOffset: -1 });
   });
 
-  it('forgets epochs behind the log start, but never the last one', () => {
+  it('drops epochs before the log start, but never the last one', () => {
     const moved = table();
     moved.moveLogStart(11, 20);
     expect(moved.rows).toEqual([
@@ -35,7 +35,7 @@ describe('EpochTable', () => {
     expect(moved.epochAt(21)).toBe(8);
   });
 
-  it('takes a new epoch where the log start moved to the log end', () => {
+  it('accepts a new epoch after the log start moved to the log end', () => {
     const moved = table();
     moved.moveLogStart(20, 20);
     moved.didAppend(7, 20);

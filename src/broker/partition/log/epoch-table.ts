@@ -1,7 +1,6 @@
 /**
- * Which leader epoch begins at which offset: what OffsetForLeaderEpoch answers and what every stored batch is checked against.
- *
- * Applied state. Epochs and start offsets both ascend; an epoch without records has no row.
+ * The start offset of each leader epoch. Used for OffsetForLeaderEpoch and to verify stored batches.
+ * This is applied state. Epochs and offsets both ascend, and an epoch without records has no row.
  */
 import { assert } from '../../../std/assert.ts';
 
@@ -26,20 +25,20 @@ export class EpochTable {
     return this.#rows.at(-1)?.epoch ?? -1;
   }
 
-  /** Notes that a batch of `epoch` begins at `offset`. Called for each batch, in order. */
+  /** Call for each batch, in order. */
   didAppend(epoch: number, offset: number): void {
     const last = this.#rows.at(-1);
     if (last !== undefined) {
       if (last.epoch === epoch) return;
       assert(epoch > last.epoch, `Epoch ${epoch} follows epoch ${last.epoch}`);
       assert(offset >= last.startOffset, `Epoch ${epoch} starts below epoch ${last.epoch}`);
-      // Nothing is left of the last epoch: the log start passed all of it.
+      // The log start has passed all records of the last epoch.
       if (offset === last.startOffset) this.#rows.pop();
     }
     this.#rows.push({ epoch, startOffset: offset });
   }
 
-  /** Forgets epochs that end at or below the new log start; the one that contains it begins there from now on. */
+  /** Drops epochs that end at or below the new log start, and trims the one that contains it. */
   moveLogStart(logStartOffset: number, logEndOffset: number): void {
     const rows = this.#rows;
     const kept: EpochStart[] = [];
@@ -60,9 +59,11 @@ export class EpochTable {
   }
 
   /**
-   * Largest known epoch ≤ `epoch`, and the offset at which the next one begins (the log end if there is none). For an epoch older than all known ones: that epoch and the start of the oldest, as
-   * Kafka answers, so that a consumer with a very old position learns where its history was cut. Before the first record every epoch ends at the log end: "unknown" (-1, -1) would make a consumer
-   * that waits there for the first record reset its position, perhaps to behind it.
+   * The largest known epoch ≤ `epoch`, and the start of the next one (or the log end). For an epoch older than all
+   * known ones, returns that epoch and the start of the oldest, as Kafka does.
+   *
+   * In an empty log every epoch ends at the log end. Returning "unknown" (-1, -1) would make a waiting consumer reset
+   * its position and possibly skip the first record.
    */
   endOffset(epoch: number, logEndOffset: number): { leaderEpoch: number; endOffset: number } {
     if (epoch < 0) return { leaderEpoch: -1, endOffset: -1 };

@@ -1,7 +1,6 @@
 /**
- * Open files of all partitions of a broker: thousands of segments share a bounded number of descriptors.
- *
- * A file stays open while somebody uses it, and a while longer; the longest unused one is closed when there are too many. A removed file can still be read by who has it.
+ * An LRU pool of open files, so that thousands of segments share a bounded number of descriptors. A file in use is
+ * never closed, and stays readable even after it is removed.
  */
 import { assert } from '../../../std/assert.ts';
 import type { Disk, DiskFile } from '../../../std/disk.ts';
@@ -10,13 +9,13 @@ interface PooledFile {
   readonly path: string;
   readonly opened: Promise<DiskFile>;
   users: number;
-  /** Not to be given to anybody else. */
+  /** Must not be handed out again. */
   forgotten: boolean;
 }
 
 export interface FileUse {
   readonly file: DiskFile;
-  /** Once. */
+  /** Call exactly once. */
   release(): void;
 }
 
@@ -25,7 +24,7 @@ export class FilePool {
   readonly #filesMax: number;
   readonly #onFailure: (error: Error) => void;
   readonly #files = new Map<string, PooledFile>();
-  /** Those of them that nobody uses, longest unused first. */
+  /** Least recently used first. */
   readonly #unused = new Set<PooledFile>();
 
   constructor(disk: Disk, filesMax: number, onFailure: (error: Error) => void) {
@@ -34,7 +33,7 @@ export class FilePool {
     this.#onFailure = onFailure;
   }
 
-  /** Opens `path`, or takes it as it is open. Rejects with a DiskError, e.g. ENOENT. */
+  /** Opens `path` or reuses its handle. Rejects with a DiskError, e.g. ENOENT. */
   async use(path: string, options: { create?: boolean } = {}): Promise<FileUse> {
     let pooled = this.#files.get(path);
     if (pooled === undefined) {
@@ -62,7 +61,7 @@ export class FilePool {
     return {
       file,
       release: () => {
-        assert(!released, 'A file is released once');
+        assert(!released, 'A file was released twice');
         released = true;
         taken.users--;
         if (taken.users > 0) return;
@@ -75,7 +74,7 @@ export class FilePool {
     };
   }
 
-  /** Closes `path` as soon as nobody uses it, and never gives this handle out again: the file is about to be removed. */
+  /** Call before removing a file. Its handle is not reused, and closes after its last user. */
   forget(path: string): void {
     const pooled = this.#files.get(path);
     if (pooled === undefined) return;
@@ -84,7 +83,7 @@ export class FilePool {
     if (this.#unused.delete(pooled)) this.#close(pooled);
   }
 
-  /** More are in use than shall be open: users that could do without one let it go. */
+  /** The pool is over its limit, so callers should release files that they can do without. */
   get isCrowded(): boolean {
     return this.#files.size > this.#filesMax;
   }

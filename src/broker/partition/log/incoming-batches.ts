@@ -1,6 +1,4 @@
-/**
- * Batches of a partition that come from elsewhere and become segments of the replica here: verified one by one, and written in large pieces. The log knows nothing of them until it takes the segments over.
- */
+/** Verifies batches from a leader or backup and writes them to new segments, which the log adopts afterwards. */
 import { CatchUpDataError } from '../../../raft/catch-up-data-error.ts';
 import { LogSegment } from './log-segment.ts';
 import type { PartitionResources } from './partition-resources.ts';
@@ -17,19 +15,19 @@ import {
 const WRITE_BYTES = 1024 * 1024;
 
 export interface IncomingBatchesOptions {
-  /** Of the first batch. */
+  /** The first batch's base offset. */
   readonly fromOffset: number;
-  /** Up to here batches may be missing, as compaction removed them; default: as in the log. */
+  /** Compaction may have left gaps below this offset. Defaults to the log's value. */
   readonly gapsTo?: number;
-  /** Batches that end behind it are not taken. */
+  /** Batches that end after this offset are ignored. */
   readonly toOffset?: number;
-  /** Batches up to there are here already; default: none. */
+  /** Batches below this offset are already in the log. Defaults to 0. */
   knownTo?(): number;
 }
 
 export class NoRoomError extends CatchUpDataError {
   constructor(freeBytes: number) {
-    super(`A catch-up finds no room: ${freeBytes} bytes are free`);
+    super(`Not enough disk space for the snapshot: ${freeBytes} bytes are free`);
   }
 }
 
@@ -41,7 +39,7 @@ export class IncomingBatches {
   readonly #knownTo: () => number;
   readonly #gapsTo: number;
   #nextOffset: number;
-  /** Start of a batch whose end comes with the next bytes. */
+  /** An incomplete batch that continues in the next piece. */
   #partial: Uint8Array = new Uint8Array(0);
   #unwritten: Uint8Array[] = [];
   #unwrittenBytes = 0;
@@ -55,23 +53,22 @@ export class IncomingBatches {
     this.#knownTo = options.knownTo?.bind(options) ?? (() => 0);
   }
 
-  /** Behind the last batch. */
   get nextOffset(): number {
     return this.#nextOffset;
   }
 
-  /** Nothing came of a batch whose end is missing. */
   get isWhole(): boolean {
     return this.#partial.length === 0;
   }
 
-  /** The next bytes, cut anywhere. Rejects with a {@link CatchUpDataError} if they are not what follows. */
+  /** Pieces may split batches. Rejects with a {@link CatchUpDataError} if a batch is corrupt or out of order. */
   async take(piece: Uint8Array): Promise<void> {
     const bytes = this.#partial.length === 0 ? piece : Buffer.concat([this.#partial, piece]);
     let at = 0;
     while (bytes.length - at >= BATCH_HEADER_BYTES) {
       const sizeBytes = storedSizeBytes(bytes, at);
-      if (sizeBytes < BATCH_HEADER_BYTES) throw new CatchUpDataError(`A catch-up has a batch of ${sizeBytes} bytes`);
+      if (sizeBytes < BATCH_HEADER_BYTES)
+        throw new CatchUpDataError(`The snapshot has a batch with an invalid size of ${sizeBytes} bytes`);
       if (at + sizeBytes > bytes.length) break;
       await this.#takeBatch(bytes, at, sizeBytes);
       at += sizeBytes;
@@ -79,11 +76,11 @@ export class IncomingBatches {
     this.#partial = bytes.subarray(at);
   }
 
-  /** Compaction left nothing up to `offset`: the segments reach there all the same, so that no offset is missing. */
+  /** Extends the segments over a compaction gap, so that their offset ranges stay contiguous. */
   async skipTo(offset: number): Promise<void> {
     if (offset <= this.#nextOffset) return;
     if (offset > this.#gapsTo) {
-      throw new CatchUpDataError(`A catch-up goes on with offset ${offset} instead of ${this.#nextOffset}`);
+      throw new CatchUpDataError(`The snapshot continues at offset ${offset} instead of ${this.#nextOffset}`);
     }
     for (let from = Math.max(this.#nextOffset, this.#knownTo()); from < offset; ) {
       const last = this.segments.at(-1);
@@ -94,7 +91,6 @@ export class IncomingBatches {
     this.#nextOffset = offset;
   }
 
-  /** Writes what is left. */
   async write(): Promise<void> {
     const segment = this.segments.at(-1);
     if (segment === undefined || (this.#unwritten.length === 0 && segment.hasFile)) return;
@@ -102,7 +98,7 @@ export class IncomingBatches {
     try {
       await this.#log.files.appendToSegment(segment, this.#unwritten);
     } catch (error) {
-      // A disk that cannot write is not a failed stream: the broker stops.
+      // A write error must stop the broker, not just fail the transfer.
       this.#resources.onFailure(error as Error);
       throw error;
     }
@@ -111,17 +107,16 @@ export class IncomingBatches {
     this.#unwrittenBytes = 0;
   }
 
-  /** No trace is left. */
   async discard(): Promise<void> {
     for (const segment of this.segments) await this.#log.files.discard(segment);
   }
 
   async #takeBatch(bytes: Uint8Array, at: number, sizeBytes: number): Promise<void> {
     const flaw = storedBatchFlaw(bytes, at, bytes.length);
-    if (flaw !== undefined) throw new CatchUpDataError(`A catch-up has a damaged batch: ${flaw}`);
+    if (flaw !== undefined) throw new CatchUpDataError(`The snapshot has a corrupt batch: ${flaw}`);
     const baseOffset = storedBaseOffset(bytes, at);
     if (baseOffset < this.#nextOffset) {
-      throw new CatchUpDataError(`A catch-up goes back to offset ${baseOffset} from ${this.#nextOffset}`);
+      throw new CatchUpDataError(`The snapshot goes back to offset ${baseOffset} from ${this.#nextOffset}`);
     }
     const nextOffset = storedNextOffset(bytes, at);
     if (nextOffset > this.#toOffset) return;
@@ -148,7 +143,7 @@ export class IncomingBatches {
     return segment;
   }
 
-  /** What is received takes its place beside the old log, so a state that would fit may not fit yet. */
+  /** The new segments need space in addition to the old log, even if they will replace it. */
   async #checkSpace(): Promise<void> {
     const { disk, catchUpFreeBytesMin } = this.#resources;
     if (catchUpFreeBytesMin === 0) return;

@@ -1,36 +1,33 @@
 /**
- * The files of one replica of one partition: when they are created, synced, cut and removed.
+ * Creates, syncs, truncates and removes the files of one replica. Async methods run in the log's exclusive section.
  *
- * Promises: a name is durable before a checkpoint can rest on it (create → write → fsync → fsync of the directory). A file is removed only when a checkpoint that does not name it is durable, so a
- * crash at any moment finds all files of the checkpoint that it falls back to. What is asynchronous runs inside of the log's exclusive section.
+ * A file is durable before a checkpoint references it (create → write → fsync → directory fsync). It is removed only
+ * after a checkpoint without it is durable. So a restart always finds all files of its checkpoint.
  *
- * A start opens thousands of these, so it only makes sure that what the checkpoint names is there. What else a process before left in the directory is seen to before anything is written there.
+ * Startup opens thousands of replicas, so it only checks that the referenced files exist. Leftovers of the previous
+ * process are cleaned up before the first write.
  */
 import type { DiskFile } from '../../../std/disk.ts';
 import type { LogSegment } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
 
-/** Directory of all partitions. */
 export const PARTITIONS_DIRECTORY = 'topics';
-/** Index entries worth two more files and two more syncs; a lookup scans the log for what is missing after a restart. */
+/** Fewer index entries are not worth two files and two syncs. After a restart, lookups scan the log instead. */
 const INDEX_ENTRIES_MIN = 64;
-/** A segment with so many unsynced bytes is synced without waiting for a checkpoint. */
+/** A segment with this many unsynced bytes is synced without waiting for a checkpoint. */
 const SYNC_EARLY_BYTES = 2 * 1024 * 1024;
-/**
- * The same while no other file is being synced. Partitions that fill at the same pace take turns that way, instead of
- * being due all at once.
- */
+/** The threshold while no other sync is running. It staggers partitions that fill at the same rate. */
 const SYNC_IDLE_BYTES = 512 * 1024;
-/** Kafka allows 249 characters for a topic; with partition and replica the name of a directory must not exceed 255. */
+/** Topic names can have 249 characters, but the whole directory name must not exceed 255. */
 const TOPIC_CHARACTERS_MAX = 200;
 
-/** Directory of one replica. Its id alone makes it unique; topic and partition are for people. */
+/** The replica id alone makes the name unique. Topic and partition are there for operators. */
 export function replicaDirectory(topic: string, partition: number, replicaId: number): string {
   return `${PARTITIONS_DIRECTORY}/${topic.slice(0, TOPIC_CHARACTERS_MAX)}-${partition}.${replicaId}`;
 }
 
-/** What a checkpoint of the process before named. */
+/** The files referenced by the restored checkpoint. */
 interface Inheritance {
   readonly segments: readonly LogSegment[];
   readonly stateFile: string | undefined;
@@ -47,19 +44,19 @@ export class LogFiles {
   readonly #directory: string;
   #hasDirectory = false;
   #isDirectoryDurable = false;
-  /** Until {@link tidy} has looked at the directory, which may hold other files, and longer ones. */
+  /** Set until {@link tidy} has run. Until then the directory may hold extra files, and files that are too long. */
   #inheritance: Inheritance | undefined;
-  /** Names were added or removed since the last sync of the directory. */
+  /** Files were created or removed since the last directory sync. */
   #areNamesDirty = false;
   /** Checkpoints begun so far. */
   #checkpoints = 0;
-  /** The last one that is flushed in the WAL. */
+  /** The number of the last checkpoint flushed to the WAL. */
   #durableCheckpoint = 0;
-  /** Not named by the checkpoint of that number and later ones. */
+  /** Files that no checkpoint from `fromCheckpoint` on references. */
   #obsolete: ObsoleteFile[] = [];
-  /** Segments were dropped since the last cut: the next checkpoint is the first that lets their files go. */
+  /** Segments were dropped since the last checkpoint began. */
   #hasNewlyDropped = false;
-  /** Catch-ups that stream from the files. */
+  /** The number of snapshot transfers reading the files. */
   #pins = 0;
 
   constructor(resources: PartitionResources, directory: string) {
@@ -67,7 +64,7 @@ export class LogFiles {
     this.#directory = directory;
   }
 
-  /** Whether a checkpoint would let files go that the last one still names. */
+  /** Whether a new checkpoint would allow files to be removed. */
   get wantsCheckpoint(): boolean {
     return this.#hasNewlyDropped;
   }
@@ -83,18 +80,18 @@ export class LogFiles {
     segment.unsynced ??= await this.#resources.files.use(segment.logPath, { create: true });
     await segment.unsynced.file.write(segment.writtenBytes, pieces);
     for (const piece of pieces) segment.unsyncedBytes += piece.length;
-    // A checkpoint that found all of its bytes unsynced would keep the disk from everybody else.
+    // Sync early, because one large sync at the checkpoint would stall other disk I/O.
     const { syncs, files } = this.#resources;
     const dueBytes = syncs.isIdle ? SYNC_IDLE_BYTES : SYNC_EARLY_BYTES;
     if (segment.unsyncedBytes >= dueBytes || files.isCrowded) await this.#syncLog(segment);
   }
 
-  /** Writes what peers say that a `.log` file must have at `position`, and makes it durable; a file that is gone is made anew. */
+  /** Durably writes repaired bytes to a `.log` file. Recreates the file if it is missing. */
   async patch(segment: LogSegment, position: number, bytes: Uint8Array): Promise<void> {
     const { disk, files } = this.#resources;
     await this.tidy();
     if ((await disk.sizeOf(segment.logPath)) === undefined) {
-      // Who still has the lost file open would go on writing into it.
+      // Otherwise writes would continue through the deleted file's open handle.
       this.letGo(segment);
       await disk.makeDirectory(this.#directory);
       this.#areNamesDirty = true;
@@ -110,7 +107,7 @@ export class LogFiles {
     await this.syncNames();
   }
 
-  /** Makes what is written of a segment durable, and its index entries if there are enough of them; its files at the same time, as a sync is mostly waiting. */
+  /** Syncs a segment's written bytes and, in parallel, its index entries if there are enough. */
   async sync(segment: LogSegment): Promise<void> {
     const { offsetIndex, timeIndex, offsetIndexPath, timeIndexPath } = segment;
     if (offsetIndex.memoryCount > 0) await this.tidy();
@@ -123,7 +120,7 @@ export class LogFiles {
     ]);
   }
 
-  /** Writes a whole file of its own and makes its bytes durable; {@link syncNames} makes its name durable. */
+  /** Writes and syncs a state file. {@link syncNames} makes its directory entry durable. */
   async writeStateFile(name: string, bytes: Uint8Array): Promise<void> {
     await this.tidy();
     await this.#ensureDirectory();
@@ -138,7 +135,7 @@ export class LogFiles {
     }
   }
 
-  /** Rejects with {@link PartitionDamageError} if the file is missing or not `sizeBytes` long. */
+  /** Rejects with {@link PartitionDamageError} if the file is missing or shorter than `sizeBytes`. */
   async readStateFile(name: string, sizeBytes: number): Promise<Uint8Array> {
     const path = `${this.#directory}/${name}`;
     await this.#checkSize(path, sizeBytes);
@@ -150,7 +147,7 @@ export class LogFiles {
     }
   }
 
-  /** Makes created and removed names durable. */
+  /** Makes file creations and removals durable. */
   async syncNames(): Promise<void> {
     if (!this.#areNamesDirty) return;
     const { disk } = this.#resources;
@@ -162,18 +159,18 @@ export class LogFiles {
     this.#isDirectoryDurable = true;
   }
 
-  /** Numbers a checkpoint, at the moment of its cut: what is dropped from here on is in it. */
+  /** Numbers a checkpoint. Call when taking its cut: it still references segments that are dropped later. */
   beginCheckpoint(): number {
     this.#hasNewlyDropped = false;
     return ++this.#checkpoints;
   }
 
-  /** The checkpoint of that number is flushed in the WAL: no crash falls back behind it, and {@link removeObsolete} may remove what it does not name. */
+  /** Call once the checkpoint is flushed to the WAL. Files that it does not reference become removable. */
   checkpointDurable(checkpoint: number): void {
     this.#durableCheckpoint = Math.max(this.#durableCheckpoint, checkpoint);
   }
 
-  /** Files of dropped segments are still there: nothing may be written under the names of old ones until they are gone. */
+  /** While true, the file names of dropped segments must not be reused. */
   get hasDroppedSegments(): boolean {
     return this.#obsolete.some(({ segment }) => segment !== undefined);
   }
@@ -182,7 +179,7 @@ export class LogFiles {
     return this.#pins === 0 && this.#obsolete.some(({ fromCheckpoint }) => fromCheckpoint <= this.#durableCheckpoint);
   }
 
-  /** Removes the files that the last durable checkpoint does not name and no catch-up reads. A name that comes back after power loss is removed by {@link restore}. */
+  /** Removes unreferenced files unless pinned. If one reappears after power loss, {@link tidy} removes it. */
   async removeObsolete(): Promise<void> {
     if (!this.hasRemovable) return;
     await this.tidy();
@@ -193,11 +190,11 @@ export class LogFiles {
       if (segment !== undefined) this.letGo(segment);
       await this.#resources.disk.removeFile(path);
     }
-    // What was deleted before it was ever written has no files, and perhaps no directory.
+    // A segment dropped before its first write has no files, and the directory may not exist.
     if (this.#hasDirectory) this.#areNamesDirty = true;
   }
 
-  /** Keeps all files until {@link unpin}: a catch-up streams from them. */
+  /** Keeps all files for a snapshot transfer, until {@link unpin}. */
   pin(): void {
     this.#pins++;
   }
@@ -206,12 +203,12 @@ export class LogFiles {
     this.#pins--;
   }
 
-  /** The state file that the running checkpoint replaces: the running one is the first that does not name it. */
+  /** Marks the state file that the running checkpoint replaces as obsolete. */
   willRemoveState(name: string): void {
     this.#obsolete.push({ path: `${this.#directory}/${name}`, fromCheckpoint: this.#checkpoints });
   }
 
-  /** The segment is in no checkpoint that begins from now on. */
+  /** Marks the segment's files as obsolete from the next checkpoint on. */
   segmentDropped(segment: LogSegment): void {
     const fromCheckpoint = this.#checkpoints + 1;
     const { logPath, offsetIndexPath, timeIndexPath } = segment;
@@ -223,7 +220,7 @@ export class LogFiles {
     }
   }
 
-  /** Takes over the files that a checkpoint names. Rejects with {@link PartitionDamageError} if a log file is missing or short. */
+  /** Adopts a checkpoint's files. Rejects with {@link PartitionDamageError} if a log file is missing or short. */
   async restore(segments: readonly LogSegment[], stateFile: string | undefined): Promise<void> {
     this.#inheritance = { segments, stateFile };
     this.#isDirectoryDurable = segments.length > 0 || stateFile !== undefined;
@@ -231,7 +228,7 @@ export class LogFiles {
     for (const segment of segments) await this.#checkSize(segment.logPath, segment.sizeBytes);
   }
 
-  /** Makes the directory hold what was restored and nothing else, once: other files are removed, longer ones cut. A missing or short index is only dropped, the log can do without. */
+  /** Runs once after a restore: removes extra files, truncates long ones, and marks missing or short indexes. */
   async tidy(): Promise<void> {
     if (this.#inheritance === undefined) return;
     const { segments, stateFile } = this.#inheritance;
@@ -249,7 +246,7 @@ export class LogFiles {
     for (const name of names) {
       const path = `${this.#directory}/${name}`;
       if (expected.has(path) || name === stateFile) continue;
-      // An index that was read and found damaged is open, and will be written anew under this name.
+      // A corrupt index may still be open, and will be rewritten under the same name.
       this.#resources.files.forget(path);
       this.#resources.indexes.delete(path);
       await disk.removeFile(path);
@@ -263,7 +260,7 @@ export class LogFiles {
     this.#inheritance = undefined;
   }
 
-  /** Removes the files of a segment that no checkpoint ever named. */
+  /** Removes the files of a segment that no checkpoint ever referenced. */
   async discard(segment: LogSegment): Promise<void> {
     await this.tidy();
     this.letGo(segment);
@@ -273,7 +270,7 @@ export class LogFiles {
     this.#areNamesDirty = this.#hasDirectory;
   }
 
-  /** Closes what is held open for a later sync; that sync never comes. */
+  /** Closes the segment's files without syncing them. */
   letGo(segment: LogSegment): void {
     segment.unsynced?.release();
     segment.unsynced = undefined;
@@ -287,7 +284,7 @@ export class LogFiles {
   /** Removes the replica's directory durably. */
   async destroy(): Promise<void> {
     const { disk } = this.#resources;
-    // A restore that failed at once did not look.
+    // `#hasDirectory` is not set if the restore failed early.
     if (!this.#hasDirectory && (await disk.list(this.#directory)).length === 0) return;
     await disk.removeDirectory(this.#directory);
     await disk.syncDirectory(PARTITIONS_DIRECTORY);
@@ -331,7 +328,7 @@ export class LogFiles {
   }
 
   async #cut(path: string, sizeBytes: number): Promise<void> {
-    // One that went missing since it was restored is found by who reads it.
+    // If the file has gone missing since the restore, the next read reports that.
     if (((await this.#resources.disk.sizeOf(path)) ?? 0) <= sizeBytes) return;
     const file: DiskFile = await this.#resources.disk.openFile(path);
     try {
@@ -344,6 +341,6 @@ export class LogFiles {
   async #checkSize(path: string, sizeBytes: number): Promise<void> {
     const found = await this.#resources.disk.sizeOf(path);
     if (found === undefined) throw new PartitionDamageError(path, 'the file is missing');
-    if (found < sizeBytes) throw new PartitionDamageError(path, `${found} bytes are left of ${sizeBytes}`);
+    if (found < sizeBytes) throw new PartitionDamageError(path, `the file has only ${found} of ${sizeBytes} bytes`);
   }
 }

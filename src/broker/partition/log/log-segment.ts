@@ -1,18 +1,17 @@
 /**
- * One segment of a partition's log: a run of record batches that is (or will be) one `.log` file in Kafka's format, with its sparse indexes.
- *
- * Holds what is known about the segment and no bytes of it: those are in the file up to {@link writtenBytes}, and in the hot tail from there on.
+ * Metadata and sparse indexes of one segment, a `.log` file in Kafka's format. The batches are in the file up to {@link
+ * writtenBytes}, and in the tail cache after that.
  */
 import { assert } from '../../../std/assert.ts';
 import type { FileUse } from './file-pool.ts';
 import { OffsetIndex, TimeIndex } from './sparse-index.ts';
 
-/** Indexes count offsets from the first one of the segment on, with 31 bits. */
+/** Indexes store offsets relative to the base offset, in 31 bits. */
 const OFFSETS_MAX = 2 ** 31;
 
 export interface SegmentDescription {
   readonly baseOffset: number;
-  /** Offset behind the last record. */
+  /** The offset after the last record. */
   readonly nextOffset: number;
   readonly sizeBytes: number;
   /** Entries in the index files. */
@@ -24,7 +23,7 @@ export interface SegmentDescription {
   readonly maxTimestampOffset: number;
   /** Command time when the first batch was applied, -1 if unknown. */
   readonly createdTimeMs: number;
-  /** See {@link LogSegment.gapsTo} and {@link LogSegment.generation}; left out: 0. */
+  /** See {@link LogSegment.gapsTo} and {@link LogSegment.generation}. Both default to 0. */
   readonly gapsTo?: number | undefined;
   readonly generation?: number | undefined;
 }
@@ -39,9 +38,9 @@ interface NewSegment {
 export class LogSegment {
   readonly baseOffset: number;
   readonly path: string;
-  /** Counts the files that took each other's place when the segment was compacted: each has a name of its own. */
+  /** Increases when the segment is rewritten, so that each version has its own file name. */
   readonly generation: number;
-  /** Up to here compaction may have removed records, so that a batch may begin behind the end of the one before. */
+  /** Compaction may have left offset gaps below this offset. */
   gapsTo: number;
   nextOffset: number;
   sizeBytes: number;
@@ -50,25 +49,20 @@ export class LogSegment {
   createdTimeMs: number;
   offsetIndex: OffsetIndex;
   timeIndex: TimeIndex;
-  /** Prefix that is in the file. */
   writtenBytes: number;
-  /** Whether there is a file. */
   hasFile: boolean;
-  /** Held from the first write until the next sync: an error of the kernel's own writing is only reported to who had the file open (as PostgreSQL learned in 2018). */
+  /** Kept open from a write to the next sync. Otherwise a writeback error could be missed (PostgreSQL's fsyncgate). */
   unsynced: FileUse | undefined;
-  /** Written since then. */
   unsyncedBytes = 0;
-  /** No batch is added any more. */
   isSealed = false;
-  /** It left the log, or at least this broker; its files go when no checkpoint names them any more. */
+  /** No longer in the local log. Its files are removed once no checkpoint references them. */
   isDropped = false;
-  /** The index files do not fit the log: lookups scan from the start until they are built anew. */
+  /** The index files do not match the log. Lookups scan from the start until they are rebuilt. */
   isIndexDamaged = false;
-  /** Where the batch with this base offset begins: the place where the last file read ended, so that a sequential reader looks nothing up. */
+  /** Where the last file read ended. Saves a sequential reader the index lookup. */
   readHint: { readonly baseOffset: number; readonly position: number } | undefined;
   #bytesSinceIndexEntry = 0;
 
-  /** An existing segment as a checkpoint describes it, or a new one that starts at `baseOffset`. */
   constructor(directory: string, from: SegmentDescription | NewSegment) {
     this.baseOffset = from.baseOffset;
     this.generation = from.generation ?? 0;
@@ -104,9 +98,9 @@ export class LogSegment {
     return `${this.path}.timeindex`;
   }
 
-  /** Adds a batch behind the last one. `nextOffset` is the offset behind its last record. */
+  /** `nextOffset` is the offset after the batch's last record. */
   didAppend(sizeBytes: number, nextOffset: number, maxTimestampMs: number, indexIntervalBytes: number): void {
-    assert(!this.isSealed, 'A sealed segment does not grow');
+    assert(!this.isSealed, 'Cannot append to a sealed segment');
     if (maxTimestampMs > this.maxTimestampMs) {
       this.maxTimestampMs = maxTimestampMs;
       this.maxTimestampOffset = nextOffset - 1;
@@ -127,7 +121,7 @@ export class LogSegment {
     this.isSealed = true;
   }
 
-  /** The segment as it is now, with all its index entries: a checkpoint names those of them that are in the files by then. */
+  /** The index counts include unwritten entries. A checkpoint reduces them to the entries in the files. */
   describe(): SegmentDescription {
     return {
       baseOffset: this.baseOffset,

@@ -1,4 +1,4 @@
-/** Pages that nobody has a view of any more, kept to be used again. */
+/** Reusable pages. A page must have no outstanding views when it is returned. */
 export class PagePool {
   readonly #bytesMax: number;
   /** By size. */
@@ -10,14 +10,14 @@ export class PagePool {
   }
 
   /**
-   * A page of `sizeBytes`; or, rather than a new one, another of `bytesMin` up to twice `sizeBytes`: what partitions ask
-   * for changes all the time with their number. Its content is undefined.
+   * Returns an uninitialized page of `sizeBytes`, or a pooled one between `bytesMin` and twice `sizeBytes`. The range
+   * helps because requested sizes change with the number of active partitions.
    */
   take(sizeBytes: number, bytesMin = sizeBytes): Uint8Array {
     return this.#pop(sizeBytes) ?? this.#popBetween(bytesMin, 2 * sizeBytes) ?? Buffer.allocUnsafeSlow(sizeBytes);
   }
 
-  /** A full pool drops other sizes first: they change with the load, and those of an earlier one must make room. */
+  /** A full pool evicts other sizes first, since they are probably left from an earlier workload. */
   giveBack(page: Uint8Array): void {
     const pages = this.#pages.get(page.length);
     if (pages === undefined) this.#pages.set(page.length, [page]);

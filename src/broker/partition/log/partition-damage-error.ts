@@ -1,17 +1,16 @@
 /**
- * Stored bytes of a partition that are not what was made durable: a missing or short file, a batch that fails its checksum, a state file that does not fit its checkpoint.
- *
- * Nothing is cut or skipped because of it: the replica is barred and repaired from its peers, and nothing of the damaged range is ever served.
+ * Corruption in a partition's files: a missing or short file, a checksum mismatch, or a state file that does not match
+ * its checkpoint. The corrupt range is never served, truncated or skipped. It is repaired from other replicas.
  */
 import { StateDamageError } from '../../../raft/state-damage-error.ts';
 
 export class PartitionDamageError extends StateDamageError {
   override name = 'PartitionDamageError';
-  /** File that is damaged, relative to the data directory. */
+  /** Relative to the data directory. */
   readonly path: string;
 
   constructor(path: string, flaw: string) {
-    super(`Damage in ${path}: ${flaw}`);
+    super(`Corruption in ${path}: ${flaw}`);
     this.path = path;
   }
 }

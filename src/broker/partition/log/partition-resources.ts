@@ -1,4 +1,4 @@
-/** What all partitions of a broker share. Made once by the composition root. */
+/** Resources shared by all partitions of a broker. */
 import type { Disk } from '../../../std/disk.ts';
 import type { Clock, Timers } from '../../../std/environment.ts';
 import { ByteCache } from './byte-cache.ts';
@@ -8,9 +8,9 @@ import type { PartitionDamageError } from './partition-damage-error.ts';
 import { SyncGate } from './sync-gate.ts';
 import { TailCache } from './tail-cache.ts';
 
-/** Fewer than the partitions that are written to, and each of their writes would open and close a file; well below what a process may open. */
+/** Well below the descriptor limit. With more active partitions than this, every write opens and closes a file. */
 const FILES_MAX = 2_048;
-/** As much as a disk takes in some milliseconds. */
+/** About as much as a disk writes in a few milliseconds. */
 const SYNCING_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface PartitionResources {
@@ -21,15 +21,14 @@ export interface PartitionResources {
   readonly files: FilePool;
   readonly syncs: SyncGate;
   readonly indexes: ByteCache;
-  /** The time that commands and appended records carry, an integer; undefined while that is in doubt: for a moment, then ask again. */
+  /** The integer timestamp for commands and appended records. Briefly undefined while the time is uncertain. */
   readonly stampMs: () => number | undefined;
-  /** A write or fsync failed: the broker stops. */
+  /** Stops the broker after a failed write or fsync. */
   readonly onFailure: (error: Error) => void;
-  /** Damage was found while reading; the broker bars the replica of this directory. */
+  /** Reports corruption that a read found in this directory. */
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
-  /** A catch-up leaves so much space free, or ends without a trace. */
+  /** A snapshot transfer is aborted if it would leave less free space than this. */
   readonly catchUpFreeBytesMin: number;
-  /** Of all catch-ups that this broker sends. */
   readonly catchUpPace: CatchUpPace;
 }
 
@@ -40,9 +39,9 @@ export interface PartitionResourceOptions {
   readonly stampMs: () => number | undefined;
   readonly onFailure: (error: Error) => void;
   readonly onDamage: (error: PartitionDamageError, directory: string) => void;
-  /** Budget of the hot tail of all partitions. */
+  /** The tail cache's budget. */
   readonly tailBytesMax?: number;
-  /** Budget of loaded index files of old segments. */
+  /** The index cache's budget. */
   readonly indexBytesMax?: number;
   readonly catchUpFreeBytesMin?: number;
   /** leader.replication.throttled.rate */

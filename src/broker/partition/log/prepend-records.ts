@@ -1,33 +1,33 @@
-/** Brings back the records right before those on this broker: a restored partition begins without them. */
+/** Inserts records before the local log start. A restored partition starts without its records. */
 import { IncomingBatches } from './incoming-batches.ts';
 import type { LogSegment } from './log-segment.ts';
 import type { PartitionResources } from './partition-resources.ts';
 import type { SegmentedLog } from './segmented-log.ts';
 
 export interface EarlierRecords {
-  /** Of the first batch. */
+  /** The first batch's base offset. */
   readonly fromOffset: number;
-  /** Cut anywhere; those at the end may be here already. */
+  /** Pieces may split batches. The last batches may already be in the log. */
   readonly batches: AsyncIterable<Uint8Array>;
-  /** Of the segments that they become. */
+  /** For the new segments. */
   readonly createdTimeMs: number;
 }
 
-/** False if there is no place for them now, or any more: then no trace is left. Rejects as the batches do, and if they are not what follows. */
+/** Returns false if the log cannot take them now. Rejects on read errors and bad batches. Both remove the new files. */
 export async function prependRecords(
   resources: PartitionResources,
   log: SegmentedLog,
   { fromOffset, batches, createdTimeMs }: EarlierRecords,
 ): Promise<boolean> {
   const toOffset = log.localStartOffset;
-  // Those that were dropped may have the same names, and are removed later.
+  // Dropped segments that await removal may have the same file names.
   const isInTheWay = (): boolean =>
     log.isClosed || log.files.hasDroppedSegments || log.localStartOffset !== toOffset || fromOffset >= toOffset;
   const incoming = new IncomingBatches(resources, log, { fromOffset, toOffset });
   let isDone = false;
   try {
     for await (const bytes of batches) {
-      // Other work on the files goes on in between.
+      // Lock per piece, so that other file operations can run in between.
       const isTaken = await log.exclusive(async () => {
         if (isInTheWay()) return false;
         await incoming.take(bytes);
@@ -55,7 +55,7 @@ export async function prependRecords(
 async function discard(log: SegmentedLog, segments: readonly LogSegment[]): Promise<void> {
   const names = new Set(log.segments.map(({ path }) => path));
   for (const segment of segments) {
-    // A leader may have sent the same meanwhile.
+    // A snapshot transfer may have created the same segment meanwhile.
     if (names.has(segment.path)) segment.unsynced?.release();
     else if (!log.isClosed) await log.files.discard(segment);
   }

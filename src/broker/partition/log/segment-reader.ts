@@ -1,6 +1,6 @@
 /**
- * Reads whole record batches of one segment from its file, and believes none of them before it was checked: length, magic, contiguity, checksum, leader epoch (the bytes that
- * Kafka's checksum leaves out are covered by the last two). What does not fit is damage, reported and never served.
+ * Reads whole batches from a segment file. Verifies length, magic and checksum, plus the base offset and leader epoch,
+ * which Kafka's checksum omits. A batch that fails is reported as corrupt and never served.
  */
 import { DiskError, type DiskFile } from '../../../std/disk.ts';
 import type { EpochTable } from './epoch-table.ts';
@@ -21,7 +21,7 @@ import {
 
 const WINDOW_BYTES_MIN = 32 * 1024;
 const WINDOW_BYTES_MAX = 1024 * 1024;
-/** An index entry stands this far before what is looked for, more or less. */
+/** Roughly the distance from an index entry to the target batch. */
 const SEEK_BYTES = 8 * 1024;
 
 type Shared = Pick<PartitionResources, 'files' | 'indexes'>;
@@ -29,13 +29,16 @@ type Shared = Pick<PartitionResources, 'files' | 'indexes'>;
 /** A run of whole batches. */
 export interface SegmentRead {
   readonly bytes: Uint8Array;
-  /** Offset behind the last record of the run. */
+  /** The offset after the last record. */
   readonly nextOffset: number;
 }
 
 /**
- * Batches from the one that contains `offset` (which must be in the written part) on, or the next one if compaction removed it: at most `maxBytes`, but one at least if `atLeastOne`. Empty if the first one
- * is too large, or if there is none up to the end of the segment, which then is the next offset; undefined if the segment was dropped and its file is gone. Nothing beyond `limitBytes` of the file is looked at. Rejects with {@link PartitionDamageError}.
+ * Reads up to `maxBytes` of batches (at least one if `atLeastOne`) from the first `limitBytes` of the file. Starts at
+ * the batch containing `offset`, which must be written, or at the next one if compaction removed it.
+ *
+ * The result is empty if the first batch is too large, or if none remains; in that case `nextOffset` is the segment's
+ * end. Undefined if the segment was dropped and its file removed. Rejects with {@link PartitionDamageError}.
  */
 export async function readSegment(
   shared: Shared,
@@ -59,7 +62,7 @@ export async function readSegment(
   }
 }
 
-/** Offset from which on a search for a timestamp ≥ `timestampMs` must look: everything before it in the segment is older. */
+/** Where to start searching for a timestamp ≥ `timestampMs`. All earlier records in the segment are older. */
 export async function offsetBeforeTimestamp(
   shared: Shared,
   segment: LogSegment,
@@ -78,7 +81,7 @@ export async function offsetBeforeTimestamp(
   return baseOffset;
 }
 
-/** Whether an entry of a time index was ever written for this segment: the batch that it names ends with that offset and has that timestamp. */
+/** Verifies a time index entry: its batch must end at that offset and have that timestamp. */
 async function isTrue(shared: Shared, segment: LogSegment, epochs: EpochTable, entry: TimeEntry): Promise<boolean> {
   const offset = segment.baseOffset + entry.relativeOffset;
   if (offset < segment.baseOffset || offset >= segment.nextOffset) return false;
@@ -88,8 +91,8 @@ async function isTrue(shared: Shared, segment: LogSegment, epochs: EpochTable, e
 }
 
 /**
- * Builds the indexes of a segment anew from its file, batch header by batch header; what is only in memory stays. Not while index files are written. Rejects with {@link PartitionDamageError} if the
- * log itself is damaged.
+ * Rebuilds a segment's indexes from its file, keeping the entries of unwritten batches. Must not run while index files
+ * are being written. Rejects with {@link PartitionDamageError} if the log itself is corrupt.
  */
 export async function rebuildIndexes(shared: Shared, segment: LogSegment, intervalBytes: number): Promise<void> {
   const limit = segment.writtenBytes;
@@ -127,13 +130,15 @@ export async function rebuildIndexes(shared: Shared, segment: LogSegment, interv
   for (const path of [segment.offsetIndexPath, segment.timeIndexPath]) shared.indexes.delete(path);
 }
 
-/** Where a batch begins. */
 export interface BatchStart {
   readonly position: number;
   readonly baseOffset: number;
 }
 
-/** The batch that contains `offset`, which must be in the written part, or the next one; undefined if the segment was dropped, or compaction left none. Rejects with {@link PartitionDamageError}. */
+/**
+ * Finds the batch containing `offset`, which must be written, or the next one. Undefined if the segment was dropped or
+ * compaction left no such batch. Rejects with {@link PartitionDamageError}.
+ */
 export async function findBatch(shared: Shared, segment: LogSegment, offset: number): Promise<BatchStart | undefined> {
   const use = await useLog(shared, segment);
   if (use === undefined) return undefined;
@@ -155,7 +160,7 @@ async function useLog(shared: Shared, segment: LogSegment): Promise<FileUse | un
   }
 }
 
-/** Where the batch that contains `offset` must be, and with which base offset; undefined: compaction left nothing from there to the end. */
+/** Locates the batch containing `offset`, or the next one. Undefined if compaction left none. */
 async function seek(
   shared: Shared,
   segment: LogSegment,
@@ -171,7 +176,7 @@ async function seek(
       typeof at === 'string' ||
       storedNextOffset(reader.bytes, at) - 1 !== segment.baseOffset + entry.relativeOffset
     ) {
-      // The index is derived and has no checksum: what it says is only believed if a batch with that last offset is there.
+      // The index has no checksum, so an entry is trusted only if it points to a batch with that last offset.
       segment.isIndexDamaged = true;
     } else return walk(reader, entry.position, storedBaseOffset(reader.bytes, at), offset);
   }
@@ -216,7 +221,7 @@ async function collect(
     const position = start + at - from;
     const flaw = batchFlaw(bytes, at, { offset: nextOffset, gapsTo: segment.gapsTo }, epochs);
     if (flaw !== undefined) {
-      // What lies before the damage is intact; who reads on meets it first.
+      // Return the intact batches before the corruption. The next read reports it.
       if (at > from) break;
       throw reader.damage(position, flaw);
     }
@@ -227,13 +232,13 @@ async function collect(
   return { bytes: bytes.subarray(from, at), nextOffset };
 }
 
-/** Where a batch has to begin: at `offset`, or behind it as far as `gapsTo`. */
+/** A batch must start at `offset`, or after it up to `gapsTo`. */
 export interface ExpectedBatch {
   readonly offset: number;
   readonly gapsTo: number;
 }
 
-/** Why the bytes at `at` are not an intact batch that begins where it has to, with its leader epoch; undefined if they are. */
+/** Checks a batch's integrity, base offset and leader epoch. Returns the problem, or undefined. */
 export function batchFlaw(
   bytes: Uint8Array,
   at: number,
@@ -245,7 +250,7 @@ export function batchFlaw(
   const baseOffset = storedBaseOffset(bytes, at);
   if (!follows(baseOffset, expected)) return `base offset is ${baseOffset} instead of ${expected.offset}`;
   const epoch = epochs.epochAt(baseOffset);
-  // A row that the log start cut off no longer knows the first batch, which may begin below the log start.
+  // The epoch is unknown (-1) for a batch that starts below the log start.
   if (epoch !== -1 && storedLeaderEpoch(bytes, at) !== epoch) {
     return `leader epoch is ${storedLeaderEpoch(bytes, at)} instead of ${epoch}`;
   }
@@ -269,7 +274,7 @@ async function findIndexEntry(shared: Shared, segment: LogSegment, offset: numbe
   return index.findInFile(bytes, relativeOffset);
 }
 
-/** The first `sizeBytes` (at least) of an index file, from the cache as far as they are there; undefined if the file is missing or short. */
+/** Loads at least the first `sizeBytes` of an index file through the cache. Undefined if it is missing or short. */
 async function loadIndex(shared: Shared, path: string, sizeBytes: number): Promise<Uint8Array | undefined> {
   const known = shared.indexes.get(path) ?? new Uint8Array(0);
   if (known.length >= sizeBytes) return known;
@@ -295,7 +300,7 @@ function isMissing(error: unknown): boolean {
   return error instanceof DiskError && error.code === 'ENOENT';
 }
 
-/** A window of file bytes that moves over the segment as headers are asked for. */
+/** A sliding read window over a segment file. */
 class SegmentWindow {
   readonly limit: number;
   readonly gapsTo: number;
@@ -313,7 +318,7 @@ class SegmentWindow {
     this.#windowBytes = Math.max(WINDOW_BYTES_MIN, windowBytes);
   }
 
-  /** Index in {@link bytes} of the batch at file position `position`; its header at least is there. Rejects if it is none, or does not follow on `offset`. */
+  /** Loads at least the header at `position`, and returns its index in {@link bytes}. It must follow `offset`. */
   async batch(position: number, offset: number): Promise<number> {
     const at = await this.batchOrFlaw(position);
     if (typeof at === 'string') throw this.damage(position, at);
@@ -325,21 +330,21 @@ class SegmentWindow {
   }
 
   async batchOrFlaw(position: number): Promise<number | string> {
-    if (position + BATCH_HEADER_BYTES > this.limit) return 'the log ends inside of a batch';
+    if (position + BATCH_HEADER_BYTES > this.limit) return 'the log ends inside a batch';
     let at = position - this.#position;
     if (at < 0 || at + BATCH_HEADER_BYTES > this.bytes.length) at = await this.load(position, BATCH_HEADER_BYTES);
     const sizeBytes = storedSizeBytes(this.bytes, at);
     if (this.bytes[at + 16] !== 2) return `magic is ${this.bytes[at + 16]}`;
     if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > this.limit)
-      return `batch length ${sizeBytes} does not fit`;
+      return `batch length ${sizeBytes} is invalid`;
     return at;
   }
 
-  /** Reads on from `position`, `atLeastBytes` or more; the bytes then begin there. */
+  /** Moves the window to `position` and reads `atLeastBytes` or more. */
   async load(position: number, atLeastBytes: number): Promise<number> {
     const wanted = Math.min(this.limit - position, Math.max(atLeastBytes, this.#windowBytes));
     const bytes = await this.#file.read(position, wanted).catch((error: unknown) => {
-      // A sector that cannot be read is damage like one that reads wrong.
+      // An unreadable sector counts as corruption.
       if (error instanceof DiskError && error.code === 'EIO') throw this.damage(position, 'the disk cannot read it');
       throw error;
     });

@@ -24,7 +24,7 @@ async function readAt(
   return result!;
 }
 
-/** What a read must give, from the list of all batches. */
+/** Reference model: the batches that a read must return. */
 function expected(
   batches: readonly StoredBatch[],
   offset: number,
@@ -52,7 +52,7 @@ async function findByTimestampIn(fixture: PartitionFixture, timestampMs: number)
   return (await fixture.time.settle(findByTimestamp(fixture.machine.log, timestampMs)))?.offset;
 }
 
-/** Appends random batches, and keeps what the log must hold. */
+/** Appends random batches and returns the expected log content. */
 async function filled(options: ConstructorParameters<typeof PartitionFixture>[0], count: number, seed: number) {
   const fixture = new PartitionFixture(options);
   await fixture.start();
@@ -90,7 +90,7 @@ describe('SegmentedLog', () => {
         const read = await readAt(fixture, offset, maxBytes, atLeastOne);
         const got = splitBatches(read.pieces);
         const all = expected(batches, offset, maxBytes, atLeastOne);
-        // A read may stop early (at a segment's end, or the window's), but never skips, and gives something if it may.
+        // A read may stop at the end of a segment or window, but never skips a batch or returns nothing needlessly.
         expectSame(got, all.slice(0, got.length));
         if (all.length > 0) expect(got.length).toBeGreaterThan(0);
         expect(read.nextOffset).toBe(got.at(-1)?.nextOffset ?? read.nextOffset);
@@ -107,7 +107,7 @@ describe('SegmentedLog', () => {
     expectSame(await fixture.readAll(1_000_000), batches);
   });
 
-  it('keeps a view that was given out as it was, whatever the pages are used for later', async () => {
+  it('never overwrites a view that it has returned', async () => {
     const fixture = new PartitionFixture({ tailBytesMax: 8_192 });
     await fixture.start();
     fixture.apply(batchesCommand([testBatch({ valueBytes: 1_000 })]));
@@ -121,7 +121,7 @@ describe('SegmentedLog', () => {
     expect(Buffer.concat(view.pieces).equals(before)).toBe(true);
   });
 
-  it('holds the memory budget over many partitions, by writing the oldest pages out', async () => {
+  it('stays within the memory budget by writing out the oldest pages', async () => {
     const fixture = new PartitionFixture({ tailBytesMax: 64 * 1024 });
     await fixture.start();
     for (let i = 0; i < 400; i++) {
@@ -134,7 +134,7 @@ describe('SegmentedLog', () => {
     expect(fixture.resources.tail.usedBytes).toBe(0);
   });
 
-  it('writes large pieces, and nothing before there is enough', async () => {
+  it('buffers appends into large writes', async () => {
     const fixture = new PartitionFixture();
     const writes: number[] = [];
     fixture.platter.onOperation = ({ kind, length }) => {
@@ -161,7 +161,7 @@ describe('SegmentedLog', () => {
     expect(fixture.resources.files.openCount).toBeLessThanOrEqual(4);
   });
 
-  it('does not believe a damaged index: it finds everything, only slower', async () => {
+  it('finds every batch despite a corrupt index', async () => {
     const { fixture, random, batches } = await filled({ settings: { indexIntervalBytes: 100 } }, 600, 5);
     const checkpoint = await fixture.checkpoint();
     fixture.platter.crash(random, 'lose');
@@ -171,7 +171,7 @@ describe('SegmentedLog', () => {
     const last = entries.subarray(-4);
     for (let at = 0; at < entries.length; at += 8) {
       entries[at + 7]! ^= 16;
-      // A position where a batch begins, but another one.
+      // A valid position, but of the wrong batch.
       misplaced.set(last, at + 4);
     }
     for (const bytes of [entries, misplaced]) {
@@ -188,7 +188,7 @@ describe('SegmentedLog', () => {
       fixture.apply(batchesCommand([testBatch()]), 99);
       await fixture.time.drain();
       expect(log.segments[0]!.isIndexDamaged).toBe(false);
-      // What was built anew leads to the right place, and so it does from its file.
+      // The rebuilt index must be correct both in memory and in its file.
       await find();
       const repaired = await fixture.checkpoint();
       fixture.platter.kill(random);
@@ -214,7 +214,7 @@ describe('SegmentedLog', () => {
     }
   });
 
-  it('forgets what lies below the log start, also while a reader is on its way', async () => {
+  it('drops records below the log start, even during a read', async () => {
     const { fixture } = await filled({ settings: { segmentBytes: 1_000 }, tailBytesMax: 4_096 }, 60, 7);
     const { log } = fixture.machine;
     const reading = log.read(2, 1_000, true);
@@ -228,14 +228,14 @@ describe('SegmentedLog', () => {
     expect(log.segments[0]!.nextOffset).toBeGreaterThan(log.startOffset);
   });
 
-  it('begins a new segment when the active one is too old, by the time of commands', async () => {
+  it('rolls the active segment by age, using command time', async () => {
     const fixture = new PartitionFixture({ settings: { segmentMs: 100 } });
     await fixture.start();
     for (const timeMs of [1_000, 1_050, 1_101, 1_102]) fixture.apply(batchesCommand([testBatch()], timeMs));
     expect(fixture.machine.log.segments.map(({ baseOffset }) => baseOffset)).toEqual([0, 2]);
   });
 
-  it('keeps no more files open than it may, however many are written to', async () => {
+  it('respects the open file limit however many segments are written', async () => {
     const fixture = new PartitionFixture({ settings: { segmentBytes: 300_000 }, filesMax: 2 });
     await fixture.start();
     for (let segments = 0; segments < 8; segments++) {

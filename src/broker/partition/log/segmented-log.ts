@@ -1,13 +1,14 @@
 /**
- * The applied record batches of one replica of one partition: segment files in Kafka's own log format plus a hot tail in memory.
+ * One replica's applied batches: segment files in Kafka's format, plus the newest batches in the tail cache.
  *
- * Promises: append is synchronous and copies (no view of an entry outlives it). Only applied, thus committed, batches ever get here, so nothing but the loss of a checkpoint's later bytes on
- * restart ever shortens a file. Files are created at the first write (an idle partition has none), written in large pieces, and synced by {@link SegmentedLog.sync} only. A file that
- * a checkpoint may still name is never removed.
+ * Append is synchronous and copies its input. Only committed batches arrive here, so a file is truncated only at
+ * restart, back to the checkpoint. Files are created lazily and written in large pieces. They are guaranteed durable
+ * only after {@link SegmentedLog.sync}, and never removed while a checkpoint may reference them.
  *
- * Records below an offset may leave this broker alone ({@link SegmentedLog.release}): they are still in the log, and in the bucket. So what is here begins at the {@link SegmentedLog.localStartOffset}.
+ * Tiered records can be dropped locally ({@link SegmentedLog.release}), so the files start at {@link
+ * SegmentedLog.localStartOffset}.
  *
- * All file work of one log runs one after the other ({@link SegmentedLog.exclusive}); reads run beside it.
+ * File changes are serialized by {@link SegmentedLog.exclusive}. Reads run concurrently.
  */
 import { assert } from '../../../std/assert.ts';
 import { EpochTable } from './epoch-table.ts';
@@ -26,10 +27,10 @@ import {
 } from './stored-batch.ts';
 import type { TailChunk, TailOwner } from './tail-cache.ts';
 
-/** Bytes not yet in files that start a write. */
+/** This many unwritten bytes trigger a write. */
 const WRITE_OUT_BYTES = 256 * 1024;
 
-/** How this replica cuts its files; replicas may differ. */
+/** Replicas may use different values. */
 export interface LogSettings {
   readonly segmentBytes: number;
   readonly segmentMs: number;
@@ -40,19 +41,16 @@ export interface LogSettings {
 export interface LogRead {
   readonly pieces: readonly Uint8Array[];
   readonly sizeBytes: number;
-  /** Offset behind the last record. */
+  /** The offset after the last record. */
   readonly nextOffset: number;
 }
 
-/** Batches that a catch-up streams from files. */
 export type FileRead = { readonly bytes: Uint8Array; readonly nextOffset: number };
 
-/** The log at one moment, while appends go on. */
+/** A point-in-time view of the log. */
 export interface LogCut {
   readonly startOffset: number;
-  /** See {@link SegmentedLog.localStartOffset}. */
   readonly localStartOffset: number;
-  /** See {@link SegmentedLog.commonStartOffset}. */
   readonly commonStartOffset: number;
   readonly endOffset: number;
   readonly epochs: EpochTable['rows'];
@@ -73,25 +71,25 @@ export class SegmentedLog implements TailOwner {
   #endOffset = 0;
   #unwrittenBytes = 0;
   #writeOutQueued = false;
-  /** Segments whose indexes are being built anew, or could not be. */
+  /** Segments whose index rebuild is running or has failed. */
   readonly #rebuilding = new Set<LogSegment>();
   #exclusiveEnd: Promise<unknown> = Promise.resolve();
   #runningCut: ReadonlySet<LogSegment> | undefined;
   #isClosed = false;
   #generation = 0;
-  /** Of a catch-up that is under way: received, and not part of this log yet. */
+  /** Bytes received by a running snapshot transfer, not yet part of the log. */
   incomingBytes = 0;
-  /** The last catch-up found no room after `sizeBytes`. */
+  /** Set if the last snapshot transfer ran out of disk space after `sizeBytes`. */
   unfitCopy: { readonly fromOffset: number; readonly sizeBytes: number; refusals: number } | undefined;
   epochs = new EpochTable();
-  /** Up to here batches that come from elsewhere may lack what compaction removed. */
+  /** Batches from a leader or backup may have compaction gaps below this offset. */
   gapsTo = 0;
-  /** Segments that were made again from another replica, which may be compacted further. */
+  /** Counts segments rebuilt from another replica, which may be compacted further. */
   rebuilds = 0;
-  /** Consumers read here: what was written stays in memory while the budget allows. A replica that only follows needs its pages until they are written. */
+  /** True if consumers read here, so written pages stay cached. A follower frees pages once they are written. */
   keepsTail = true;
 
-  /** `directory` is the replica's own, relative to the data directory. Settings are asked for at each append. */
+  /** `directory` is relative to the data directory. `settings` is called on every append. */
   constructor(resources: PartitionResources, directory: string, settings: () => LogSettings) {
     this.#resources = resources;
     this.directory = directory;
@@ -103,12 +101,12 @@ export class SegmentedLog implements TailOwner {
     return this.#startOffset;
   }
 
-  /** From here on the records are on this broker. Never above {@link commonStartOffset}, but at the end of a log that has none here. */
+  /** The first offset on this broker. Exceeds {@link commonStartOffset} only if a restore has records left to copy. */
   get localStartOffset(): number {
     return Math.max(this.#startOffset, this.#segments[0]?.baseOffset ?? this.#endOffset);
   }
 
-  /** From here on every replica has the records. */
+  /** Every replica keeps the records from this offset on locally. */
   get commonStartOffset(): number {
     return Math.max(this.#startOffset, this.#releasedOffset);
   }
@@ -132,7 +130,7 @@ export class SegmentedLog implements TailOwner {
     return sizeBytes;
   }
 
-  /** Appends the batch of `sizeBytes` at `at` of `source` with the next offset, and returns that. */
+  /** Appends one batch and returns its base offset. */
   append(source: Uint8Array, at: number, sizeBytes: number, leaderEpoch: number, timeMs: number): number {
     const settings = this.#settings();
     const baseOffset = this.#endOffset;
@@ -151,7 +149,7 @@ export class SegmentedLog implements TailOwner {
     return baseOffset;
   }
 
-  /** Forgets what lies below `offset`, which is inside of the log; whole segments leave the list at once, their files when no checkpoint names them. */
+  /** Advances the log start. The files of dropped segments stay until no checkpoint references them. */
   moveStart(offset: number): void {
     assert(offset > this.#startOffset && offset <= this.#endOffset, `The log start cannot move to ${offset}`);
     this.#startOffset = offset;
@@ -159,7 +157,7 @@ export class SegmentedLog implements TailOwner {
     this.#dropBelow(offset);
   }
 
-  /** Puts segments right before those that are here. False if they do not fit there any more. */
+  /** Returns false if the segments no longer end where the local log starts. */
   prepend(segments: readonly LogSegment[]): boolean {
     const end = this.#segments[0]?.baseOffset ?? this.#endOffset;
     if (this.#isClosed || segments.at(-1)?.nextOffset !== end) return false;
@@ -168,58 +166,58 @@ export class SegmentedLog implements TailOwner {
     return true;
   }
 
-  /** Nothing is added any more to a segment that begins below `offset`. */
   sealBelow(offset: number): void {
     const active = this.#segments.at(-1);
     if (active !== undefined && active.baseOffset < offset) active.seal();
   }
 
-  /** For files that are to replace `segments`. No two callers get the same one, so a repair and a compaction never share a file. */
+  /** A unique generation for files that replace `segments`, so a repair and a compaction never share a file. */
   nextGeneration(segments: readonly LogSegment[]): number {
     this.#generation = 1 + Math.max(this.#generation, ...segments.map(({ generation }) => generation));
     return this.#generation;
   }
 
-  /** Puts compacted segments in the place of neighbours. False if they are not all here any more. */
+  /** Replaces adjacent segments. Returns false if one of them is no longer in the log. */
   replace(segments: readonly LogSegment[], compacted: readonly LogSegment[]): boolean {
     const at = this.#segments.indexOf(segments[0]!);
     const isHere = segments.every((segment, index) => this.#segments[at + index] === segment);
     if (this.#isClosed || at === -1 || !isHere) return false;
     this.#segments.splice(at, segments.length, ...compacted);
     for (const segment of segments) this.#drop(segment);
-    // Who reads a value in memory would no more find its deletion in the file.
+    // Evict the old batches, or a consumer could read a cached value whose tombstone is gone from the file.
     const last = this.#chunks.findLastIndex(({ segment }) => segment.isDropped);
     for (const chunk of this.#chunks.splice(0, last + 1)) {
-      assert(chunk.writtenBytes === chunk.usedBytes, 'Only what is in files is compacted');
+      assert(chunk.writtenBytes === chunk.usedBytes, 'Cannot compact unwritten batches');
       this.#resources.tail.release(chunk);
     }
     return true;
   }
 
-  /** Lets whole segments below `offset` leave this broker, but not the log. */
+  /** Drops the local copies of whole segments below `offset`, without moving the log start. */
   release(offset: number): void {
-    assert(offset <= this.#endOffset, `What is released ends at ${this.#endOffset}, not at ${offset}`);
+    assert(offset <= this.#endOffset, `The log ends at ${this.#endOffset}, so it cannot be released up to ${offset}`);
     this.#releasedOffset = offset;
     this.#dropBelow(offset);
   }
 
   /**
-   * Batches from the one that contains `offset` (local start ≤ offset < end) on: at most `maxBytes`, but one at least if `atLeastOne`. At once from the hot tail, else from one segment file. Undefined if
-   * its segment left meanwhile. Rejects with a PartitionDamageError.
+   * Reads up to `maxBytes` (at least one batch if `atLeastOne`), from the batch containing `offset`. Synchronous from
+   * the tail cache, otherwise reads one file. Undefined if the segment was dropped. Rejects with a
+   * PartitionDamageError.
    */
   read(offset: number, maxBytes: number, atLeastOne: boolean): LogRead | Promise<LogRead | undefined> {
-    assert(offset >= this.localStartOffset && offset < this.#endOffset, `Offset ${offset} is not in the log here`);
+    assert(offset >= this.localStartOffset && offset < this.#endOffset, `Offset ${offset} is not in the local log`);
     const first = this.#chunks[0];
     if (first !== undefined && offset >= first.firstOffset) return this.#readTail(offset, maxBytes, atLeastOne);
     return this.#readFile(this.segmentOf(offset), offset, maxBytes, atLeastOne);
   }
 
-  /** As {@link read}, but from the file alone and not beyond `limitBytes` of it: for a catch-up of a cut that was written out. Undefined if the file is gone. */
+  /** Like {@link read}, but only from the first `limitBytes` of the file. Undefined if the file was removed. */
   readFile(segment: LogSegment, offset: number, maxBytes: number, limitBytes: number): Promise<FileRead | undefined> {
     return readSegment(this.#resources, segment, this.epochs, offset, maxBytes, true, limitBytes);
   }
 
-  /** Bytes from `offset` to the end, capped at `maxBytes`; an upper bound where only files know better. */
+  /** Bytes from `offset` to the end, capped at `maxBytes`. Returns `maxBytes` if `offset` is not cached. */
   bytesAvailable(offset: number, maxBytes: number): number {
     if (offset >= this.#endOffset) return 0;
     const first = this.#chunks[0];
@@ -236,7 +234,6 @@ export class SegmentedLog implements TailOwner {
     return Math.min(bytes, maxBytes);
   }
 
-  /** The segment that contains `offset`. */
   segmentOf(offset: number): LogSegment {
     let low = 0;
     let high = this.#segments.length;
@@ -250,21 +247,21 @@ export class SegmentedLog implements TailOwner {
     return segment;
   }
 
-  /** Offset in `segment`, not below the log start, from which on to look for a timestamp ≥ `timestampMs`. */
+  /** Where in `segment` to start searching for a timestamp ≥ `timestampMs`. Never below the log start. */
   async offsetBeforeTimestamp(segment: LogSegment, timestampMs: number): Promise<number> {
     const offset = await offsetBeforeTimestamp(this.#resources, segment, this.epochs, timestampMs);
     if (segment.isIndexDamaged) this.#rebuildSoon(segment);
     return Math.max(this.#startOffset, offset);
   }
 
-  /** Runs file work after all file work asked for before. */
+  /** Runs `work` after all previously queued file operations. */
   exclusive<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#exclusiveEnd.then(work);
     this.#exclusiveEnd = result.catch(() => undefined);
     return result;
   }
 
-  /** Runs `work` on the log as it is at the moment when `work` begins; until it ends, what the cut holds stays although the log start may pass it. */
+  /** Runs `work` on a cut taken when it starts. The cut's data is kept meanwhile, even if the log start passes it. */
   withCut<T>(work: (cut: LogCut) => Promise<T>): Promise<T> {
     return this.exclusive(async () => {
       this.#runningCut = new Set(this.#segments);
@@ -277,7 +274,6 @@ export class SegmentedLog implements TailOwner {
     });
   }
 
-  /** The log as it is now. */
   cutNow(): LogCut {
     return {
       startOffset: this.#startOffset,
@@ -289,7 +285,7 @@ export class SegmentedLog implements TailOwner {
     };
   }
 
-  /** Writes everything up to `cut` to the files, without syncing. Only inside of {@link withCut}. */
+  /** Writes the cut to the files without syncing. Call only inside {@link withCut}. */
   async writeOut(cut: LogCut): Promise<void> {
     while (cut.segments.some(({ segment, description }) => segment.writtenBytes < description.sizeBytes)) {
       const wrote = await this.#writeNext();
@@ -297,12 +293,15 @@ export class SegmentedLog implements TailOwner {
     }
   }
 
-  /** Writes everything there is now to the files, without syncing: for who reads them instead of the hot tail. */
+  /** Writes all current batches without syncing, for callers that read the files directly. */
   async writeOutNow(): Promise<void> {
     if (this.#unwrittenBytes > 0 && !this.#isClosed) await this.withCut((cut) => this.writeOut(cut));
   }
 
-  /** Makes what was written of `cut` survive power loss, data and indexes; names are left to {@link LogFiles.syncNames}. Returns the segments as a checkpoint shall name them. Only inside of {@link withCut}. */
+  /**
+   * Syncs the cut's data and indexes, and returns the segments for the checkpoint. {@link LogFiles.syncNames} syncs the
+   * directory. Call only inside {@link withCut}.
+   */
   async sync(cut: LogCut): Promise<SegmentDescription[]> {
     for (const { segment } of cut.segments) await this.#files.sync(segment);
     return cut.segments.map(({ segment, description }) => ({
@@ -312,11 +311,11 @@ export class SegmentedLog implements TailOwner {
     }));
   }
 
-  /** Writes intact batches over damaged ones, durably; false if the segment left the log meanwhile. */
+  /** Durably overwrites corrupt batches. Returns false if the segment was dropped. */
   patch(segment: LogSegment, position: number, bytes: Uint8Array): Promise<boolean> {
     return this.exclusive(async () => {
       if (this.#isClosed || segment.isDropped || !this.#segments.includes(segment)) return false;
-      assert(position + bytes.length <= segment.writtenBytes, 'A repair writes inside of what was written');
+      assert(position + bytes.length <= segment.writtenBytes, 'A repair must stay within the written bytes');
       segment.readHint = undefined;
       try {
         await this.#files.patch(segment, position, bytes);
@@ -332,18 +331,16 @@ export class SegmentedLog implements TailOwner {
     return this.#isClosed;
   }
 
-  /** Files beside the segments that belong to the replica: state of checkpoints. */
   get files(): LogFiles {
     return this.#files;
   }
 
-  /** Removes files that nothing can need any more. */
   removeObsoleteSoon(): void {
     if (this.#isClosed || !this.#files.hasRemovable) return;
     this.exclusive(() => this.#files.removeObsolete()).catch(this.#resources.onFailure);
   }
 
-  /** Removes what the process before left beside the files of this log. */
+  /** Removes files left over by the previous process. */
   async tidy(): Promise<void> {
     if (!this.#isClosed) await this.exclusive(() => this.#files.tidy());
   }
@@ -354,20 +351,20 @@ export class SegmentedLog implements TailOwner {
     this.exclusive(async () => {
       this.#writeOutQueued = false;
       while (!this.#isClosed && (await this.#writeNext())) {
-        // Until the tail is written: what is appended meanwhile joins in pieces that grow with the load.
+        // Batches appended meanwhile are included, so writes grow with the load.
       }
     }).catch(this.#resources.onFailure);
   }
 
   dropOldestChunk(chunk: TailChunk): void {
-    assert(this.#chunks[0] === chunk, 'Only the oldest chunk of a log may go');
+    assert(this.#chunks[0] === chunk, 'Only the oldest chunk of a log may be dropped');
     this.#chunks.shift();
-    // A page that went before it was full was too large for this partition's share of the budget.
+    // Evicting the only page means that it was too large for this partition's share of the budget.
     if (this.#chunks.length === 0) this.#previousPageBytes = chunk.page.length / 4;
     this.#resources.tail.release(chunk);
   }
 
-  /** Replaces everything by the segments of a checkpoint, or by nothing. The caller made sure that the files are as described. */
+  /** Replaces the log's content. The caller must have verified the segments' files. */
   reset(startOffset: number, endOffset: number, epochs: EpochTable, segments: readonly LogSegment[]): void {
     const kept = new Set(segments);
     for (const segment of this.#segments) if (!kept.has(segment)) this.#drop(segment);
@@ -381,7 +378,7 @@ export class SegmentedLog implements TailOwner {
     this.epochs = epochs;
   }
 
-  /** Stops writing and lets memory and files go; what is on disk stays. */
+  /** Stops writing and releases memory and file handles. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.exclusive(async () => {
@@ -394,7 +391,7 @@ export class SegmentedLog implements TailOwner {
   #segmentFor(sizeBytes: number, nextOffset: number, timeMs: number, settings: LogSettings): LogSegment {
     const active = this.#segments.at(-1);
     if (active !== undefined && !active.isSealed) {
-      // Begun when nobody knew the time: it is as old as what is known now, at least.
+      // The segment was created while the time was unknown, so its age counts from now.
       if (active.createdTimeMs < 0) active.createdTimeMs = timeMs;
       const isFull = active.sizeBytes + sizeBytes > settings.segmentBytes && active.sizeBytes > 0;
       const isTooLong = nextOffset > active.offsetLimit;
@@ -449,11 +446,11 @@ export class SegmentedLog implements TailOwner {
     if (read === undefined) {
       const isHere = !this.#isClosed && offset >= this.localStartOffset && offset < this.#endOffset;
       const now = isHere ? this.segmentOf(offset) : segment;
-      // A compacted one may have taken its place.
+      // Compaction may have replaced the segment.
       return now === segment ? undefined : this.#readFile(now, offset, maxBytes, atLeastOne);
     }
     const { bytes, nextOffset } = read;
-    // Compaction left a gap. The read goes on where that ends, in whichever segment has that offset by now.
+    // Skip the compaction gap. The next offset may be in a different segment by now.
     if (bytes.length === 0 && nextOffset > offset && nextOffset < this.#endOffset) {
       return nextOffset < this.localStartOffset ? undefined : this.read(nextOffset, maxBytes, atLeastOne);
     }
@@ -521,7 +518,7 @@ export class SegmentedLog implements TailOwner {
     }
   }
 
-  /** Chunks of dropped segments go, written or not, unless a running checkpoint is about to name them. */
+  /** Frees the chunks of dropped segments, unless a running checkpoint still has to write them. */
   #releaseDropped(): void {
     for (;;) {
       const first = this.#chunks[0];

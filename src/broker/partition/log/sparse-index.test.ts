@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { OffsetIndex, TimeIndex } from './sparse-index.ts';
 
 describe('sparse indexes', () => {
-  it('have the bytes of Kafka', () => {
+  it("use Kafka's format", () => {
     const offsets = new OffsetIndex();
     offsets.add(258, 0x01020304);
     expect(Buffer.concat(offsets.memoryPieces().pieces).toString('hex')).toBe('0000010201020304');
@@ -12,7 +12,7 @@ describe('sparse indexes', () => {
     expect(Buffer.concat(times.memoryPieces().pieces).toString('hex')).toBe('000000010203040500000007');
   });
 
-  it('keep only growing timestamps', () => {
+  it('keep only increasing timestamps', () => {
     const times = new TimeIndex();
     times.add(10, 1);
     times.add(10, 2);
@@ -23,7 +23,7 @@ describe('sparse indexes', () => {
     expect(times.findBelow(10)).toBeUndefined();
   });
 
-  it('find in a file as it was read although more is written to it meanwhile', () => {
+  it('search a loaded file correctly after more entries were written to it', () => {
     const index = new OffsetIndex();
     const write = (): Buffer => {
       const { pieces, count } = index.memoryPieces();
@@ -39,7 +39,7 @@ describe('sparse indexes', () => {
     expect(index.findInFile(read, 15)).toEqual({ relativeOffset: 10, position: 1000 });
   });
 
-  it('find what a search of all entries finds, wherever the entries are', () => {
+  it('match a linear search, whether entries are in memory or in the file', () => {
     const steps = fc.array(
       fc.oneof(
         { weight: 40, arbitrary: fc.integer({ min: 1, max: 5 }) },
@@ -67,7 +67,7 @@ describe('sparse indexes', () => {
           }
           const { pieces, count } = index.memoryPieces();
           file = Buffer.concat([file, ...pieces]);
-          // Entries that come while the file is written stay in memory.
+          // Entries added during the write stay in memory.
           for (let i = 0; i < late; i++) add(1);
           index.didWrite(count);
         }

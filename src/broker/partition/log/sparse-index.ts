@@ -1,9 +1,9 @@
 /**
- * One sparse index of one segment, in Kafka's bytes: `.index` (relative offset int32, file position int32) or `.timeindex` (timestamp int64, relative offset int32).
+ * A segment's sparse indexes in Kafka's format: `.index` (relative offset int32, file position int32) and `.timeindex`
+ * (timestamp int64, relative offset int32).
  *
- * The entries added since the file was last written stay in memory, in chunks of file bytes; the older ones are only in the file and are loaded when a lookup needs them. An index is
- * derived from the log: it may lack entries (lookups then scan a little further), and a reader checks what it finds at the position it is given, so a damaged index costs time and
- * never a wrong answer.
+ * Only unwritten entries stay in memory. The file is loaded on demand. Entries may be missing, and readers verify the
+ * batch that an entry points to, so a corrupt index costs time but never gives a wrong result.
  */
 import { assert } from '../../../std/assert.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from './stored-batch.ts';
@@ -24,13 +24,13 @@ export interface TimeEntry {
   readonly relativeOffset: number;
 }
 
-/** Entries of fixed size with ascending keys; the subclasses know what is in them. */
+/** Fixed-size entries with ascending keys. Subclasses define their content. */
 class SparseIndex {
   readonly entryBytes: number;
   /** Entries that are in the file and not in memory. */
   #fileCount: number;
   #chunks: Uint8Array[] = [];
-  /** Entries in each chunk, summed up before it. */
+  /** The number of in-memory entries before each chunk. */
   #chunkStarts: number[] = [];
   #memoryCount = 0;
   #lastChunkUsed = 0;
@@ -44,7 +44,6 @@ class SparseIndex {
     return this.#fileCount + this.#memoryCount;
   }
 
-  /** Entries that a lookup finds only in the file. */
   get fileCount(): number {
     return this.#fileCount;
   }
@@ -54,7 +53,7 @@ class SparseIndex {
     return this.#memoryCount;
   }
 
-  /** Room for one more entry: the chunk and the position in it. */
+  /** Reserves space for one entry. */
   protected addEntry(): { chunk: Uint8Array; at: number } {
     let chunk = this.#chunks.at(-1);
     if (chunk === undefined || this.#lastChunkUsed + this.entryBytes > chunk.length) {
@@ -69,7 +68,7 @@ class SparseIndex {
     return { chunk, at };
   }
 
-  /** Last entry in memory for which `matches` holds (it holds for a prefix of all entries); undefined if none in memory does. */
+  /** The last in-memory entry that matches. `matches` must hold for a prefix of all entries. */
   protected floorInMemory(
     matches: (bytes: Uint8Array, at: number) => boolean,
   ): { bytes: Uint8Array; at: number } | undefined {
@@ -81,7 +80,7 @@ class SparseIndex {
     return { bytes, at: this.entryBytes * floor(end, (entry) => matches(bytes, entry * this.entryBytes)) };
   }
 
-  /** The same among the entries of the file, whose bytes are given. Entries that were written since these were read are newer than all that anybody asks the file for: then they were in memory. */
+  /** The same for a loaded file. Entries written since it was loaded were in memory, so they were already searched. */
   protected floorInFile(
     file: Uint8Array,
     matches: (bytes: Uint8Array, at: number) => boolean,
@@ -91,14 +90,14 @@ class SparseIndex {
     return index < 0 ? undefined : { bytes: file, at: index * this.entryBytes };
   }
 
-  /** Calls `visit` for each entry in memory, oldest first. */
+  /** Oldest first. */
   protected forEachInMemory(visit: (bytes: Uint8Array, at: number) => void): void {
     for (const piece of this.memoryPieces().pieces) {
       for (let at = 0; at < piece.length; at += this.entryBytes) visit(piece, at);
     }
   }
 
-  /** Bytes of the entries in memory, to be written at {@link fileCount} × {@link entryBytes}. They do not change, but {@link didWrite} says how many there were. */
+  /** The unwritten entries, to append to the file. Pass `count` to {@link didWrite} afterwards. */
   memoryPieces(): { pieces: Uint8Array[]; count: number } {
     const pieces = this.#chunks.map((chunk, index) => {
       const end = (this.#chunkStarts[index + 1] ?? this.#memoryCount) - this.#chunkStarts[index]!;
@@ -107,7 +106,7 @@ class SparseIndex {
     return { pieces, count: this.#memoryCount };
   }
 
-  /** The first `count` entries of memory are in the file now and need no memory any more. */
+  /** Frees the first `count` in-memory entries. */
   didWrite(count: number): void {
     assert(count <= this.#memoryCount, 'More index entries were written than there are');
     const { pieces } = this.memoryPieces();
@@ -116,7 +115,7 @@ class SparseIndex {
     this.#chunks = [];
     this.#chunkStarts = [];
     this.#lastChunkUsed = 0;
-    // What was added while the file was being written: at most a few entries.
+    // Keep the few entries that were added during the write.
     const rest = Buffer.concat(pieces).subarray(count * this.entryBytes);
     for (let from = 0; from < rest.length; from += this.entryBytes) {
       const { chunk, at } = this.addEntry();
@@ -148,7 +147,7 @@ export class OffsetIndex extends SparseIndex {
     });
   }
 
-  /** Largest entry ≤ `relativeOffset`; 'file' if the index file has to be asked, undefined if the scan has to begin at the segment's start. */
+  /** The largest entry ≤ `relativeOffset`. 'file': search the index file. Undefined: scan from the segment start. */
   find(relativeOffset: number): OffsetEntry | 'file' | undefined {
     const found = this.floorInMemory((bytes, at) => readInt32(bytes, at) <= relativeOffset);
     if (found !== undefined) return offsetEntry(found);
@@ -164,7 +163,7 @@ export class OffsetIndex extends SparseIndex {
 export class TimeIndex extends SparseIndex {
   #lastTimestampMs: number;
 
-  /** `maxTimestampMs`: the largest one of the batches that `fileCount` entries stand for. */
+  /** `maxTimestampMs` is the largest timestamp of the segment's existing batches. */
   constructor(fileCount = 0, maxTimestampMs = -1) {
     super(TIME_ENTRY_BYTES, fileCount);
     this.#lastTimestampMs = maxTimestampMs;

@@ -1,8 +1,8 @@
 /**
- * The few header fields of a stored record batch that the partition needs, read at a position inside of a page, a file read or a command without making an object.
+ * Allocation-free access to the header fields of a record batch.
  *
- * Everything here trusts its bytes: what comes from a client was validated by kafka-protocol/record-batch before it was proposed, what comes from a file is checked by
- * {@link storedBatchFlaw} before it is believed.
+ * The accessors trust their input. Client batches are validated by kafka-protocol/record-batch before they are
+ * proposed, and batches from files by {@link storedBatchFlaw}.
  */
 import { crc32c } from '../../../std/crc32c.ts';
 import { crc32cShifted } from '../../../std/crc32c-combine.ts';
@@ -49,13 +49,13 @@ export function writeInt64(bytes: Uint8Array, at: number, value: number): void {
 }
 
 export const storedBaseOffset = (bytes: Uint8Array, at: number): number => readInt64(bytes, at);
-/** Whole size of the batch that starts at `at`. */
+/** Includes the base offset and length fields. */
 export const storedSizeBytes = (bytes: Uint8Array, at: number): number =>
   readInt32(bytes, at + LENGTH_AT) + BATCH_OVERHEAD_BYTES;
 export const storedLeaderEpoch = (bytes: Uint8Array, at: number): number => readInt32(bytes, at + LEADER_EPOCH_AT);
 export const storedLastOffsetDelta = (bytes: Uint8Array, at: number): number =>
   readInt32(bytes, at + LAST_OFFSET_DELTA_AT);
-/** Offset behind the last record of the batch. */
+/** The offset after the batch's last record. */
 export const storedNextOffset = (bytes: Uint8Array, at: number): number =>
   readInt64(bytes, at) + readInt32(bytes, at + LAST_OFFSET_DELTA_AT) + 1;
 export const storedBaseTimestampMs = (bytes: Uint8Array, at: number): number =>
@@ -74,26 +74,26 @@ export const storedIsTransactional = (bytes: Uint8Array, at: number): boolean =>
 export const storedIsControl = (bytes: Uint8Array, at: number): boolean =>
   (bytes[at + ATTRIBUTES_AT + 1]! & CONTROL_BIT) !== 0;
 
-/** Writes what apply alone knows: bytes 0-7 and 12-15, which Kafka's checksum does not cover. */
+/** Sets the fields assigned at apply. Kafka's checksum does not cover them. */
 export function stampStoredBatch(bytes: Uint8Array, at: number, baseOffset: number, leaderEpoch: number): void {
   writeInt64(bytes, at, baseOffset);
   writeInt32(bytes, at + LEADER_EPOCH_AT, leaderEpoch);
 }
 
-/** CRC-32C of `previous` with a whole batch behind it, whose own checksum is known to hold: it covers all but the first bytes. */
+/** Extends the CRC-32C `previous` over a batch, reusing the batch's own checksum, which must be valid. */
 export function checksumWithBatch(batch: Uint8Array, previous: number): number {
   const before = crc32c(batch.subarray(0, ATTRIBUTES_AT), previous);
   return (crc32cShifted(before, batch.length - ATTRIBUTES_AT) ^ readInt32(batch, CRC_AT)) >>> 0;
 }
 
-/** Why the bytes at `at` are not a whole, intact batch that fits before `end`; undefined if they are. */
+/** Checks that an intact batch starts at `at` and ends by `end`. Returns the problem, or undefined. */
 export function storedBatchFlaw(bytes: Uint8Array, at: number, end: number): string | undefined {
   if (end - at < BATCH_HEADER_BYTES) return `${end - at} bytes are too few for a batch header`;
   const sizeBytes = storedSizeBytes(bytes, at);
-  if (sizeBytes < BATCH_HEADER_BYTES || at + sizeBytes > end) return `batch length ${sizeBytes} does not fit`;
+  if (sizeBytes < BATCH_HEADER_BYTES || at + sizeBytes > end) return `batch length ${sizeBytes} is invalid`;
   if (bytes[at + MAGIC_AT] !== 2) return `magic is ${bytes[at + MAGIC_AT]}`;
   const stored = readInt32(bytes, at + CRC_AT) >>> 0;
   const computed = crc32c(bytes.subarray(at + ATTRIBUTES_AT, at + sizeBytes));
-  if (stored !== computed) return `checksum is ${computed}, stored is ${stored}`;
+  if (stored !== computed) return `checksum is ${computed} instead of ${stored}`;
   return undefined;
 }

@@ -4,7 +4,7 @@ import { SyncGate } from './sync-gate.ts';
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('SyncGate', () => {
-  it('lets so many bytes through at a time, in order, and any single sync however large', async () => {
+  it('limits the bytes in flight, keeps the order, and admits a single oversized sync', async () => {
     const gate = new SyncGate(100);
     const running = new Map<string, (error?: Error) => void>();
     const sync = (name: string, bytes: number) =>

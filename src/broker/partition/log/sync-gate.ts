@@ -1,6 +1,6 @@
 /**
- * Lets only so many unsynced bytes of partition files be on their way to the disk at a time. What a sync pushes out at once, everybody else's flushes wait behind: with all checkpoints at
- * the same time the WAL would stand still for a tenth of a second.
+ * Limits how many bytes of partition files are being synced at once. WAL flushes queue behind these syncs, and
+ * simultaneous checkpoints would stall them for about 100 ms.
  */
 export class SyncGate {
   readonly #bytesMax: number;
@@ -15,7 +15,7 @@ export class SyncGate {
     return this.#bytes === 0;
   }
 
-  /** Runs `sync`, which makes `bytes` durable, when there is room; one that is larger than all the room runs alone. In the order of the calls. */
+  /** Runs syncs in call order as capacity allows. One that exceeds the limit runs alone. */
   async run(bytes: number, sync: () => Promise<void>): Promise<void> {
     const taken = Math.min(bytes, this.#bytesMax);
     if (this.#waiting.length > 0 || this.#bytes + taken > this.#bytesMax) {

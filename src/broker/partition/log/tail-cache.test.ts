@@ -20,7 +20,7 @@ function fill(cache: TailCache, owner: TailOwner): TailChunk {
   return chunk;
 }
 
-it('what is released is free at once, also while older pages of other partitions stay', async () => {
+it('a released page is freed at once, even while older pages of other partitions remain', async () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const cache = new TailCache(10 * PAGE_BYTES);
@@ -32,7 +32,7 @@ it('what is released is free at once, also while older pages of other partitions
     pages.push(new WeakRef(chunk.page.buffer));
     cache.release(chunk);
   }
-  // A turn of the event loop: until its end what a WeakRef was made of is kept.
+  // A WeakRef keeps its target alive until the end of the event loop turn.
   await new Promise((resolve) => setImmediate(resolve));
   collect();
   expect(pages.filter((page) => page.deref() !== undefined).length).toBeLessThanOrEqual(1);
@@ -40,7 +40,7 @@ it('what is released is free at once, also while older pages of other partitions
   expect(cache.usedBytes).toBe(PAGE_BYTES);
 });
 
-it('the oldest pages go first when the budget is used up', () => {
+it('the oldest pages are evicted first when the budget is exceeded', () => {
   const cache = new TailCache(3 * PAGE_BYTES);
   const owners = [ownerOf(cache), ownerOf(cache)];
   const chunks = Array.from({ length: 6 }, (_, i) => fill(cache, owners[i % 2]!));
@@ -51,7 +51,7 @@ it('the oldest pages go first when the budget is used up', () => {
   expect(cache.usedBytes).toBe(3 * PAGE_BYTES);
 });
 
-it('a page larger than all that may wait is written although nothing comes after it', () => {
+it('a page that alone makes the cache overfull is written without a further append', () => {
   const cache = new TailCache(PAGE_BYTES / 8);
   let chunk: TailChunk | undefined;
   const owner: TailOwner = {

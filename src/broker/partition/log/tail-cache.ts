@@ -1,9 +1,9 @@
 /**
- * The hot tail of all partitions of a broker: pages of own memory, one budget.
+ * Caches the newest batches of all partitions of a broker, under one memory budget.
  *
- * Apply copies every batch into a page; consumers at the end of the log read from there, and the segment files are written from there. When the budget is used up the oldest pages go, but
- * never one whose bytes are not all in a file: then its partition is asked to write. A page that nobody was given a view of is used again, the others are left to the garbage collector, so
- * a view that a slow connection still holds always shows what it showed.
+ * Apply copies every batch into a page, which serves both caught-up consumers and file writes. The oldest pages are
+ * evicted first, but only once they are written. A page is reused only if no view of it was handed out, so a slow
+ * connection never sees its bytes change.
  */
 import { assert } from '../../../std/assert.ts';
 import type { LogSegment } from './log-segment.ts';
@@ -13,20 +13,18 @@ const PAGE_BYTES_MIN = 4 * 1024;
 const PAGE_BYTES_MAX = 256 * 1024;
 /** Memory of pages kept for reuse. */
 const FREE_BYTES_MAX = 16 * 1024 * 1024;
-/** Pages that wait for the disk may take so many times the budget. */
+/** Unwritten pages may take this multiple of the budget. */
 const OVERFULL_FACTOR = 4;
 /** Pages of a busy partition within its share of the budget. */
 const PAGES_PER_OWNER = 4;
-/** Oldest pages looked at for partitions to be asked to write, so that their disks work side by side. */
+/** How many of the oldest pages may trigger writes at once. */
 const WRITERS_MAX = 16;
-/** Positions remembered in a page, so that finding an offset parses few headers. */
+/** Distance between the batch positions recorded in a page, so that a lookup parses few headers. */
 const MARK_INTERVAL_BYTES = 4 * 1024;
 
-/** What the cache asks of a partition's log. */
 export interface TailOwner {
-  /** Forget the first chunk of your tail; all of it is in a file. */
+  /** Drops the owner's first chunk, which is fully written. */
   dropOldestChunk(chunk: TailChunk): void;
-  /** Write what you have to your files soon. */
   writeOutSoon(): void;
 }
 
@@ -38,19 +36,19 @@ export class TailChunk {
   /** Position in the segment file of the page's first byte. */
   readonly filePosition: number;
   readonly firstOffset: number;
-  /** Offset behind the last batch. */
+  /** The offset after the last batch. */
   nextOffset: number;
   usedBytes = 0;
   /** Prefix that is in the segment file. */
   writtenBytes = 0;
   /** Prefix that the owner was asked to write because the budget is used up. */
   askedBytes = 0;
-  /** Somebody outside got a view. */
+  /** A view of the page was handed out, so it must not be reused. */
   shared = false;
   released = false;
   readonly markOffsets: number[] = [];
   readonly markPositions: number[] = [];
-  /** Neighbors in the order of allocation, of all partitions, while it is not released. */
+  /** Links in the cache's list of live chunks, in allocation order. */
   older: TailChunk | undefined;
   newer: TailChunk | undefined;
 
@@ -67,7 +65,7 @@ export class TailChunk {
     return this.page.length - this.usedBytes;
   }
 
-  /** Position in the page where the next batch of `sizeBytes` shall be put. */
+  /** Reserves space for a batch and returns its position in the page. */
   add(sizeBytes: number, baseOffset: number, nextOffset: number): number {
     assert(sizeBytes <= this.freeBytes, 'A batch does not fit into its page');
     assert(baseOffset === this.nextOffset, 'Batches of a page are contiguous');
@@ -94,14 +92,14 @@ export class TailChunk {
 
 export class TailCache {
   readonly budgetBytes: number;
-  /** So that a small budget is not used up by few pages. */
+  /** Keeps a few pages from using up a small budget. */
   readonly #pageBytesMax: number;
   #usedBytes = 0;
-  /** Ends of the list of all chunks by age. One that is released leaves it at once: most are while much older ones stay. */
+  /** A doubly linked list, because most chunks are released while much older ones remain. */
   #oldest: TailChunk | undefined;
   #newest: TailChunk | undefined;
   readonly #free = new PagePool(FREE_BYTES_MAX);
-  /** Chunks of each owner. */
+  /** Chunk count per owner. */
   readonly #owners = new Map<TailOwner, number>();
   #awaitingRoom: (() => void)[] = [];
 
@@ -112,26 +110,26 @@ export class TailCache {
     this.#pageBytesMax = pageBytes;
   }
 
-  /** Bytes of the pages in use; above the budget only while their partitions write. */
+  /** Exceeds the budget only while pages are waiting to be written. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
 
-  /** Whether pages wait for the disk far beyond the budget: leaders then let new batches wait rather than let memory grow. */
+  /** Unwritten pages far exceed the budget, so leaders must hold back new batches. */
   get isOverfull(): boolean {
     return this.#usedBytes > this.budgetBytes * OVERFULL_FACTOR;
   }
 
-  /** Calls back once, when {@link isOverfull} does not hold any more. */
+  /** Calls back once, when {@link isOverfull} becomes false. */
   whenRoom(callback: () => void): void {
     this.#awaitingRoom.push(callback);
-    // Nobody else may add a page after one that is larger than all of this.
+    // Start the writes here: after one oversized page, no further append may come to do it.
     this.reclaim();
   }
 
   /**
-   * A chunk at the end of `segment` for a batch of `sizeBytes`, with a page about twice as large as the owner's previous one: idle partitions have small pages, busy ones few. Where many are busy, none gets
-   * so large a page that few of them use up the budget.
+   * Allocates a chunk at the end of `segment`. Page sizes double, so idle partitions have small pages and busy ones
+   * have few, but they are capped by the owner's share of the budget.
    */
   allocate(owner: TailOwner, segment: LogSegment, sizeBytes: number, previousPageBytes: number): TailChunk {
     this.#owners.set(owner, (this.#owners.get(owner) ?? 0) + 1);
@@ -145,33 +143,32 @@ export class TailCache {
     return chunk;
   }
 
-  /** The owner has no use for the chunk any more. */
   release(chunk: TailChunk): void {
-    assert(!chunk.released, 'A chunk is released once');
+    assert(!chunk.released, 'A chunk was released twice');
     chunk.released = true;
     this.#unlink(chunk);
     const { owner, page } = chunk;
     this.#usedBytes -= page.length;
     if (this.#awaitingRoom.length > 0 && !this.isOverfull) this.#wake();
     const count = this.#owners.get(owner);
-    assert(count !== undefined, 'A chunk is released by who allocated it');
+    assert(count !== undefined, 'A released chunk has an unknown owner');
     if (count === 1) this.#owners.delete(owner);
     else this.#owners.set(owner, count - 1);
     if (chunk.shared || chunk.writtenBytes < chunk.usedBytes) return;
     if (page.length <= PAGE_BYTES_MAX) this.#free.giveBack(page);
   }
 
-  /** Lets the oldest pages go until the budget holds. Called after a page was added and after pages were written. */
+  /** Evicts the oldest pages down to the budget. Called after pages are added or written. */
   reclaim(): void {
     for (let chunk = this.#oldest; chunk !== undefined; chunk = this.#oldest) {
-      // An empty chunk was just made for a batch that is about to come.
+      // An empty chunk was just allocated and is about to be filled.
       if (this.#usedBytes <= this.budgetBytes || chunk.usedBytes === 0) break;
       if (chunk.writtenBytes < chunk.usedBytes) {
         this.#askForWrites();
         break;
       }
       chunk.owner.dropOldestChunk(chunk);
-      assert(chunk.released, 'A chunk that was dropped is released');
+      assert(chunk.released, 'A dropped chunk must be released');
     }
   }
 
@@ -190,7 +187,7 @@ export class TailCache {
     for (const wake of waiting) wake();
   }
 
-  /** Asks the partitions of the oldest unwritten pages, several at a time: with many partitions one after the other would be slower than what comes in. */
+  /** Triggers several writes in parallel. With many partitions, sequential writes would not keep up. */
   #askForWrites(): void {
     let chunk = this.#oldest;
     for (let looks = 0; looks < WRITERS_MAX && chunk !== undefined; looks++, chunk = chunk.newer) {
@@ -209,14 +206,14 @@ export class TailCache {
   }
 }
 
-/** The next size of pages: four for each power of two, so that a batch of 65 KiB does not take 128. */
+/** Rounds up to a size class. There are four per power of two, so a 65 KiB batch does not take 128 KiB. */
 function pageClassOf(bytes: number): number {
   let step = PAGE_BYTES_MIN / 4;
   while (step * 8 < bytes) step *= 2;
   return Math.ceil(bytes / step) * step;
 }
 
-/** Index of the last of ascending `values` that is ≤ `limit`; the first one is. */
+/** The index of the last value ≤ `limit`. `values` must ascend, and start at or below `limit`. */
 function lastAtMost(values: readonly number[], limit: number): number {
   let low = 0;
   let high = values.length;

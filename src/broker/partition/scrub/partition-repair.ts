@@ -1,9 +1,9 @@
 /**
- * Gives a replica's partition files back what they lost, from the files of its peers or from the bucket of tiered topics, while the replica goes on as a member of its group.
+ * Repairs corrupt partition files from other replicas or tiered storage, while the replica stays in its Raft group.
  *
- * Why it is safe (docs/damage.md): what is in a partition file is applied, thus committed, and the same bytes on every replica. So writing a peer's batches over damaged
- * ones changes nothing that was promised: log, term, vote and acknowledgements are not touched, nothing is thrown away before its replacement is here, and replicas that are damaged at different
- * places heal each other. A write over damage that a crash cuts short is damage again, and found again.
+ * This is safe because partition files hold only committed batches, which are identical on every replica. A repair does
+ * not touch the Raft log, term or vote, and discards nothing before its replacement has arrived. So replicas that are
+ * corrupt at different positions can repair each other. A repair torn by a crash is detected again.
  */
 import type { RaftGroup, RaftGroups } from '../../../raft/raft-group.ts';
 import type { BrokerId, GroupId } from '../../../std/brands.ts';
@@ -18,30 +18,29 @@ import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/st
 import type { OffsetRange, ScrubPeers } from './scrub-peers.ts';
 import { type SegmentFlaw, SegmentScan } from './segment-scan.ts';
 
-/** Asked of a peer at a time. */
+/** Bytes per request to a peer. */
 const REPAIR_BYTES = 512 * 1024;
-/** Times that one place is repaired in one walk: a disk that does not keep what it is given is not asked for ever. */
+/** Attempts per position and walk, in case the disk does not keep what is written. */
 const REPAIRS_OF_A_PLACE_MAX = 2;
 
 /** One replica of a partition on this broker. */
 export interface ScrubTarget {
   readonly group: Pick<RaftGroup, 'groupId' | 'replicaId' | 'role' | 'membership'>;
-  /** Topic and partition, for people. */
+  /** Topic and partition, for messages. */
   readonly name: string;
   readonly log: SegmentedLog;
-  /** Why the file that holds the state of the last checkpoint is not what was written; undefined if it is, or if there is none. */
+  /** Verifies the last checkpoint's state file, if any. Returns the problem, or undefined. */
   stateFlaw(): Promise<string | undefined>;
-  /** Up to where the files are compacted. */
   compactedTo?(): number;
-  /** Batches from the one that holds `offset` on, if the bucket has them; undefined if not, or if nobody knows. */
+  /** Reads from tiered storage, starting at the batch containing `offset`. Undefined if absent or unavailable. */
   readTiered?(offset: number, maxBytes: number): Promise<Uint8Array | undefined>;
 }
 
 export interface RepairMetrics {
-  /** Places found damaged. */
+  /** The number of corrupt positions. */
   damageFound: number;
   bytesRepaired: number;
-  /** Times that a replica was damaged and is whole again. */
+  /** How often a corrupt replica was fully repaired. */
   replicasRepaired: number;
 }
 
@@ -57,11 +56,11 @@ export interface RepairOptions {
 export interface Walk {
   /** Everything up to the limit is intact now. */
   readonly isWhole: boolean;
-  /** Offset behind the last batch that was handed on. */
+  /** The offset after the last visited batch. */
   readonly nextOffset: number;
 }
 
-/** Damaged places of one replica, since the last time that somebody took note. */
+/** A replica's corrupt positions since the last {@link PartitionRepair.takeTally}. */
 export interface Tally {
   found: number;
   repaired: number;
@@ -75,7 +74,7 @@ interface DamagedSegment {
 export class PartitionRepair {
   readonly metrics: RepairMetrics = { damageFound: 0, bytesRepaired: 0, replicasRepaired: 0 };
   readonly #options: RepairOptions;
-  /** What could not be repaired yet, by path. */
+  /** Segments that still need repair, by path. */
   readonly #damaged = new Map<string, DamagedSegment>();
   readonly #tallies = new Map<GroupId, Tally>();
 
@@ -83,7 +82,6 @@ export class PartitionRepair {
     this.#options = options;
   }
 
-  /** Damaged and not repaired yet. */
   get damaged(): readonly DamagedSegment[] {
     for (const [path, { target, segment }] of this.#damaged) {
       if (segment.isDropped || target.log.isClosed) this.#damaged.delete(path);
@@ -99,7 +97,7 @@ export class PartitionRepair {
     return this.damaged.some((damaged) => damaged.target === target);
   }
 
-  /** As {@link walk}, over all that counts of a segment: peers may lack what lies before, and nobody needs it from here. */
+  /** Like {@link walk}, but skips records below the common start offset, which are not needed and peers may lack. */
   async walkKept(
     target: ScrubTarget,
     segment: LogSegment,
@@ -108,9 +106,7 @@ export class PartitionRepair {
     return this.walk(target, segment, visit, await firstKept(this.#options.resources, target.log, segment));
   }
 
-  /**
-   * Hands all batches of a segment from `start` to the one at `toOffset` to `visit`, and repairs on the way what is damaged. Not whole: no peer could help, or the walk was ended.
-   */
+  /** Visits the batches from `start` to `toOffset` and repairs corruption. Not whole if that fails or is stopped. */
   async walk(
     target: ScrubTarget,
     segment: LogSegment,
@@ -122,7 +118,7 @@ export class PartitionRepair {
     const scan = new SegmentScan(resources.disk, segment, () => target.log.epochs, start, toOffset);
     let found = 0;
     let place = { position: -1, times: 0 };
-    /** Where the last repair ended: damage that goes on there is the same. */
+    /** The end of the last repair. Corruption that continues there is not counted again. */
     let repairedTo = -1;
     const isAll = toOffset === undefined;
     const wasDamaged = this.#damaged.has(segment.logPath);
@@ -133,7 +129,7 @@ export class PartitionRepair {
         if (isStopped() || target.log.isClosed || segment.isDropped) return ended(false);
         if (step.kind === 'run') await visit(step.bytes);
         else if (step.kind === 'end') {
-          // What was found damaged before may lie outside of this walk.
+          // Previously found corruption may lie outside a partial walk.
           if (isAll || (found > 0 && !wasDamaged)) this.#isIntact(target, segment, found);
           return ended(true);
         } else {
@@ -143,7 +139,7 @@ export class PartitionRepair {
             found++;
             this.#found(target, segment, step);
           }
-          // What was read before must be repaired as well: by a walk that begins there.
+          // The earlier part of the file is gone too, so the repair needs a walk from the start.
           if (step.isFileMissing && step.position > 0) return ended(false);
           const repairedBytes = place.times < REPAIRS_OF_A_PLACE_MAX ? await this.#repair(target, segment, step) : 0;
           if (repairedBytes === 0) return ended(false);
@@ -156,7 +152,7 @@ export class PartitionRepair {
     }
   }
 
-  /** Makes the files hold in `range` what `source` holds there; false if that is not possible batch by batch. */
+  /** Overwrites `range` with the batches of `source`. Returns false if they cannot be replaced in place. */
   async restore(target: ScrubTarget, range: OffsetRange, source: BrokerId): Promise<boolean> {
     const { log, group } = target;
     const { resources, peers } = this.#options;
@@ -171,7 +167,7 @@ export class PartitionRepair {
       const { end, nextOffset } = intact(bytes, offset, log, left, Math.min(range.to, segment.nextOffset));
       const next = nextOffset < segment.nextOffset ? await findBatch(resources, segment, nextOffset) : undefined;
       const nextPosition = nextOffset < segment.nextOffset ? next?.position : segment.sizeBytes;
-      // With batches of other sizes everything behind them would have to move.
+      // A different size would shift the rest of the file.
       if (end === 0 || nextPosition !== own.position + end) return false;
       if (!(await log.patch(segment, own.position, bytes.subarray(0, end)))) return false;
       this.metrics.bytesRepaired += end;
@@ -181,7 +177,7 @@ export class PartitionRepair {
     return true;
   }
 
-  /** What was found and repaired in a replica since the last call, whoever met it. */
+  /** Returns and resets a replica's counts, which include corruption found by reads. */
   takeTally({ group }: ScrubTarget): Tally {
     const tally = this.#tallies.get(group.groupId) ?? { found: 0, repaired: 0 };
     this.#tallies.delete(group.groupId);
@@ -205,7 +201,7 @@ export class PartitionRepair {
     const { groupId, replicaId } = target.group;
     this.#options.log.error(
       { event: 'partition-file-damaged', groupId, replicaId, path: segment.logPath, offset, position, flaw },
-      'A partition file is damaged: nothing of that place is served, and it is repaired from the other replicas',
+      'A partition file is corrupt; the affected batches are not served until they are repaired from another replica',
     );
   }
 
@@ -215,20 +211,20 @@ export class PartitionRepair {
     const { groupId, replicaId } = target.group;
     this.#options.log.info(
       { event: 'partition-file-repaired', groupId, replicaId, path: segment.logPath, places },
-      'A damaged partition file is repaired from the other replicas',
+      'Repaired a corrupt partition file',
     );
   }
 
-  /** Replaces the damaged batch, and what came with it, by those of a peer or of the bucket. Returns how many bytes. */
+  /** Overwrites the corrupt batch and those after it from a peer or tiered storage. Returns the bytes written. */
   async #repair(target: ScrubTarget, segment: LogSegment, flaw: SegmentFlaw): Promise<number> {
     const { log, group } = target;
     const { peers } = this.#options;
-    // Batches of compacted files have other sizes elsewhere.
+    // Compacted batches may have different sizes on other replicas.
     if (segment.gapsTo > 0) return this.#rebuild(target, segment);
     const sources = this.#sources(target).map(
       (broker) => () => peers.read(broker, group.groupId, flaw.offset, REPAIR_BYTES),
     );
-    // Peers may have let go what is before the records that every replica must have.
+    // Fall back to tiered storage, because peers may have deleted their local copies.
     for (const read of [...sources, () => target.readTiered?.(flaw.offset, REPAIR_BYTES)]) {
       const bytes = await read();
       if (bytes === undefined) continue;
@@ -238,11 +234,11 @@ export class PartitionRepair {
       this.metrics.bytesRepaired += end;
       return end;
     }
-    // The others may be ahead with their compaction.
+    // The peers may have compacted this range already.
     return flaw.offset < log.gapsTo ? this.#rebuild(target, segment) : 0;
   }
 
-  /** Always 0: the segment has left the log, and a walk over it has nothing more to find. */
+  /** Returns 0 to end the walk, because the segment is replaced rather than patched. */
   async #rebuild(target: ScrubTarget, segment: LogSegment): Promise<0> {
     const { log, group } = target;
     const { peers, resources } = this.#options;
@@ -262,7 +258,6 @@ export class PartitionRepair {
     return 0;
   }
 
-  /** Brokers that may have it, in an order that spreads the questions. */
   #sources({ group }: ScrubTarget): BrokerId[] {
     return otherBrokers(group, this.#options.brokerId).filter((broker) => this.#options.raft.isBrokerLive(broker));
   }
@@ -276,7 +271,7 @@ export function otherBrokers(group: Pick<RaftGroup, 'membership'>, own: BrokerId
   return [...brokers];
 }
 
-/** How much of a peer's answer can be believed and has room: whole intact batches from `offset` on, not beyond `toOffset`. */
+/** The usable prefix of a peer's response: intact batches from `offset`, within `bytesMax` and `toOffset`. */
 function intact(
   bytes: Uint8Array,
   offset: number,
@@ -296,7 +291,7 @@ function intact(
   return { end, nextOffset };
 }
 
-/** Where the batches of `segment` that still count begin; undefined for all of it, also where damage hides the place. */
+/** The first batch that the log still needs. Undefined means the whole segment, also if corruption hides the batch. */
 async function firstKept(
   resources: Pick<PartitionResources, 'files' | 'indexes'>,
   log: SegmentedLog,

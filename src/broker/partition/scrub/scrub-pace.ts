@@ -1,4 +1,4 @@
-/** Lets so many bytes a second pass: what is read in the background waits here, in pieces too short to matter, until it is its turn. */
+/** Limits the rate of background reads. */
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
 
 /** A shorter wait costs more than it is worth. */
@@ -8,7 +8,7 @@ export class ScrubPace {
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #bytesPerSecond: number;
-  /** When all that passed has had its time. */
+  /** When the bytes read so far will be within the rate. */
   #paidUntilMs = 0;
   readonly #waiting = new Map<TimerHandle, () => void>();
   #isStopped = false;
@@ -23,7 +23,7 @@ export class ScrubPace {
     return this.#isStopped;
   }
 
-  /** Resolves when `bytes`, which were read, had their time. */
+  /** Call after reading `bytes`. Resolves when the next read is allowed. */
   async spend(bytes: number): Promise<void> {
     const nowMs = this.#clock.monotonicMs();
     this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (bytes * 1000) / this.#bytesPerSecond;
@@ -43,7 +43,7 @@ export class ScrubPace {
     });
   }
 
-  /** Ends all waiting, for good. */
+  /** Ends all current and future waits. */
   stop(): void {
     this.#isStopped = true;
     for (const [timer, resolve] of this.#waiting) {

@@ -1,13 +1,15 @@
 /**
- * What replicas of a partition ask each other about their files, and the bytes of it. What is applied is committed and never changes, so that any two replicas that have an offset have the same bytes
- * there: no question needs a place in the log, and each may be asked again.
+ * Scrub and repair requests between replicas. They concern only committed batches, which never change, so they bypass
+ * the Raft log and are safe to retry.
  *
- *     partition.read    group int64 | offset int64 | bytes int32                      → status | record batches from the one that begins at that offset on
- *     partition.digest  group int64 | from int64 | to int64 | full speed int8         → status | bytes int64 | CRC-32C uint32 of the batches from..to in the files
- *     partition.compacted-read group int64 | offset int64 | bytes int32 | compacted to int64 → status | record batches from the first one that ends behind that offset on, if the replica is compacted as far
- *     partition.restore group int64 | from int64 | to int64 | broker int32            → status: the files are made equal to that broker's, which most replicas agree with
+ *     request  = version int8 (0) | group int64 | arguments
+ *     response = version int8 (0) | status int8 (0 done, 1 not fully available) | result
  *
- * Question and answer begin with a version (int8, 0); status is an int8: 0 done, 1 not here, or not all of it.
+ *     partition.read            offset int64 | bytes int32 → batches, from the one that starts at offset
+ *     partition.digest          from int64 | to int64 | full speed int8 → bytes int64 | CRC-32C uint32
+ *     partition.compacted-read  offset int64 | bytes int32 | compacted to int64
+ *                               → batches, from the first that ends after offset, if compacted that far
+ *     partition.restore         from int64 | to int64 | broker int32 → nothing; copies the range from that broker
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
@@ -22,14 +24,13 @@ export const SCRUB_SERVICE = {
   restore: 'partition.restore',
   readCompacted: 'partition.compacted-read',
 } as const;
-/** What answers begin with. */
 const DONE = Uint8Array.of(VERSION, STATUS.done);
 const NOT_HERE = Uint8Array.of(VERSION, STATUS.notHere);
 const READ_TIMEOUT_MS = 10_000;
-/** A digest is read at the speed of the slower of two scrubbers. */
+/** Long, because the peer reads at its own scrub rate. */
 const DIGEST_TIMEOUT_MS = 120_000;
 
-/** Batches from the one that begins at `from` to the one that begins at `to`. */
+/** [from, to), on batch boundaries. */
 export interface OffsetRange {
   readonly from: number;
   readonly to: number;
@@ -46,7 +47,7 @@ export interface RangeDigest {
   readonly checksum: number;
 }
 
-/** The asking side. Undefined: that broker could not tell, for whatever reason. */
+/** The client side. Any failure resolves to undefined. */
 export class ScrubPeers {
   readonly #raft: Pick<RaftGroups, 'request'>;
 
@@ -62,7 +63,7 @@ export class ScrubPeers {
     return answer?.view(answer.remaining);
   }
 
-  /** For a replica that is compacted up to `compactedTo`. */
+  /** Succeeds only if the peer is compacted at least up to `compactedTo`. */
   async readCompacted(
     from: BrokerId,
     group: GroupId,
@@ -90,7 +91,7 @@ export class ScrubPeers {
     return answer === undefined ? undefined : { sizeBytes: answer.int64(), checksum: answer.uint32() };
   }
 
-  /** True if `at` has the same as `source` now. */
+  /** Tells broker `at` to copy the range from `source`. Returns true on success. */
   async restore(at: BrokerId, group: GroupId, range: OffsetRange, source: BrokerId): Promise<boolean> {
     const question = start(group);
     question.int64(range.from);
@@ -106,7 +107,7 @@ export class ScrubPeers {
       if (answer.int8() !== VERSION) return undefined;
       return answer.int8() === STATUS.done ? answer : undefined;
     } catch {
-      // Away, busy, older than this service, or its answer makes no sense: others are asked, or it is asked again later.
+      // The peer is offline, busy or too old, or its response is invalid. The caller tries another or retries later.
       return undefined;
     }
   }
@@ -119,7 +120,6 @@ function start(group: GroupId): ByteWriter {
   return writer;
 }
 
-/** What is asked of a group here. */
 export interface ScrubAnswers {
   read(group: GroupId, offset: number, maxBytes: number): Promise<readonly Uint8Array[] | undefined>;
   readCompacted(group: GroupId, place: CompactedPlace): Promise<Uint8Array | undefined>;
@@ -127,7 +127,6 @@ export interface ScrubAnswers {
   restore(group: GroupId, range: OffsetRange, source: BrokerId): Promise<boolean>;
 }
 
-/** The answering side. */
 export function serveScrub(raft: Pick<RaftGroups, 'serve'>, answers: ScrubAnswers): void {
   const serve = (
     service: string,
@@ -136,7 +135,7 @@ export function serveScrub(raft: Pick<RaftGroups, 'serve'>, answers: ScrubAnswer
     raft.serve(service, async (_, payload) => {
       const question = new ByteReader(payload);
       const version = question.int8();
-      if (version !== VERSION) throw new Error(`Questions of version ${version} are not known here`);
+      if (version !== VERSION) throw new Error(`Unsupported request version ${version}`);
       const content = await handle(groupId(question.int64()), question);
       return Buffer.concat(content === undefined ? [NOT_HERE] : [DONE, ...content]);
     });

@@ -1,4 +1,4 @@
-/** The scrubber by itself on two replicas that differ, or not; what whole clusters do with it is in test/simulation/damaged-partition.test.ts. */
+/** Tests the scrubber in isolation. For whole clusters, see test/simulation/damaged-partition.test.ts. */
 import { describe, expect, it } from 'vitest';
 import { batchesCommand, PartitionFixture, testBatch } from '../../../../test/support/partition-fixture.ts';
 import type { Member } from '../../../raft/core/types.ts';
@@ -10,13 +10,13 @@ import { Scrubber, type ScrubberOptions } from './scrubber.ts';
 
 type Handler = (from: BrokerId, payload: Uint8Array) => Promise<Uint8Array>;
 
-/** `count` replicas of one partition with the same 200 batches, on disks of their own; broker 1 leads, the last ones are learners. */
+/** `count` replicas with the same 200 batches on separate disks. Broker 1 leads, and the last ones are learners. */
 async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 0) {
   const first = new PartitionFixture({ replicaId: 1, settings: { segmentBytes: 8_000 } });
   const { time } = first;
   const fixtures = [first];
   for (let id = 2; id <= count; id++) {
-    // Files are cut differently.
+    // Use different segment boundaries.
     fixtures.push(new PartitionFixture({ replicaId: id, time, settings: { segmentBytes: 5_000 * id } }));
   }
   const handlers = new Map<string, Handler>();
@@ -80,7 +80,7 @@ async function replicas(count: number, bytesPerSecond = 10 ** 9, learnerCount = 
 }
 
 describe('The scrubber', () => {
-  it('finds nothing where there is nothing, and compares all of it', async () => {
+  it('compares all data of healthy replicas and finds nothing', async () => {
     const { time, scrubbers, contents } = await replicas(3);
     await time.settle(scrubbers[0]!.scrubNow());
     const { pass, isRunning, rows } = scrubbers[0]!.report;
@@ -90,14 +90,14 @@ describe('The scrubber', () => {
     ]);
     expect(rows[0]!.rangesCompared).toBeGreaterThan(3);
     expect(scrubbers[0]!.metrics.rangesVerified).toBe(rows[0]!.rangesCompared);
-    // Who was asked has read as much.
+    // Each follower read as much as the leader.
     expect(scrubbers.map(({ metrics }) => metrics.bytes)).toEqual(
       contents(0).length === 0 ? [] : Array(3).fill(contents(0).length),
     );
     expect(contents(1).equals(contents(0)) && contents(2).equals(contents(0))).toBe(true);
   });
 
-  it('takes nothing for damage that a peer may let go, nor what is behind that in a file', async () => {
+  it('ignores corruption in records that peers may have released', async () => {
     const { time, fixtures, scrubbers, logPaths, contents } = await replicas(3);
     const { log } = fixtures[0]!.machine;
     const middle = Math.floor(log.endOffset / 2);
@@ -111,13 +111,13 @@ describe('The scrubber', () => {
     expect(scrubbers[0]!.report.rows).toMatchObject([{ found: 0, mismatches: 0, state: 'whole' }]);
     expect(scrubbers[0]!.report.rows[0]!.bytes).toBeLessThan(contents(0).length * 0.6);
     expect(scrubbers[0]!.metrics.rangesVerified).toBeGreaterThan(1);
-    // Damage behind it is repaired as ever.
+    // Later corruption is still repaired.
     fixtures[0]!.platter.flipBit(logPaths(0).at(-1)!, 500, 3);
     await time.settle(scrubbers[0]!.scrubNow());
     expect(scrubbers[0]!.report.rows).toMatchObject([{ found: 1, repaired: 1, state: 'whole' }]);
   });
 
-  it('takes from the bucket what no peer has', async () => {
+  it('repairs from tiered storage when no peer can help', async () => {
     const { time, fixtures, scrubbers, logPaths, contents, dead, targets } = await replicas(2);
     const whole = contents(0);
     const batches = await fixtures[1]!.readAll();
@@ -133,7 +133,7 @@ describe('The scrubber', () => {
     expect(contents(0).equals(whole)).toBe(true);
   });
 
-  it('repairs any byte of a batch that is not what it was, wherever it is', async () => {
+  it('repairs a corrupt byte anywhere in a batch', async () => {
     const { time, fixtures, scrubbers, logPaths, contents } = await replicas(2);
     const whole = contents(1);
     const [path] = logPaths(0);
@@ -152,7 +152,7 @@ describe('The scrubber', () => {
     expect(scrubbers[0]!.metrics).toMatchObject({ mismatches: 0, replicasRepaired: positions.length });
   });
 
-  it('says that a replica is damaged while no other one is there, leaves it as it is, and repairs it later', async () => {
+  it('reports a corrupt replica while its peers are offline, and repairs it later', async () => {
     const { time, fixtures, scrubbers, logPaths, contents, dead } = await replicas(2);
     const whole = contents(1);
     fixtures[0]!.platter.flipBit(logPaths(0)[1]!, 500, 1);
@@ -169,18 +169,18 @@ describe('The scrubber', () => {
     expect(contents(0).equals(whole)).toBe(true);
   });
 
-  it('ends although damage is left that nobody could repair', async () => {
+  it('stops even if unrepaired corruption remains', async () => {
     const { time, fixtures, scrubbers, logPaths, dead } = await replicas(2);
     fixtures[0]!.platter.flipBit(logPaths(0)[1]!, 500, 1);
     dead.add(2);
     await time.settle(scrubbers[0]!.scrubNow());
     scrubbers[0]!.stop();
-    // What goes on without pauses never lets this come back.
+    // This would hang if the retry loop kept running.
     await time.runFor(20_000);
     expect([scrubbers[0]!.damagedReplicas, scrubbers[0]!.metrics.replicasRepaired]).toEqual([1, 0]);
   });
 
-  it('tells who is wrong by majority where every checksum holds', async () => {
+  it('finds the wrong replica by majority when all checksums match', async () => {
     for (const wrong of [0, 2]) {
       const { time, fixtures, scrubbers, logPaths, contents } = await replicas(3);
       const whole = contents(1);
@@ -198,7 +198,7 @@ describe('The scrubber', () => {
     }
   });
 
-  it('does not count learners, which have what a leader sent them', async () => {
+  it("does not count learners, which only have a leader's copy", async () => {
     const { time, fixtures, scrubbers, logPaths, contents } = await replicas(4, 10 ** 9, 1);
     const whole = contents(1);
     const other = testBatch({ records: 1, valueBytes: 150, timestampMs: 77 });
@@ -209,7 +209,7 @@ describe('The scrubber', () => {
     for (const at of [0, 1, 2, 3]) expect(contents(at).equals(whole), `replica ${at}`).toBe(true);
   });
 
-  it('leaves two replicas alone that differ, as nobody knows which one is right', async () => {
+  it('changes nothing when two replicas differ and there is no majority', async () => {
     const { time, fixtures, scrubbers, logPaths, contents } = await replicas(2);
     const other = testBatch({ records: 1, valueBytes: 150, timestampMs: 77 });
     stampStoredBatch(other, 0, 0, 1);
@@ -220,7 +220,7 @@ describe('The scrubber', () => {
     expect([contents(0), contents(1)]).toEqual(before);
   });
 
-  it('has another checkpoint made where the state file is damaged', async () => {
+  it('requests a new checkpoint when the state file is corrupt', async () => {
     const { time, fixtures, scrubbers, again } = await replicas(1);
     const { platter, machine } = fixtures[0]!;
     for (let id = 0; id < 100; id++) {
@@ -238,7 +238,7 @@ describe('The scrubber', () => {
     expect(again).toEqual([1]);
   });
 
-  it('reads at its speed, is done with a follower that its leader asked for, and hurries when it is told to', async () => {
+  it('keeps its rate, skips a follower that its leader has checked, and speeds up on request', async () => {
     const { time, scrubbers, contents } = await replicas(2, 20_000);
     const seconds = contents(0).length / 20_000;
     const startedMs = time.now;

@@ -1,9 +1,10 @@
 /**
- * Looks for damage before somebody needs the bytes, and sees to its repair.
+ * Finds and repairs corruption before a consumer needs the data.
  *
- * In the background, at a limited speed, one pass after the other walks over all partition files of this broker: each batch is checked, damage is repaired from the peers (partition-repair.ts), and
- * where this broker leads, the other replicas are asked for their digests of the same ranges, which they take from their own files. A replica whose leader asks for it is not read a second time by
- * its own broker. A pass at full speed is what `cluster.sh scrub` starts. Damage that a reader meets is repaired at once; what nobody can repair now is tried again.
+ * Rate-limited background passes verify every batch on this broker, and repair it from peers (partition-repair.ts). A
+ * leader also compares digests with its followers. That verifies their files, so their own passes skip those replicas.
+ * Operators can start a full-speed pass. Corruption found by a read is repaired at once, and failed repairs are
+ * retried.
  */
 import type { RaftGroups } from '../../../raft/raft-group.ts';
 import { assert } from '../../../std/assert.ts';
@@ -21,27 +22,27 @@ import { otherBrokers, PartitionRepair, type RepairMetrics, type ScrubTarget } f
 import { ScrubPace } from './scrub-pace.ts';
 import { type CompactedPlace, type OffsetRange, type RangeDigest, ScrubPeers, serveScrub } from './scrub-peers.ts';
 
-/** Compared at a time; less if reading so much would take longer than some seconds. */
+/** Limits on the range that one digest covers. */
 const RANGE_BYTES_MAX = 4 * 1024 * 1024;
 const RANGE_SECONDS_MAX = 10;
 /** The first pass begins this long after the start, if the interval is not shorter. */
 const FIRST_PASS_MS = 30_000;
-/** Opening and comparing the files of a replica costs the more the smaller they are: thousands of small ones shall not keep the brokers busy. */
+/** Each replica has a fixed cost that the byte rate ignores. The pause keeps thousands of small ones cheap. */
 const REPLICA_PAUSE_MS = 30;
-/** Time after which damage that nobody could repair is tried again. */
+/** Delay before a failed repair is retried. */
 const RETRY_MS = 5_000;
 
 export interface ScrubMetrics extends RepairMetrics {
   /** Read and checked. */
   bytes: number;
-  /** Ranges that were the same on all replicas that could tell. */
+  /** Ranges that matched on all replicas that responded. */
   rangesVerified: number;
-  /** Ranges that were not, although each replica's own checksums hold. */
+  /** Ranges that differed although all batch checksums were valid. */
   mismatches: number;
   passes: number;
 }
 
-/** What a pass says of one replica. What readers and the leader's questions met since the pass before counts, too. */
+/** One replica's result. Includes corruption found by reads and digest requests since the previous pass. */
 export interface ScrubRow {
   readonly name: string;
   readonly role: string;
@@ -50,11 +51,11 @@ export interface ScrubRow {
   found: number;
   repaired: number;
   mismatches: number;
-  /** unfinished: the pass did not get through, or the replica went away. */
+  /** `unfinished`: the pass was interrupted or the replica was closed. */
   state: 'running' | 'whole' | 'damaged' | 'unfinished';
 }
 
-/** The last pass, or the one that runs. */
+/** The running pass, or else the last one. */
 export interface ScrubReport {
   readonly pass: number;
   isRunning: boolean;
@@ -69,14 +70,13 @@ export interface ScrubberOptions {
   readonly timers: Timers;
   readonly log: Log;
   readonly bytesPerSecond: number;
-  /** From the begin of a pass to the begin of the next. */
+  /** Time between the starts of two passes. */
   readonly intervalMs: number;
-  /** The replicas on this broker, as they are now. */
   targets(): Iterable<ScrubTarget>;
   targetOf(group: GroupId): ScrubTarget | undefined;
-  /** Makes the state of that group durable once more. */
+  /** Writes a new checkpoint, even if nothing changed. */
   checkpointAgain(group: GroupId): void;
-  /** Something failed that is not damage: the broker stops. */
+  /** Stops the broker after an unexpected error. */
   fail(error: unknown): void;
 }
 
@@ -86,15 +86,15 @@ export class Scrubber {
   readonly #peers: ScrubPeers;
   readonly #repair: PartitionRepair;
   readonly #counts = { bytes: 0, rangesVerified: 0, mismatches: 0, passes: 0 };
-  /** When a leader asked last for digests of a replica. */
+  /** When each replica last got a digest request. */
   readonly #askedMs = new Map<GroupId, number>();
-  /** Files that are being repaired because a reader met damage in them. */
+  /** Files under repair because a read found corruption. */
   readonly #healing = new Set<string>();
   #report: ScrubReport = { pass: 0, isRunning: false, rows: [] };
   #startedMs: number;
   #completedMs: number | undefined;
   #running: Promise<ScrubReport> | undefined;
-  /** A pass that was asked for and waits. */
+  /** A requested pass that is waiting for the running one. */
   #asked: Promise<ScrubReport> | undefined;
   #isHurried = false;
   #retry: Promise<void> | undefined;
@@ -119,12 +119,11 @@ export class Scrubber {
     return { ...this.#repair.metrics, ...this.#counts };
   }
 
-  /** Replicas with damage that is not repaired yet. */
   get damagedReplicas(): number {
     return this.#repair.damagedReplicas;
   }
 
-  /** Milliseconds since a pass was completed last, or since the start. */
+  /** Time since the last completed pass, or since startup. */
   get ageMs(): number {
     return this.#options.clock.monotonicMs() - (this.#completedMs ?? this.#startedMs);
   }
@@ -133,7 +132,6 @@ export class Scrubber {
     return this.#report;
   }
 
-  /** Begins with the passes in the background. */
   start(): void {
     this.#inBackground().catch((error: unknown) => this.#failed(error));
   }
@@ -142,10 +140,7 @@ export class Scrubber {
     this.#pace.stop();
   }
 
-  /**
-   * Walks over everything from now on, as fast as it can; a pass that runs in the background hurries to its end before. Resolves at the end of the pass with what
-   * it found; all who ask while it waits for its turn share it.
-   */
+  /** Runs a full-speed pass, after finishing a running one unthrottled. Callers that wait share the same pass. */
   scrubNow(): Promise<ScrubReport> {
     if (this.#running === undefined) return this.#pass(true);
     this.#isHurried = true;
@@ -161,7 +156,7 @@ export class Scrubber {
     return this.#pass(true);
   }
 
-  /** Whoever read met damage in a file: it is repaired now. */
+  /** Starts repairing a file in which a read found corruption. */
   damageMet(target: ScrubTarget, { path }: PartitionDamageError): void {
     const segment = target.log.segments.find(({ logPath }) => logPath === path);
     if (segment === undefined || this.#healing.has(path) || this.#pace.isStopped) return;
@@ -193,7 +188,7 @@ export class Scrubber {
 
   #pass(isFullSpeed: boolean): Promise<ScrubReport> {
     if (this.#pace.isStopped) return Promise.resolve(this.#report);
-    assert(this.#running === undefined, 'One pass runs at a time');
+    assert(this.#running === undefined, 'Only one scrub pass may run at a time');
     const report = { pass: ++this.#counts.passes, isRunning: true, rows: [] };
     this.#report = report;
     this.#running = this.#walkAll(report, isFullSpeed)
@@ -240,7 +235,7 @@ export class Scrubber {
   async #replica(target: ScrubTarget, row: ScrubRow, isFullSpeed: boolean): Promise<void> {
     const { log, group } = target;
     const rangeBytes = Math.min(RANGE_BYTES_MAX, this.#options.bytesPerSecond * RANGE_SECONDS_MAX);
-    // Those who are asked rely on it for all that they have, and write it out when they are; what this file lacks nobody would look at.
+    // Followers rely on the leader's digest requests, so batches missing from these files would go unchecked.
     if (isLed(target)) await log.writeOutNow();
     let isWhole = true;
     for (const segment of [...log.segments]) {
@@ -248,8 +243,8 @@ export class Scrubber {
       const comparison = new Comparison(rangeBytes, (range, own) =>
         this.#compare(target, row, range, own, isFullSpeed),
       );
-      // Where leadership moves meanwhile, the range is committed all the same.
-      // Replicas compact their files each in its own time, so these are only compared with their checksums.
+      // Replicas compact at different times, so compacted segments only get their checksums verified. A leader change
+      // during the comparison is harmless, because the range is committed.
       const isCompared = isLed(target) && segment.gapsTo === 0;
       const walk = await this.#repair.walkKept(target, segment, async (bytes) => {
         row.bytes += bytes.length;
@@ -272,7 +267,7 @@ export class Scrubber {
       this.#repair.metrics.damageFound++;
       this.#options.log.error(
         { event: 'checkpoint-damaged', groupId: group.groupId, replicaId: group.replicaId, flaw },
-        'The file of a checkpoint is damaged: another one is made',
+        'A checkpoint file is corrupt; writing a new checkpoint',
       );
       this.#options.checkpointAgain(group.groupId);
       row.repaired++;
@@ -283,7 +278,7 @@ export class Scrubber {
     row.state = isWhole ? 'whole' : 'damaged';
   }
 
-  /** Asks the other replicas for what they have in a range that is intact here. */
+  /** Compares a locally intact range with the other replicas, and repairs the minority. */
   async #compare(
     target: ScrubTarget,
     row: ScrubRow,
@@ -316,9 +311,9 @@ export class Scrubber {
     this.#counts.mismatches++;
     log.error(
       { groupId, ...range, replicas: held },
-      'Replicas hold different batches, although each of them passes its checksums',
+      'Replicas hold different batches although all checksums are valid',
     );
-    // A learner has what its leader sent it, so that with the leader alone it would outvote two voters.
+    // Learners do not vote: they copied the leader's files, and would double its weight.
     const voters = new Set(membership.voters.map((voter) => voter.brokerId));
     const majority = held.find(
       ({ key }) => held.filter((one) => one.key === key && voters.has(one.broker)).length * 2 > voters.size,
@@ -331,19 +326,17 @@ export class Scrubber {
         broker === brokerId
           ? await this.#restore(groupId, range, source)
           : await this.#peers.restore(broker, groupId, range, source);
-      log.info({ groupId, ...range, broker, source, isRestored }, 'A replica was told to take what most replicas hold');
+      log.info({ groupId, ...range, broker, source, isRestored }, "Told a replica to copy the majority's batches");
       if (isRestored) row.repaired++;
     }
   }
-
-  // -------------------------------------------------------------- what other brokers ask
 
   async #read(group: GroupId, offset: number, maxBytes: number): Promise<readonly Uint8Array[] | undefined> {
     const target = this.#targetOf(group);
     if (target === undefined) return undefined;
     const { log } = target;
     if (offset >= log.endOffset) return undefined;
-    // What is still in memory is as it was written.
+    // Compacted segments are served by `#readCompacted` only.
     if (offset >= log.localStartOffset && log.segmentOf(offset).gapsTo > 0) return undefined;
     try {
       const pieces =
@@ -359,7 +352,7 @@ export class Scrubber {
     }
   }
 
-  /** From the files, as what is in memory is not compacted. */
+  /** Reads the files directly, because cached batches are not compacted. */
   async #readCompacted(group: GroupId, place: CompactedPlace): Promise<Uint8Array | undefined> {
     const target = this.#targetOf(group);
     if (target === undefined || (target.compactedTo?.() ?? 0) < place.compactedTo) return undefined;
@@ -437,10 +430,8 @@ export class Scrubber {
     return this.#pace.isStopped ? undefined : this.#options.targetOf(group);
   }
 
-  // -------------------------------------------------------------- what could not be repaired
-
   #retryLater(): void {
-    // Stopped, nothing pauses any more: trying again would never end.
+    // After a stop, pauses return immediately and the retries would spin.
     if (this.#pace.isStopped) return;
     this.#retry ??= this.#retryDamaged().then(
       () => {
@@ -462,15 +453,15 @@ export class Scrubber {
     }
   }
 
-  /** A disk that could not open or read a file now may do so later; a failed write has stopped the broker already. */
+  /** Open and read errors may be transient. A write error has already stopped the broker. */
   #failed(error: unknown): void {
     if (this.#pace.isStopped) return;
-    if (error instanceof DiskError) this.#options.log.warn({ reason: error.message }, 'Files could not be checked');
+    if (error instanceof DiskError) this.#options.log.warn({ reason: error.message }, 'Failed to scrub files');
     else this.#options.fail(error);
   }
 }
 
-/** Cuts what a walk hands on into ranges and their digests. */
+/** Splits the visited batches into ranges and computes their digests. */
 class Comparison {
   readonly #rangeBytes: number;
   readonly #compare: (range: OffsetRange, own: RangeDigest) => Promise<void>;
@@ -501,7 +492,7 @@ class Comparison {
   }
 }
 
-/** The first segment may begin below the log start, which does not matter to who compares whole batches. Another replica may have let go what one still has. */
+/** Whether the local files cover the range. Batches below the log start count while their segment exists. */
 function hasRange({ segments, endOffset }: SegmentedLog, { from, to }: OffsetRange): boolean {
   const [first] = segments;
   return first !== undefined && from >= first.baseOffset && from < to && to <= endOffset;
@@ -515,7 +506,7 @@ function keyOf({ sizeBytes, checksum }: RangeDigest): string {
   return `${sizeBytes}:${checksum.toString(16)}`;
 }
 
-/** Batches below the log start, as far as they are still here: in the file of whoever asks they lie before others that count. */
+/** Reads batches below the log start. The peer may need them to repair a segment that also holds live records. */
 async function deletedBatches(
   log: SegmentedLog,
   offset: number,

@@ -1,8 +1,8 @@
 /**
- * Walks over the stored batches of one segment, checks each of them and hands them on in runs: for the scrubber, for digests, and to see whether a repair took.
+ * Reads and verifies a segment's batches, for scrubbing, digests and checking repairs.
  *
- * Reads past the page cache where a segment is closed, so that what is checked is what the disk has, and what consumers read stays cached. A flaw is a value here, not an exception: who walks decides
- * what becomes of it, and can go on at the same place after a repair.
+ * Sealed segments are read with direct I/O, which checks the disk itself and leaves the page cache to consumers.
+ * Corruption is returned, not thrown, so that the caller can repair it and resume at the same position.
  */
 import { type Disk, DiskError, type DiskFile } from '../../../std/disk.ts';
 import { STORED_BATCH_BYTES_MAX } from '../../../std/size-limits.ts';
@@ -11,18 +11,17 @@ import type { LogSegment } from '../log/log-segment.ts';
 import { type BatchStart, batchFlaw } from '../log/segment-reader.ts';
 import { BATCH_HEADER_BYTES, storedNextOffset, storedSizeBytes } from '../log/stored-batch.ts';
 
-/** Read at a time. */
 const WINDOW_BYTES = 256 * 1024;
 /** Direct reads are aligned to this. */
 const BLOCK_BYTES = 4096;
 const FILE_MISSING = 'the file is missing';
 
-/** The first batch that is not what it should be, where it begins. */
+/** The start of the first corrupt batch. */
 export interface SegmentFlaw {
   readonly offset: number;
   readonly position: number;
   readonly flaw: string;
-  /** There is no file, so that what was read before is gone, too. */
+  /** If true, the batches read earlier are gone too. */
   readonly isFileMissing: boolean;
 }
 
@@ -37,16 +36,15 @@ export class SegmentScan {
   readonly #disk: Disk;
   readonly #segment: LogSegment;
   readonly #epochs: () => EpochTable;
-  /** Of the file. */
   readonly #limitBytes: number;
   readonly #toOffset: number;
   #position: number;
   #offset: number;
   #file: DiskFile | undefined;
-  /** The last read met the end of the file. */
+  /** The last read hit the end of the file. */
   #isAtEnd = false;
 
-  /** From the batch at `start` on, up to what is in the file now, and to the batch that begins at `toOffset`. */
+  /** Scans from `start` to `toOffset` or the current end of the file. */
   constructor(
     disk: Disk,
     segment: LogSegment,
@@ -73,7 +71,7 @@ export class SegmentScan {
     return this.#position;
   }
 
-  /** The next run; after a flaw the same place is read again. Rejects if the disk fails other than by damage. */
+  /** After a flaw, the next call rereads the same position. Rejects on disk errors other than corruption. */
   async next(): Promise<ScanStep> {
     if (this.#position >= this.#limitBytes || this.#offset >= this.#toOffset) return { kind: 'end' };
     let wanted = WINDOW_BYTES;
@@ -98,7 +96,7 @@ export class SegmentScan {
     await file?.close();
   }
 
-  /** How far `bytes`, which begin at the position, are intact batches; why not further, if that is not the end of the window; how many bytes the first one needs. */
+  /** Finds the intact prefix of `bytes`. It ends at a `flaw`, or at a batch that needs a window of `wanted` bytes. */
   #check(bytes: Uint8Array): { end: number; nextOffset: number; flaw: string | undefined; wanted: number } {
     const left = this.#limitBytes - this.#position;
     let end = 0;
@@ -107,7 +105,7 @@ export class SegmentScan {
       const isWhole = end + BATCH_HEADER_BYTES <= bytes.length;
       const sizeBytes = isWhole ? storedSizeBytes(bytes, end) : BATCH_HEADER_BYTES;
       if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > STORED_BATCH_BYTES_MAX || end + sizeBytes > left) {
-        return { end, nextOffset, flaw: `batch length ${sizeBytes} does not fit`, wanted: 0 };
+        return { end, nextOffset, flaw: `batch length ${sizeBytes} is invalid`, wanted: 0 };
       }
       if (!isWhole || end + sizeBytes > bytes.length) {
         return { end, nextOffset, flaw: this.#isAtEnd ? 'the file ends early' : undefined, wanted: sizeBytes };
@@ -121,7 +119,7 @@ export class SegmentScan {
     return { end, nextOffset, flaw: undefined, wanted: 0 };
   }
 
-  /** `wanted` bytes from the position on, fewer at the limit or the end of the file; or why there are none. */
+  /** Reads up to `wanted` bytes at the current position. A string describes a failure. */
   async #read(wanted: number): Promise<Uint8Array | string> {
     const from = this.#position - (this.#position % BLOCK_BYTES);
     const to = Math.min(this.#limitBytes, this.#position + wanted);
@@ -140,7 +138,7 @@ export class SegmentScan {
   }
 
   async #flaw(flaw: string): Promise<ScanStep> {
-    // What repairs it may make a new file.
+    // A repair may create a new file.
     await this.close();
     const at = { offset: this.#offset, position: this.#position };
     return { kind: 'flaw', ...at, flaw, isFileMissing: flaw === FILE_MISSING };

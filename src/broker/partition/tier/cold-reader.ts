@@ -1,24 +1,24 @@
-/** Reads records that are in the bucket and perhaps not on this broker any more. */
+/** Reads records from the object store. */
 import type { EpochTable } from '../log/epoch-table.ts';
 import type { LogRead } from '../log/segmented-log.ts';
 import type { TimestampAndOffset } from '../timestamp-lookup.ts';
 import type { TieredExtent, TieredPartition } from './tiered-extent.ts';
 
 export interface ColdLog extends TieredPartition {
-  /** What a batch must have as its leader epoch. */
+  /** Used to verify each batch's leader epoch. */
   readonly epochs: EpochTable;
-  /** Up to here compaction may have removed batches: a read gives nothing where none is left up to the end of the extent. */
+  /** Compaction may have left gaps below this offset. A read is empty if no batch remains in the extent. */
   readonly gapsTo: number;
-  /** A reader that goes on needs the next ones soon. */
+  /** Used to prefetch for sequential readers. */
   readonly extents: readonly TieredExtent[];
 }
 
 export interface ColdReader {
-  /** Begins to fetch what {@link read} of this offset needs. */
+  /** Prefetches the data for a {@link read} at this offset. */
   prepare(log: ColdLog, extent: TieredExtent, offset: number): void;
   /**
-   * Batches from the one that contains `offset` on, up to the end of the extent: at most `maxBytes`, but one at least if `atLeastOne`. Undefined: the object is gone, so the extent was dropped, or
-   * somebody deleted it. Rejects with an ObjectStoreError while the bucket can not be read, and with a PartitionDamageError where a batch is not as it was.
+   * Reads up to `maxBytes` of one extent (at least one batch if `atLeastOne`), from the batch containing `offset`.
+   * Undefined if the object no longer exists. Rejects with an ObjectStoreError, or a PartitionDamageError if corrupt.
    */
   read(
     log: ColdLog,
@@ -26,7 +26,7 @@ export interface ColdReader {
     offset: number,
     limit: { readonly maxBytes: number; readonly atLeastOne: boolean },
   ): Promise<LogRead | undefined>;
-  /** First record of the extent with an offset ≥ `from` and a timestamp ≥ `timestampMs`. Settles as {@link read}, but gives undefined if there is none, too. */
+  /** The extent's first record with offset ≥ `from` and timestamp ≥ `timestampMs`, if any. Fails like {@link read}. */
   findByTimestamp(
     log: ColdLog,
     extent: TieredExtent,

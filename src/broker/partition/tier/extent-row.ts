@@ -1,5 +1,7 @@
 /**
- * One extent as commands and checkpoints have it: next int64 | term int32 | nonce 8 bytes | batches uint32 | index uint32 | CRC-32C uint32 | max timestamp int64. Where it begins is said elsewhere.
+ * Format of an extent in commands and checkpoints. The base offset is stored separately.
+ *
+ *     next int64 | term int32 | nonce 8 bytes | size uint32 | index size uint32 | CRC-32C uint32 | max timestamp int64
  */
 import { readInt32, readInt64, writeInt32, writeInt64 } from '../log/stored-batch.ts';
 import type { TieredExtent } from './tiered-extent.ts';

@@ -70,7 +70,7 @@ function open(backups?: BackupRecords): void {
   });
 }
 
-/** The partition as a restore leaves it: it knows of all records and has none. Gives where they are. */
+/** Puts the partition in its just-restored state, without local records. Returns its backup. */
 async function restore(): Promise<BackedUpLog> {
   const batches = await fixture.readAll();
   const reader = new FakeBucket();
@@ -92,7 +92,7 @@ async function restore(): Promise<BackedUpLog> {
   return { reader, extents };
 }
 
-/** Copies what belongs into the bucket up to `to`, as the broker does in the background. */
+/** Uploads the eligible records up to `to`, as the broker does in the background. */
 async function upload(to = Number.POSITIVE_INFINITY): Promise<void> {
   const { tier } = partition;
   for (let next = tier.untiered(); next !== undefined && next.from < to; next = tier.untiered()) {
@@ -129,7 +129,7 @@ async function offsets(): Promise<number[]> {
 const from = (first: number): number[] => Array.from({ length: BATCHES - first }, (_, i) => first + i);
 
 describe('PartitionTier', () => {
-  it('has the closed segments of tiered topics copied by their leader, once all brokers know what that is', () => {
+  it('offers closed segments for upload only on the leader of a tiered topic, at the required feature level', () => {
     const { tier } = partition;
     expect(tier.untiered()).toMatchObject({ from: 0, to: 36, segments: 9 });
     configs['remote.log.copy.disable'] = 'true';
@@ -144,7 +144,7 @@ describe('PartitionTier', () => {
     expect([tier.untiered(), tier.ledTerm]).toEqual([undefined, undefined]);
   });
 
-  it('says whether the partition counts on an extent, and never no where it may', async () => {
+  it('reports whether an extent was added, and never reports false for an unknown outcome', async () => {
     const { tier } = partition;
     const run = await tier.readBatches(0, 8);
     const extent = bucket.put(tier, splitBatches([run!.bytes]), 1);
@@ -153,24 +153,24 @@ describe('PartitionTier', () => {
       group.end(outcome);
       return answer;
     };
-    await expect(ends({ kind: 'unknown' })).rejects.toThrow('Nobody knows');
+    await expect(ends({ kind: 'unknown' })).rejects.toThrow('not yet known');
     expect(await ends({ kind: 'refused', reason: 'notLeader' })).toBe(false);
     expect(await tier.addExtent({ ...extent, term: 2 })).toBe(false);
     expect(group.proposals).toEqual([]);
-    // No room is no answer.
+    // An overloaded group causes a retry.
     const patient = tier.addExtent(extent);
     group.end({ kind: 'refused', reason: 'overloaded' });
     await fixture.time.runFor(300);
     group.commit();
     expect(await patient).toBe(true);
-    // A second one of the same records is refused by apply.
+    // Apply rejects a second extent for the same records.
     const again = tier.addExtent(extent);
     group.commit();
     expect(await again).toBe(false);
     expect(tier.extents).toHaveLength(1);
   });
 
-  it('lets local retention take from the disks what is in the bucket, and nothing else', async () => {
+  it('applies local retention only to uploaded records', async () => {
     configs['local.retention.ms'] = '10000';
     await maintain(40_000);
     expect(partition.localStartOffset).toBe(0);
@@ -189,7 +189,7 @@ describe('PartitionTier', () => {
     expect(partition.tier.untiered()).toBeUndefined();
   });
 
-  it('keeps on the disks what the bucket does not confirm', async () => {
+  it('keeps local records whose objects are not confirmed', async () => {
     configs['local.retention.ms'] = '10000';
     await upload();
     confirmedTo = 8;
@@ -197,7 +197,7 @@ describe('PartitionTier', () => {
     expect(partition.localStartOffset).toBe(8);
   });
 
-  it('takes a record from the future off the disks like its neighbours, and finds it in the bucket', async () => {
+  it('releases a record with a future timestamp like its neighbours, and finds it in the bucket', async () => {
     configs['local.retention.ms'] = '10000';
     for (const timestampMs of [Number.MAX_SAFE_INTEGER, ...new Array(8).fill(41_000)]) {
       group.propose([batchesCommand([testBatch({ timestampMs })], 41_000)], () => undefined);
@@ -218,11 +218,11 @@ describe('PartitionTier', () => {
     expect(partition.tier.untiered()).toMatchObject({ from: 36, to: 40 });
   });
 
-  it('takes the last segment for closed when nobody writes and local retention wants it gone', async () => {
+  it('uploads an idle active segment once local retention would delete it', async () => {
     configs['local.retention.ms'] = '10000';
     await upload();
     await maintain(1e9);
-    // Written to since the last look, perhaps.
+    // The segment may have been written to since the last check.
     expect([partition.localStartOffset, partition.tier.untiered()]).toEqual([36, undefined]);
     await maintain(1e9);
     expect(partition.tier.untiered()).toMatchObject({ from: 36, to: 40, segments: 1 });
@@ -242,7 +242,7 @@ describe('PartitionTier', () => {
     expect(await offsets()).toEqual([...from(0), 40, 41]);
   });
 
-  it('copies what is still written to once it fills an object, or is older than a segment may be', async () => {
+  it('uploads the active segment once it fills an object or exceeds segment.ms', async () => {
     const { tier } = partition;
     const closed = tier.untiered()!;
     expect(tier.untiered(closed.sizeBytes * 2)).toEqual(closed);
@@ -256,7 +256,7 @@ describe('PartitionTier', () => {
     expect(tier.untiered()).toMatchObject({ from: 0, to: 40 });
   });
 
-  it('keeps nothing on a full disk that is in the bucket, at once and as it is copied', async () => {
+  it('releases all uploaded records immediately when the disk is full', async () => {
     await upload(16);
     partition.tier.makeRoom();
     expect(group.proposals).toEqual([]);
@@ -267,7 +267,7 @@ describe('PartitionTier', () => {
     await upload(24);
     await commit();
     expect(partition.localStartOffset).toBe(24);
-    // A leader that comes while the disks are full knows it, too.
+    // So does a leader that is elected while the disk is full.
     isSpaceShort = false;
     await upload();
     isSpaceShort = true;
@@ -277,7 +277,7 @@ describe('PartitionTier', () => {
     expect(await offsets()).toEqual(from(0));
   });
 
-  it('asks the bucket again by itself while the disk is full', async () => {
+  it('retries the confirmation while the disk is full', async () => {
     await upload(16);
     confirmedTo = 0;
     isSpaceShort = true;
@@ -290,7 +290,7 @@ describe('PartitionTier', () => {
     expect(partition.localStartOffset).toBe(16);
   });
 
-  it('fills the bucket with what a restored partition lacks, and the disks only where records stay there', async () => {
+  it('restores missing records to the bucket, and to disk only if local retention keeps them', async () => {
     let backup: BackedUpLog | undefined = await restore();
     open({ of: () => backup, look: async () => undefined });
     const { tier } = partition;
@@ -308,7 +308,7 @@ describe('PartitionTier', () => {
     await commit();
     expect(fixture.machine.hasAllRecords).toBe(true);
     backup = undefined;
-    // What comes now stays as long as in any other partition.
+    // New records follow normal local retention.
     for (let i = 0; i < 8; i++) group.propose([batchesCommand([testBatch()], 40_000)], () => undefined);
     group.commit();
     await upload();
@@ -317,7 +317,7 @@ describe('PartitionTier', () => {
     expect(await offsets()).toEqual([...from(0), ...Array.from({ length: 8 }, (_, i) => BATCHES + i)]);
   });
 
-  it('has who reads restored records wait until this broker knows where they are, and says why it does not', async () => {
+  it('makes reads of restored records wait for the backup lookup, and reports its failure', async () => {
     const backup = await restore();
     let known: BackedUpLog | 'unknown' = 'unknown';
     let problem: string | undefined = 'The point is gone';
@@ -329,7 +329,7 @@ describe('PartitionTier', () => {
       },
     });
     expect(await partition.read(0, 100, true)).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT, problem });
-    await expect(partition.tier.readBatches(0, BATCHES)).rejects.toThrow('Offset 0 can not be read: The point is gone');
+    await expect(partition.tier.readBatches(0, BATCHES)).rejects.toThrow('Cannot read offset 0: The point is gone');
     await expect(partition.findByTimestamp(1_000)).rejects.toThrow(problem);
     problem = undefined;
     expect(await partition.findByTimestamp(3_000)).toMatchObject({ offset: 2 });
@@ -337,7 +337,7 @@ describe('PartitionTier', () => {
     expect(await partition.tier.readBatches(0, BATCHES)).toMatchObject({ base: 0 });
   });
 
-  it('keeps so many bytes on the disks, and deletes by all that there are, each counted once', async () => {
+  it('applies local.retention.bytes to local data and retention.bytes to all data, counted once', async () => {
     const total = partition.sizeBytes;
     await upload();
     configs['local.retention.bytes'] = String(total / 2);
@@ -354,7 +354,7 @@ describe('PartitionTier', () => {
     partition.moveLogStart(offset(24), () => undefined);
     group.commit();
     const [first, second, third] = partition.tier.dropped;
-    // Older versions know only everything up to an index, and the first one is still there.
+    // Below level 6 only a prefix can be forgotten, and the first object still exists.
     await partition.tier.forgetDropped([second!]);
     expect(group.proposals).toEqual([]);
     featureLevel = 6;
@@ -374,7 +374,7 @@ describe('PartitionTier', () => {
     expect(partition.tier.dropped).toEqual([]);
   });
 
-  it('deletes by age in both places, and keeps for the lake what takes no room on the disks', async () => {
+  it('deletes local and tiered records by age, but keeps unexported tiered ones', async () => {
     await upload(24);
     configs['local.retention.ms'] = '1000';
     await maintain(40_000);
@@ -392,7 +392,7 @@ describe('PartitionTier', () => {
     expect(await offsets()).toEqual(from(28));
   });
 
-  it('gives up the bucket where that was asked for, and not because settings are not known yet', async () => {
+  it('drops tiered data on request, but not because settings are missing', async () => {
     await upload();
     configs['local.retention.ms'] = '10000';
     await maintain(40_000);
@@ -410,7 +410,7 @@ describe('PartitionTier', () => {
     expect(partition.tier.extents[0]).toMatchObject({ base: 28, term: 2 });
   });
 
-  it('tells consumers to come again while the bucket is away, and about objects that somebody deleted', async () => {
+  it('returns a retriable error during a bucket outage, and a storage error for deleted objects', async () => {
     await upload();
     configs['local.retention.ms'] = '10000';
     await maintain(40_000);

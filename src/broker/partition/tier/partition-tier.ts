@@ -1,6 +1,6 @@
 /**
- * What the leader of a partition decides about its records in the bucket: which belong there, which need not stay on local disks, and what becomes of them once the topic is not tiered any more.
- * Everything takes effect as a command; nothing is decided elsewhere.
+ * The leader's tiered storage decisions: what to upload, which local copies to delete, and what to drop when tiering is
+ * turned off. Each decision becomes a command.
  */
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Timers } from '../../../std/environment.ts';
@@ -20,10 +20,10 @@ import type { ConfirmExtents, TierablePartition, UntieredRecords } from './tiera
 import type { DroppedExtent, TieredExtent } from './tiered-extent.ts';
 import type { TieredLog } from './tiered-log.ts';
 
-/** A command that finds no room is worth more patience than another upload. */
+/** Retrying an overloaded proposal is cheaper than uploading again. */
 const ROOM_PAUSE_MS = 200;
 const ROOM_ATTEMPTS_MAX = 100;
-/** Before a full disk asks the bucket again. */
+/** Delay before a failed release is retried. */
 const RELEASE_PAUSE_MS = 2_000;
 
 export interface PartitionTierOptions {
@@ -35,11 +35,11 @@ export interface PartitionTierOptions {
   readonly settings: () => Pick<TopicSettings, 'remoteStorage' | 'cleanupPolicy'>;
   readonly confirmSettings: ConfirmSettings;
   readonly featureLevel: () => number;
-  /** Undefined: this broker has no bucket. */
+  /** Undefined if this broker has no object store. */
   readonly confirm: ConfirmExtents | undefined;
-  /** The disk of this broker is full. One that leads all the same does so because no majority has more space. */
+  /** A broker with a full disk only leads if no majority has space. */
   readonly isSpaceShort: () => boolean;
-  /** Of the next command; -1 if that is in doubt. */
+  /** The time for the next command, or -1 if the time is uncertain. */
   readonly nextTimeMs: () => number;
 }
 
@@ -50,9 +50,9 @@ export class PartitionTier implements TierablePartition {
   readonly #options: PartitionTierOptions;
   #heldBytes = 0;
   #isProposing = false;
-  /** Records before belong into the bucket, although their segment is not closed: that takes a write, which may never come. */
+  /** Records below this offset are uploaded even from the active segment, which rolls only on a write. */
   #restingOffset = 0;
-  /** At the last {@link maintain}. */
+  /** The log end at the last {@link maintain}. */
   #endOffset = -1;
 
   constructor(options: PartitionTierOptions) {
@@ -118,7 +118,7 @@ export class PartitionTier implements TierablePartition {
         this.makeRoom();
         return outcome.result === true;
       }
-      if (outcome.kind === 'unknown') throw new Error('Nobody knows yet whether the partition counts on the extent');
+      if (outcome.kind === 'unknown') throw new Error('It is not yet known whether the extent was committed');
       if (outcome.reason !== 'overloaded' || attempt === ROOM_ATTEMPTS_MAX) return false;
       await sleep(this.#options.timers, ROOM_PAUSE_MS);
     }
@@ -128,10 +128,11 @@ export class PartitionTier implements TierablePartition {
   async forgetDropped(extents: readonly DroppedExtent[]): Promise<void> {
     const command = this.#forgetting(new Set(extents.map(({ nonce }) => nonce)));
     const outcome = command && (await this.#propose(command));
-    if (outcome !== undefined && outcome.kind !== 'applied') throw new Error('What was dropped is not forgotten yet');
+    if (outcome !== undefined && outcome.kind !== 'applied')
+      throw new Error('Failed to commit the removal of dropped extents');
   }
 
-  /** Undefined: it has to wait until what was dropped before is gone, too. */
+  /** Returns undefined if, at this feature level, earlier dropped extents must be deleted first. */
   #forgetting(nonces: ReadonlySet<string>): TierCommand | undefined {
     const { featureLevel, nextTimeMs } = this.#options;
     const timeMs = nextTimeMs();
@@ -143,7 +144,7 @@ export class PartitionTier implements TierablePartition {
     return isAny ? { kind: 'swept', timeMs, throughIndex } : undefined;
   }
 
-  /** To be called when the disk is full, or its records may have become dispensable. */
+  /** Call when the disk is full or more records may have become releasable. */
   makeRoom(): void {
     const { settings } = this.#options;
     if (this.ledTerm === undefined || !settings().remoteStorage.isEnabled) return;
@@ -151,21 +152,21 @@ export class PartitionTier implements TierablePartition {
   }
 
   /**
-   * The disks keep nothing that is in the bucket, whatever local retention says. Where they are full, only then producers can go on. A restored partition gets its records into the bucket and not back on
-   * the disks, which may be too small for them.
+   * Whether to release all tiered records regardless of local retention. On a full disk, that unblocks producers. A
+   * restored partition copies its records straight to the bucket, because the disks may be too small.
    */
   get #keepsNothing(): boolean {
     const { settings, isSpaceShort, records } = this.#options;
     return isSpaceShort() || (leavesDisks(settings()) && records.isBackupNeeded);
   }
 
-  /** To be called every few minutes. `nowMs` undefined: nothing goes for its age. */
+  /** Call every few minutes. If `nowMs` is undefined, nothing is released by age. */
   maintain(nowMs: number | undefined): void {
     this.#heldBytes = 0;
     if (this.ledTerm === undefined) return;
     const { remoteStorage, cleanupPolicy } = this.#options.settings();
-    // Tiering is only turned off with the flag, but a later change may have reset it. Compaction never sees the bucket's
-    // records, so deleted keys would come back.
+    // Disabling tiering requires the delete flag, but a later change may have reset it. A compacted topic must drop its
+    // tiered records anyway: compaction never sees them, so deleted keys would come back.
     const isGivenUp = remoteStorage.isDeletedOnDisable || cleanupPolicy !== 'delete';
     if (remoteStorage.isEnabled) {
       this.#rest(nowMs);
@@ -181,7 +182,7 @@ export class PartitionTier implements TierablePartition {
     return tier.endOffset ?? log.startOffset;
   }
 
-  /** The last segment is due when it is as old as one may become, or when local retention wants all of it and nobody writes. */
+  /** Marks the active segment for upload if it exceeds `segment.ms`, or is idle and past local retention. */
   #rest(nowMs: number | undefined): void {
     const { log } = this.#options.replica;
     const isResting = log.endOffset === this.#endOffset;
@@ -192,7 +193,7 @@ export class PartitionTier implements TierablePartition {
     if (isOld || (isResting && this.#wantedStart(nowMs) === log.endOffset)) this.#restingOffset = log.endOffset;
   }
 
-  /** Where this broker would like its records to begin; undefined: nothing has to go. */
+  /** The local log start that local retention wants, or undefined to keep everything. */
   #wantedStart(nowMs: number | undefined): number | undefined {
     const { replica, settings } = this.#options;
     const { log, timeMs } = replica;
@@ -207,7 +208,7 @@ export class PartitionTier implements TierablePartition {
     return retentionLogStart(segments, { retentionMs, retentionBytes }, nowMs, timeMs);
   }
 
-  /** Local retention: as that of the log, but only what is in the bucket goes. */
+  /** Applies local retention to the uploaded records. */
   #release(nowMs: number | undefined): void {
     const { replica, timers } = this.#options;
     const wanted = this.#wantedStart(nowMs);
@@ -217,7 +218,7 @@ export class PartitionTier implements TierablePartition {
       ({ isSealed, nextOffset }) => nextOffset <= wanted && (isSealed || nextOffset <= tieredTo),
     );
     this.#heldBytes = closed.reduce((sum, segment) => sum + bytesFrom(segment, tieredTo), 0);
-    // Replicas of a restored partition may lack what no segment here shows.
+    // Other replicas of a restored partition may lack records that no local segment covers.
     const { endOffset, releasedOffset } = replica.tier;
     const to = this.#keepsNothing ? endOffset : closed.findLast(({ nextOffset }) => nextOffset <= tieredTo)?.nextOffset;
     if (to === undefined || to <= releasedOffset || this.#isProposing) return;
@@ -229,7 +230,7 @@ export class PartitionTier implements TierablePartition {
     void this.#releaseConfirmed(to).then((isReleased) => (isReleased ? goOn() : timers.after(RELEASE_PAUSE_MS, goOn)));
   }
 
-  /** The upload may be days old, and the local copy is about to be the last one that could replace it. */
+  /** Verifies the objects first: they may be days old, and only the local copy could replace them. */
   async #releaseConfirmed(wanted: number): Promise<boolean> {
     const { replica, confirm, confirmSettings, settings, nextTimeMs } = this.#options;
     const { ledTerm } = this;
@@ -237,12 +238,12 @@ export class PartitionTier implements TierablePartition {
     const covered = extents.filter(({ base, next }) => next > releasedOffset && base < wanted);
     const to = Math.min(wanted, (await confirm?.(this, covered)) ?? 0);
     if (to <= releasedOffset || this.ledTerm !== ledTerm) return false;
-    // If tiering has been turned off, what leaves the disks is deleted.
+    // If tiering was turned off meanwhile, released records would be lost.
     if (!settings().remoteStorage.isEnabled || !(await new Promise(confirmSettings))) return false;
     return (await this.#propose({ kind: 'released', timeMs: nextTimeMs(), to })).kind === 'applied';
   }
 
-  /** The log begins where every replica has all of it, and the bucket is not needed. */
+  /** Moves the log start to where all replicas have local records, then drops all extents. */
   #giveUp(): void {
     if (this.#isProposing) return;
     const { replica, group, nextTimeMs } = this.#options;

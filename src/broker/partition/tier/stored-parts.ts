@@ -1,4 +1,4 @@
-/** The log of a partition in parts, wherever they are: each byte once, although replicas keep what is in the bucket, too. */
+/** Lists a partition's local and remote ranges. Records that are in both places count once. */
 import type { LogSegment } from '../log/log-segment.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import type { TierState } from './tier-state.ts';
@@ -12,7 +12,6 @@ export interface StoredPart
   readonly isTiered: boolean;
 }
 
-/** A replica's state as it is now. */
 export interface TieredReplica {
   readonly log: SegmentedLog;
   readonly tier: TierState;
@@ -20,14 +19,14 @@ export interface TieredReplica {
 
 /** Oldest first: extents, then {@link untieredParts}. */
 export function storedParts(replica: TieredReplica, backedUp: readonly TieredExtent[] = []): readonly StoredPart[] {
-  // Records without a time are as old as their upload, at least.
+  // Records without timestamps age from their upload.
   const tiered = replica.tier.extents.map((extent) =>
     partOf(extent, extent.maxTimestampMs >= 0 ? extent.maxTimestampMs : extent.addedMs),
   );
   return [...tiered, ...untieredParts(replica, backedUp)];
 }
 
-/** Those that are not in the bucket: segments, the first one perhaps only in part. `backedUp`: what a restored partition has in its backup; as far as it is nowhere else it comes before. */
+/** The ranges after the tiered ones: first those that exist only in the backup (`backedUp`), then local segments. */
 export function untieredParts(
   { log, tier }: TieredReplica,
   backedUp: readonly TieredExtent[] = [],
@@ -68,7 +67,7 @@ function partOf({ base, next, sizeBytes }: TieredExtent, maxTimestampMs: number)
   };
 }
 
-/** About as many bytes of a segment lie at or behind `offset`. */
+/** Estimates a segment's bytes at or after `offset`. */
 export function bytesFrom(
   { baseOffset, nextOffset, sizeBytes }: Pick<LogSegment, 'baseOffset' | 'nextOffset' | 'sizeBytes'>,
   offset: number,

@@ -39,7 +39,7 @@ function tiered(...bounds: readonly number[]): TierState {
 }
 
 describe('TierState', () => {
-  it('keeps its promises through any history, never changes, and comes back from its bytes', () => {
+  it('keeps its invariants, is immutable and survives encoding, for any history', () => {
     const step = fc.record({
       kind: fc.constantFrom(
         'append',
@@ -97,7 +97,7 @@ describe('TierState', () => {
           if (extents.length > 0) expect(state.indexOf(log.startOffset)).toBe(0);
           expect(releasedOffset).toBeLessThanOrEqual(state.endOffset ?? 0);
           expect(state.endOffset ?? 0).toBeLessThanOrEqual(log.endOffset);
-          // No object is lost sight of before it is gone.
+          // Every object is tracked until it is deleted.
           const known = [...dropped, ...extents].map((each) => each.nonce);
           expect(known).toEqual([...added].filter((each) => !forgotten.has(each)));
           expect(TierState.decode(state.encode())).toEqual(state);
@@ -108,7 +108,7 @@ describe('TierState', () => {
     );
   });
 
-  it('refuses what leaves a hole, overlaps, is not in the log, or was uploaded in another term', () => {
+  it('rejects an extent that leaves a gap, overlaps, exceeds the log or is from another term', () => {
     const state = tiered(0, 10, 20);
     const log = { startOffset: 12, endOffset: 40 };
     const entry = { term: TERM, timeMs: 0 };
@@ -128,7 +128,7 @@ describe('TierState', () => {
     expect(empty.add(extent(12, 20), { startOffset: 10, endOffset: 30 }, entry)).toBeUndefined();
   });
 
-  it('releases nothing that is not in the bucket, and gives up nothing that disks may lack', () => {
+  it('releases only uploaded records, and is not cleared while local records are missing', () => {
     const state = tiered(0, 10, 20);
     expect(TierState.NONE.release(5)).toBe(TierState.NONE);
     expect(state.release(99).releasedOffset).toBe(20);
@@ -144,8 +144,8 @@ describe('TierState', () => {
   });
 });
 
-describe('the commands of the tier', () => {
-  it('come back as they were', () => {
+describe('tier commands', () => {
+  it('survive a round trip', () => {
     const timeMs = fc.integer({ min: -1, max: 2 ** 50 });
     const anyCommand: fc.Arbitrary<TierCommand> = fc.oneof(
       fc.record({ kind: fc.constant('tiered' as const), timeMs, extent: anyExtent }),

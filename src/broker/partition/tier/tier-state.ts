@@ -1,12 +1,15 @@
 /**
- * What the state of a partition says of its records in the bucket. Immutable: each change gives another state, the same one if there is nothing to change, or undefined if it is refused.
+ * A partition's replicated tiered storage state. Immutable: a change returns a new state, the same one for a no-op, or
+ * undefined if it is rejected.
  *
- * The extents follow on each other without a hole, and the first one holds the log start. Below `releasedOffset` records may be missing on local disks; from there on every replica has everything.
+ * Extents are contiguous, and the first contains the log start. Replicas have all records from `releasedOffset` on.
  *
- *     state   = version int8 (0) | released int64 | base of the first extent int64 | count int32 × (extent, see extent-row.ts | added int64) | count int32 × dropped
+ *     state   = version int8 (0) | released int64 | base of the first extent int64
+ *               | count int32 × (extent, see extent-row.ts | added int64) | count int32 × dropped
  *     dropped = base int64 | term int32 | nonce 8 bytes | index int64
  *
- * There may be thousands of rows in each checkpoint, so each is encoded once and then copied from state to state, and so are the dropped ones, which the backup may need for a week.
+ * A checkpoint may have thousands of rows, so their encoding is cached. That includes dropped extents, which the backup
+ * may need for a week.
  */
 import { assert } from '../../../std/assert.ts';
 import { readInt32, readInt64, writeInt32, writeInt64 } from '../log/stored-batch.ts';
@@ -19,13 +22,12 @@ const EXTENT_BYTES = EXTENT_ROW_BYTES + 8;
 const DROPPED_BYTES = 28;
 const encodedDropped = new WeakMap<readonly DroppedExtent[], Buffer>();
 
-/** An extent that the partition counts on. */
+/** A committed extent. */
 export interface HeldExtent extends TieredExtent {
-  /** Time of the command that added it, -1 if there was none: its records are at least as old. */
+  /** The time of the command that added it, or -1. */
   readonly addedMs: number;
 }
 
-/** The log at the moment of a change. */
 export interface LogRange {
   readonly startOffset: number;
   /** Exclusive. */
@@ -38,7 +40,7 @@ export class TierState {
   readonly releasedOffset: number;
   /** In the order in which they were dropped. */
   readonly dropped: readonly DroppedExtent[];
-  /** Of the first extents; the others were not encoded yet. */
+  /** The cached encoding of a prefix of `extents`. */
   #rows: Buffer;
 
   private constructor(
@@ -53,12 +55,11 @@ export class TierState {
     this.#rows = rows;
   }
 
-  /** There is nothing in the bucket that anybody has to know of. */
   get isNone(): boolean {
     return this.extents.length === 0 && this.dropped.length === 0;
   }
 
-  /** Behind the last record in the bucket; undefined if there is none. */
+  /** The offset after the last tiered record, if any. */
   get endOffset(): number | undefined {
     return this.extents.at(-1)?.next;
   }
@@ -79,7 +80,10 @@ export class TierState {
     return this.extents[this.indexOf(offset)];
   }
 
-  /** Refused unless it goes on where the others end, or holds the log start if there are none. An extent of an earlier term comes from somebody whose successor may have removed it. */
+  /**
+   * The extent must continue the last one, or contain the log start if it is the first. An extent from an earlier term
+   * is rejected, because a later leader may have deleted its object.
+   */
   add(
     extent: TieredExtent,
     log: LogRange,
@@ -93,31 +97,30 @@ export class TierState {
     return new TierState(extents, this.releasedOffset, this.dropped, this.#rows);
   }
 
-  /** Local disks may let go what lies below `to`, as far as it is in the bucket. */
+  /** Allows replicas to delete their local copies of tiered records below `to`. */
   release(to: number): TierState {
     const releasedOffset = Math.min(to, this.endOffset ?? 0);
     if (releasedOffset <= this.releasedOffset) return this;
     return new TierState(this.extents, releasedOffset, this.dropped, this.#rows);
   }
 
-  /** The log begins at `startOffset` from now on. */
   moveLogStart(startOffset: number, index: number): TierState {
     let count = 0;
     while (count < this.extents.length && this.extents[count]!.next <= startOffset) count++;
     return this.#drop(count, index);
   }
 
-  /** Gives up everything in the bucket. Refused while local disks may lack a part of the log. */
+  /** Drops all extents. Rejected while replicas may lack part of the log locally. */
   clear(log: LogRange, index: number): TierState | undefined {
     return log.startOffset < this.releasedOffset ? undefined : this.#drop(this.extents.length, index);
   }
 
-  /** The objects of all that was dropped up to this index are gone. */
+  /** Forgets the extents dropped up to this index, after their objects were deleted. */
   forget(throughIndex: number): TierState {
     return this.#keepDropped(({ index }) => index > throughIndex);
   }
 
-  /** The objects of those that were dropped of these are gone. */
+  /** Like {@link forget}, for individual dropped extents. */
   forgetThese(nonces: ReadonlySet<string>): TierState {
     return this.#keepDropped(({ nonce }) => !nonces.has(nonce));
   }
@@ -168,8 +171,8 @@ export class TierState {
 
   static decode(encoded: Uint8Array): TierState {
     const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
-    assert(bytes.length >= HEADER_BYTES + 8, 'What a state says of the bucket is too short');
-    assert(bytes[0] === VERSION, `What a state says of the bucket has unknown version ${bytes[0]}`);
+    assert(bytes.length >= HEADER_BYTES + 8, 'The tier state is too short');
+    assert(bytes[0] === VERSION, `The tier state has unknown version ${bytes[0]}`);
     const extents: HeldExtent[] = [];
     let base = readInt64(bytes, 9);
     let at = HEADER_BYTES + 4;
@@ -182,7 +185,7 @@ export class TierState {
     const dropped: DroppedExtent[] = [];
     const count = readInt32(bytes, at);
     at += 4;
-    assert(bytes.length === at + count * DROPPED_BYTES, 'What a state says of the bucket has the wrong length');
+    assert(bytes.length === at + count * DROPPED_BYTES, 'The tier state has the wrong length');
     for (; at < bytes.length; at += DROPPED_BYTES) {
       dropped.push({
         base: readInt64(bytes, at),
@@ -191,7 +194,7 @@ export class TierState {
         index: readInt64(bytes, at + 20),
       });
     }
-    // A copy: what was decoded may be used for other bytes.
+    // Copy, because the caller may reuse its buffer.
     const rows = Buffer.from(bytes.subarray(HEADER_BYTES + 4, HEADER_BYTES + 4 + extents.length * EXTENT_BYTES));
     return new TierState(extents, readInt64(bytes, 1), dropped, rows);
   }

@@ -1,18 +1,17 @@
-/** Records of a partition that are in the bucket, as the state of the partition names them. */
+/** Tiered objects and their keys. */
 
-/** Whole batches back to back, as a segment file has them. */
+/** One object: whole batches in the segment file format, followed by an index. */
 export interface TieredExtent {
-  /** Of the first batch. */
+  /** The first batch's base offset. */
   readonly base: number;
-  /** Behind the last record. */
+  /** The offset after the last record. */
   readonly next: number;
-  /** Of the leader that uploaded it. */
+  /** The uploading leader's term. */
   readonly term: number;
   /** 16 hexadecimal digits: no two uploads share an object. */
   readonly nonce: string;
-  /** Of the batches, which the object begins with. */
+  /** Excludes the index. */
   readonly sizeBytes: number;
-  /** Of the index behind them. */
   readonly indexBytes: number;
   /** CRC-32C of the batches. */
   readonly checksum: number;
@@ -20,9 +19,9 @@ export interface TieredExtent {
   readonly maxTimestampMs: number;
 }
 
-/** One that no reader needs any more, until its object is removed. */
+/** An extent whose object is waiting to be deleted. */
 export interface DroppedExtent extends Pick<TieredExtent, 'base' | 'term' | 'nonce'> {
-  /** Of the entry that dropped it. */
+  /** The Raft index of the entry that dropped it. */
   readonly index: number;
 }
 
@@ -31,7 +30,7 @@ export interface TieredPartition {
   readonly partition: number;
 }
 
-/** Below the folder of the cluster. */
+/** Relative to the cluster's prefix. */
 export const TIER = 'tier/';
 
 export function tieredFolder({ topicId, partition }: TieredPartition): string {
@@ -45,7 +44,7 @@ export function tieredKey(
   return `${tieredFolder(partition)}${String(base).padStart(20, '0')}-${term}-${nonce}`;
 }
 
-/** Undefined: the key is of nothing that this version uploads. */
+/** Returns undefined for a key in an unknown format. */
 export function parseTieredKey(key: string): Pick<TieredExtent, 'base' | 'term' | 'nonce'> | undefined {
   const [, base, term, nonce] = /\/(\d{20})-(\d+)-([0-9a-f]{16})$/.exec(key) ?? [];
   return nonce === undefined ? undefined : { base: Number(base), term: Number(term), nonce };

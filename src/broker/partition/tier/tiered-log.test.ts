@@ -39,7 +39,7 @@ function expectWhole(batches: readonly StoredBatch[], written: readonly StoredBa
   expect(batches.every(({ bytes }, i) => Buffer.compare(bytes, expected[i]!.bytes) === 0)).toBe(true);
 }
 
-/** Ten segments, of which the first ones are in the bucket, and only there up to `releasedTo`. */
+/** Ten segments, uploaded up to `tieredTo` and deleted locally up to `releasedTo`. */
 async function tieredFixture(tieredTo: number, releasedTo: number) {
   const fixture = new PartitionFixture({ settings: { segmentBytes: 400 }, tailBytesMax: 4_096 });
   const bucket = new FakeBucket();
@@ -67,7 +67,7 @@ async function catchUp(leader: PartitionFixture, follower: PartitionFixture): Pr
 }
 
 describe('TieredLog', () => {
-  it('gives every record once and in order, wherever it is, through crashes and catch-ups', async () => {
+  it('returns every local or tiered record once and in order, across crashes and snapshot transfers', async () => {
     for (let seed = 0; seed < 25; seed++) {
       const random = new SeededRandom(seed);
       const options = { seed, settings: { segmentBytes: 900, indexIntervalBytes: 100 }, tailBytesMax: 4_096 };
@@ -95,7 +95,7 @@ describe('TieredLog', () => {
           const start = tier.endOffset ?? log.startOffset;
           const before = fixture.machine.appliedIndex;
           await tierUp(fixture, bucket, start + 1 + random.below(9), term);
-          // As it went through the log.
+          // Record the command for later replay.
           if (fixture.machine.appliedIndex > before) {
             const extent = fixture.machine.tier.extents.at(-1)!;
             entries.push({ payload: encodeTierCommand({ kind: 'tiered', timeMs: -1, extent }), term });
@@ -131,7 +131,7 @@ describe('TieredLog', () => {
     }
   });
 
-  it('takes the bucket for what leaves this broker while it is read', async () => {
+  it('falls back to the bucket when a segment is released during a read', async () => {
     const { fixture, bucket, written, whole } = await tieredFixture(24, 0);
     fixture.machine.checkpointDurable((await fixture.checkpoint()).index);
     fixture.machine.log.keepsTail = false;
@@ -144,7 +144,7 @@ describe('TieredLog', () => {
     expectWhole(await readAll(fixture, bucket), written, 0);
   });
 
-  it('gives a follower that is behind the extents, and only the batches that brokers must have', async () => {
+  it('sends a lagging follower the extents and only the unreleased batches', async () => {
     const { fixture, bucket, written } = await tieredFixture(32, 32);
     const follower = new PartitionFixture({ time: fixture.time });
     await follower.start();
@@ -155,7 +155,7 @@ describe('TieredLog', () => {
     expectWhole(await readAll(follower, bucket), written, 0);
   });
 
-  it('says where it can not read, and never goes on behind it', async () => {
+  it('reports an unreadable range instead of skipping it', async () => {
     const { fixture, bucket, whole } = await tieredFixture(24, 24);
     expect(fixture.machine.log.localStartOffset).toBe(24);
     expect([whole.prepare(3), whole.prepare(24), bucket.prepared]).toEqual([true, false, [3]]);
@@ -166,19 +166,19 @@ describe('TieredLog', () => {
     bucket.objects.delete([...bucket.objects.keys()][1]!);
     const { base } = fixture.machine.tier.extents[1]!;
     await expect(whole.read(base + 1, 100, true)).rejects.toThrow(PartitionDamageError);
-    await expect(whole.findByTimestamp(1_001 + base)).rejects.toThrow('the object is gone');
+    await expect(whole.findByTimestamp(1_001 + base)).rejects.toThrow('the object is missing');
     expect(await whole.findByTimestamp(999 + base)).toMatchObject({ offset: base - 1 });
     await expect(new TieredLog(fixture.machine, ORDERS).read(3, 100, true)).rejects.toThrow(
       'remote.storage.url is not set',
     );
-    // Deleted records are no damage.
+    // Deleted records are not corruption.
     bucket.onRead = () => {
       if (fixture.machine.log.startOffset === 0) fixture.apply(moveLogStartCommand(20));
     };
     expect(await whole.read(base + 1, 100, true)).toBeUndefined();
   });
 
-  it('finds records by time in both places, also behind a log start inside of an extent', async () => {
+  it('finds local and tiered records by time, even with the log start inside an extent', async () => {
     for (let seed = 0; seed < 6; seed++) {
       const random = new SeededRandom(seed);
       const fixture = new PartitionFixture({ settings: { segmentBytes: 600 } });

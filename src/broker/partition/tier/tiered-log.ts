@@ -1,8 +1,6 @@
 /**
- * The whole log of a partition for those who read it: what is on this broker and, before that, what may only be in the bucket, or in the backup that the partition was restored from. Nobody notices where a
- * record is, but for the time that it takes.
- *
- * Segments may leave this broker while they are read or searched. Whatever that leaves open is looked for in the bucket.
+ * Reads a partition's whole log: local segments, tiered storage, and the backup that it was restored from. If a segment
+ * is released during a read or search, the operation falls back to the bucket.
  */
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import type { EpochTable } from '../log/epoch-table.ts';
@@ -18,13 +16,11 @@ import type { HeldExtent } from './tier-state.ts';
 import { type TieredExtent, type TieredPartition, tieredKey } from './tiered-extent.ts';
 
 export interface TieredLogOptions extends TieredPartition {
-  /** Undefined: this broker knows no bucket. */
+  /** Undefined if this broker has no object store. */
   readonly cold?: ColdReader | undefined;
-  /** Undefined: nothing was ever restored here. */
   readonly backups?: BackupRecords | undefined;
 }
 
-/** An extent and who reads it. */
 interface ColdPlace {
   readonly reader: ColdReader;
   readonly log: ColdLog;
@@ -32,7 +28,7 @@ interface ColdPlace {
 }
 
 interface ColdPart extends ColdPlace {
-  /** The records before are elsewhere, or deleted. */
+  /** Earlier records are deleted or in another part. */
   readonly from: number;
 }
 
@@ -63,9 +59,7 @@ export class TieredLog implements ColdLog {
     return this.#replica.tier.extents;
   }
 
-  /**
-   * As {@link SegmentedLog.read}, for every offset of the log. Rejects with an ObjectStoreError, too, while the bucket can not be read. A bucket that hangs is waited for, so the caller needs a limit.
-   */
+  /** Like {@link SegmentedLog.read}, for any offset. May reject with an ObjectStoreError, or hang: set a timeout. */
   read(offset: number, maxBytes: number, atLeastOne: boolean): LogRead | Promise<LogRead | undefined> {
     const { log, tier } = this.#replica;
     if (offset < log.localStartOffset) return this.#readCold(offset, maxBytes, atLeastOne);
@@ -73,7 +67,7 @@ export class TieredLog implements ColdLog {
     return tier.isNone || !(read instanceof Promise) ? read : this.#orCold(read, offset, maxBytes, atLeastOne);
   }
 
-  /** Batches from the one that holds `offset` on as the bucket has them, wherever else they are; undefined if it has none or can not be read. */
+  /** Reads from tiered storage even if there is a local copy. Undefined if absent or unreadable. */
   async readTiered(offset: number, maxBytes: number): Promise<Uint8Array | undefined> {
     const extent = this.#replica.tier.extentAt(offset);
     if (extent === undefined || this.#cold === undefined) return undefined;
@@ -91,7 +85,6 @@ export class TieredLog implements ColdLog {
     return storedParts(this.#replica, this.#backedUp);
   }
 
-  /** Those of {@link parts} that are not in the bucket. */
   untieredParts(): readonly StoredPart[] {
     return untieredParts(this.#replica, this.#backedUp);
   }
@@ -106,7 +99,7 @@ export class TieredLog implements ColdLog {
     return backup === undefined || backup === 'unknown' ? [] : backup.extents;
   }
 
-  /** Begins to fetch what {@link read} needs for this offset if it is not on this broker. False: it is. */
+  /** Prefetches the data for a {@link read} at this offset. Returns false if no remote read is needed. */
   prepare(offset: number): boolean {
     const { log } = this.#replica;
     if (offset < log.startOffset || offset >= log.localStartOffset) return false;
@@ -114,7 +107,7 @@ export class TieredLog implements ColdLog {
       const place = this.#placeOf(offset);
       place?.reader.prepare(place.log, place.extent, offset);
     } catch (error) {
-      // The read says it.
+      // The read itself will report the error.
       if (!(error instanceof ObjectStoreError)) throw error;
     }
     return true;
@@ -149,7 +142,7 @@ export class TieredLog implements ColdLog {
       if (extent.maxTimestampMs <= highestMs) continue;
       // A backup does not know the timestamps of its records.
       if (place.log !== this) {
-        throw new ObjectStoreError('unavailable', 'The records of the partition are still copied from its backup');
+        throw new ObjectStoreError('unavailable', "The partition's records are still being copied from its backup");
       }
       // The log start may have passed the record that gave the first extent its maximum.
       highestMs = from > extent.base ? await this.#highestIn(place, highestMs) : extent.maxTimestampMs;
@@ -163,7 +156,7 @@ export class TieredLog implements ColdLog {
       if (extent.maxTimestampMs < timestampMs || extent.next <= this.#replica.log.startOffset) continue;
       const found = await reader.findByTimestamp(log, extent, from, timestampMs);
       if (found !== undefined) return found;
-      // Without its object an extent has no such record either, but then a later one would be the wrong answer.
+      // A missing object also finds nothing. This read throws in that case, so that no later record is returned.
       if (from === extent.base) await this.#readCold(from, 0, false);
     }
     return undefined;
@@ -173,7 +166,7 @@ export class TieredLog implements ColdLog {
   async #highestIn({ reader, log, extent, from }: ColdPart, leastMs: number): Promise<number> {
     let lowMs = leastMs;
     let highMs = extent.maxTimestampMs;
-    // The last record has the highest one, as a rule.
+    // Binary search. Try the extent's maximum first, because the last record usually has it.
     for (let askedMs = highMs; lowMs < highMs; askedMs = Math.ceil((lowMs + highMs) / 2)) {
       const found = await reader.findByTimestamp(log, extent, from, askedMs);
       if (found === undefined) highMs = askedMs - 1;
@@ -192,7 +185,7 @@ export class TieredLog implements ColdLog {
       const result = await read;
       if (result !== undefined || offset >= this.#replica.log.localStartOffset) return result;
     } catch (error) {
-      // Peers may have let go what would repair it.
+      // Read corrupt released records from the bucket, because peers may have no copy for a repair.
       if (!(error instanceof PartitionDamageError) || offset >= this.#replica.tier.releasedOffset) throw error;
     }
     return this.#readCold(offset, maxBytes, atLeastOne);
@@ -204,17 +197,20 @@ export class TieredLog implements ColdLog {
     if (tier.extentAt(offset) === undefined) await this.#lookIntoBackup();
     const place = this.#placeOf(offset);
     if (place === undefined) {
-      throw new PartitionDamageError(log.directory, `offset ${offset} is neither here nor in the bucket`);
+      throw new PartitionDamageError(log.directory, `offset ${offset} is neither on disk nor in the bucket`);
     }
     const { reader, extent } = place;
     const read = await reader.read(place.log, extent, offset, { maxBytes, atLeastOne });
     const isGap = read !== undefined && read.sizeBytes === 0 && read.nextOffset > offset;
     if (isGap && read.nextOffset < log.endOffset) return this.read(read.nextOffset, maxBytes, atLeastOne);
     if (read !== undefined || offset < log.startOffset) return read;
-    throw new PartitionDamageError(tieredKey(this, extent), 'the object is gone, although its records are needed');
+    throw new PartitionDamageError(
+      tieredKey(this, extent),
+      'the object is missing, but its records are still in the log',
+    );
   }
 
-  /** Throws an ObjectStoreError if nobody here can read it now. */
+  /** Throws an ObjectStoreError if no reader is available. */
   #placeOf(offset: number): ColdPlace | undefined {
     const tiered = this.#replica.tier.extentAt(offset);
     if (tiered !== undefined) return { reader: this.#reader(), log: this, extent: tiered };
@@ -223,7 +219,7 @@ export class TieredLog implements ColdLog {
     return backup && extent && { ...backup, extent };
   }
 
-  /** All with records that are not on this broker. Throws as {@link #placeOf}. */
+  /** All extents with records that are not local. Throws like {@link #placeOf}. */
   #coldPlaces(): readonly ColdPart[] {
     const { log, tier } = this.#replica;
     const { startOffset, localStartOffset } = log;
@@ -248,11 +244,11 @@ export class TieredLog implements ColdLog {
     if (this.#cold !== undefined) return this.#cold;
     throw new ObjectStoreError(
       'refused',
-      'Records are in the bucket, but remote.storage.url is not set at this broker',
+      'Records are in the bucket, but remote.storage.url is not set on this broker',
     );
   }
 
-  /** Who reads the first records of a restored partition waits for that, and gets them. */
+  /** Makes the first reads of a restored partition wait for the backup lookup instead of failing. */
   async #lookIntoBackup(): Promise<void> {
     if (this.#backups?.of(this) === 'unknown') await this.#backups.look(this);
   }
@@ -260,7 +256,7 @@ export class TieredLog implements ColdLog {
   #backup(): Omit<ColdPlace, 'extent'> | undefined {
     const backup = this.#backups?.of(this);
     if (backup === 'unknown') {
-      throw new ObjectStoreError('unavailable', 'This broker does not know yet where the backup has the records');
+      throw new ObjectStoreError('unavailable', 'This broker has not yet located the records in the backup');
     }
     const { topicId, partition, epochs, gapsTo } = this;
     return backup && { reader: backup.reader, log: { topicId, partition, epochs, gapsTo, extents: backup.extents } };

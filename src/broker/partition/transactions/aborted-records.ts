@@ -3,26 +3,26 @@ import { storedBaseOffset, storedIsTransactional, storedProducerId } from '../lo
 import type { AbortedTransaction } from './packed-transactions.ts';
 
 export class AbortedRecords {
-  /** Those of one producer follow on each other. */
+  /** Each producer's transactions, in offset order. */
   readonly #byProducer = new Map<number, AbortedTransaction[]>();
 
   get isEmpty(): boolean {
     return this.#byProducer.size === 0;
   }
 
-  /** Where the earliest of them begins; infinity if there is none. */
+  /** The earliest transaction's first offset, or Infinity. */
   get firstOffset(): number {
     return Math.min(...Array.from(this.#byProducer.values(), ([first]) => first!.firstOffset));
   }
 
-  /** Ends behind all others. */
+  /** Add transactions in the order of their last offsets. */
   add(transaction: AbortedTransaction): void {
     const known = this.#byProducer.get(transaction.producerId);
     if (known === undefined) this.#byProducer.set(transaction.producerId, [transaction]);
     else known.push(transaction);
   }
 
-  /** Whether the stored batch at `at` belongs to one of them. */
+  /** Whether the batch at `at` is aborted. */
   has(bytes: Uint8Array, at: number): boolean {
     if (this.isEmpty || !storedIsTransactional(bytes, at)) return false;
     const transactions = this.#byProducer.get(storedProducerId(bytes, at)) ?? [];

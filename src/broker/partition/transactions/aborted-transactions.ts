@@ -1,7 +1,9 @@
 /**
- * Where the aborted transactions of a partition are, so that readers of committed records do without them. Applied state, and therefore the same on all replicas, whatever they have of the files.
+ * The offset ranges of a partition's aborted transactions, for read_committed. This is replicated state.
  *
- * Each stays until the log start passes it, for a backup may have records that compaction removed here. There may be a million. So all but the latest are packed, and a checkpoint copies them as they are; a read unpacks the few that concern it.
+ * An entry stays until the log start passes it, because a backup may hold records that compaction removed here. There
+ * may be a million, so all but the latest are packed. Checkpoints copy them as is, and reads unpack only what they
+ * need.
  */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
@@ -11,12 +13,12 @@ import { type AbortedTransaction, PackedTransactions } from './packed-transactio
 const PACKED_AT_A_TIME = 256;
 
 export class AbortedTransactions {
-  /** In the order of their ends, as all here. Arrays that lose something are replaced, so that a view keeps it. */
+  /** Ordered by last offset. Removals replace the arrays, so that views are unaffected. */
   #packed: readonly PackedTransactions[] = [];
-  /** Behind the packed ones. None only if there are no packed ones either. */
+  /** Follows `#packed`. Empty only if that is empty too. */
   #latest: AbortedTransaction[] = [];
 
-  /** Ends behind all others, or with the last one. */
+  /** Last offsets must not decrease. */
   add(transaction: AbortedTransaction): void {
     if (this.#latest.length < PACKED_AT_A_TIME) {
       this.#latest.push(transaction);
@@ -26,7 +28,7 @@ export class AbortedTransactions {
     this.#latest = [transaction];
   }
 
-  /** Nobody has records of those that end below `offset` any more. Packed ones go together. */
+  /** Drops transactions that end below `offset`. A packed block is dropped only as a whole. */
   forgetBelow(offset: number): void {
     if ((this.#packed[0]?.lastOffset ?? offset) < offset) {
       this.#packed = this.#packed.filter(({ lastOffset }) => lastOffset >= offset);
@@ -36,7 +38,7 @@ export class AbortedTransactions {
     }
   }
 
-  /** As they are now, whatever is forgotten later: for reads that take some time. */
+  /** A view that is unaffected by {@link forgetBelow}, for asynchronous reads. */
   view(): AbortedTransactions {
     const view = new AbortedTransactions();
     view.#packed = this.#packed;
@@ -49,7 +51,7 @@ export class AbortedTransactions {
     yield* this.#latest;
   }
 
-  /** What they have in [from, to). */
+  /** The transactions that overlap [from, to). */
   within(from: number, to: number): AbortedRecords {
     const records = new AbortedRecords();
     const take = (transactions: readonly AbortedTransaction[]): void => {

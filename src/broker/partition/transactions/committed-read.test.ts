@@ -17,7 +17,7 @@ import { encodeEndTransactions, encodeTransactionalHeader } from './transaction-
 let fixture: PartitionFixture;
 let partition: Partition;
 
-/** `tailBytesMax`: small, to read from files. */
+/** A small `tailBytesMax` forces reads from files. */
 async function open(tailBytesMax?: number): Promise<void> {
   fixture = new PartitionFixture({ settings: { segmentBytes: 2_000 }, ...(tailBytesMax && { tailBytesMax }) });
   await fixture.start();
@@ -57,7 +57,7 @@ interface Read {
   readonly stable: number;
   /** First and last offset of each batch, or of a filler in brackets. */
   readonly batches: readonly string[];
-  /** Where a client goes on. */
+  /** The consumer's next fetch offset. */
   readonly next: number;
 }
 
@@ -79,8 +79,8 @@ async function read(from: number, isolation: Isolation = 'committed', maxBytes =
   };
 }
 
-describe('a reader of committed records', () => {
-  it('ends at the first open transaction, and goes on when that has ended', async () => {
+describe('a read_committed consumer', () => {
+  it('stops at the first open transaction, and resumes when it ends', async () => {
     fixture.apply(batchesCommand([testBatch({ records: 2 })]));
     write(1, 5);
     fixture.apply(batchesCommand([testBatch()]));
@@ -95,7 +95,7 @@ describe('a reader of committed records', () => {
     expect(partition.bytesAvailable(2, 1_000, 'committed')).toBe(partition.bytesAvailable(2, 1_000));
   });
 
-  it('gets nothing of aborted transactions, and moves on all the same', async () => {
+  it('gets no aborted records, but advances past them', async () => {
     write(1, 5, 2);
     write(2, 6);
     write(1, 5);
@@ -109,7 +109,7 @@ describe('a reader of committed records', () => {
     expect((await read(0, 'committedWithoutGaps')).batches).toEqual(['(0-1)', '2-2', '(3-4)', '5-5', '(6-7)']);
   });
 
-  it('gets each committed record once and in order, whatever is read at a time and wherever it is', async () => {
+  it('gets each committed record once and in order, for any fetch size, from memory or files', async () => {
     for (const seed of [1, 2, 3]) {
       await open(4_096);
       const random = new SeededRandom(seed);
@@ -150,7 +150,7 @@ describe('a reader of committed records', () => {
     }
   });
 
-  it('gets nothing of them either when they are forgotten while files are read', async () => {
+  it('gets no aborted records even if their transaction is forgotten during a file read', async () => {
     await open(4_096);
     write(1, 5);
     end(1, 5, false);

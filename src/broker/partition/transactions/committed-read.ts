@@ -1,7 +1,8 @@
 /**
- * What readers of committed records get of a read of the log: nothing of aborted transactions, and nothing behind the last stable offset. Clients then have nothing to filter, which several of them do wrong.
+ * Filters a log read for read_committed: removes aborted batches and everything from the last stable offset on. The
+ * broker does this because several clients filter incorrectly.
  *
- * Whole batches are left out by their headers, and pieces are split, never copied. Where no transaction was aborted, no byte is looked at.
+ * Only batch headers are parsed, and pieces are split rather than copied. A read with nothing to remove is not parsed.
  */
 import { fillerBatch } from '../log/filler-batch.ts';
 import type { LogRead } from '../log/segmented-log.ts';
@@ -10,12 +11,12 @@ import type { AbortedRecords } from './aborted-records.ts';
 import type { AbortedTransactions } from './aborted-transactions.ts';
 
 export interface CommittedRange {
-  /** First offset that was asked for. */
+  /** The fetch offset. */
   readonly from: number;
   /** The last stable offset when the read began. */
   readonly to: number;
   readonly aborted: AbortedTransactions;
-  /** Every offset is in a batch: what is left out is in a control batch of the same offsets. Clients need only one behind the last records, to move on. */
+  /** Fill every omitted range with a control batch. Otherwise only a trailing range gets one, so clients advance. */
   readonly hasNoGaps: boolean;
 }
 
@@ -34,7 +35,7 @@ class CommittedFilter {
   readonly #hasNoGaps: boolean;
   readonly #pieces: Uint8Array[] = [];
   #sizeBytes = 0;
-  /** Of the run of batches that are left out since the last one that was not. */
+  /** The current run of omitted batches. */
   #leftOut: { readonly from: number; next: number; epoch: number } | undefined;
 
   constructor(aborted: AbortedRecords, { to, hasNoGaps }: CommittedRange) {
@@ -43,7 +44,7 @@ class CommittedFilter {
     this.#hasNoGaps = hasNoGaps;
   }
 
-  /** False: what follows is not stable yet. */
+  /** Returns false on reaching the last stable offset. */
   take(piece: Uint8Array): boolean {
     let keptFrom = 0;
     for (let at = 0; at < piece.length; ) {

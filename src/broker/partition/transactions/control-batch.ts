@@ -1,4 +1,4 @@
-/** The record that ends a transaction in the log, as Kafka writes it. Clients never show it; tools read it. */
+/** Transaction markers in Kafka's format. */
 
 import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../kafka-protocol/records.ts';
@@ -8,10 +8,10 @@ const ABORT = 0;
 const COMMIT = 1;
 
 /**
- *     key   = version int16 (0) | type int16: 0 abort, 1 commit
- *     value = version int16 (0) | coordinator's epoch int32
+ * Every replica builds the marker itself, so its bytes must not change between releases.
  *
- * All replicas make it, so its bytes are the same in every version of ours.
+ *     key   = version int16 (0) | type int16: 0 abort, 1 commit
+ *     value = version int16 (0) | coordinator epoch int32
  */
 export function controlBatch(end: TransactionEnd, timestampMs: number): Uint8Array {
   const key = Buffer.alloc(4);

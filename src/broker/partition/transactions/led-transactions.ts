@@ -1,4 +1,4 @@
-/** What the leader of a partition does for transactions: finds out what a batch belongs to, and proposes ends and what belongs to a transaction without being a record. */
+/** A partition leader's role in transactions: looks up a batch's transaction, and proposes transaction commands. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { ProposalOutcome, RaftGroup } from '../../../raft/raft-group.ts';
 import type { Clock } from '../../../std/environment.ts';
@@ -13,16 +13,16 @@ import {
   type TransactionRequest,
 } from './transaction-gate.ts';
 
-/** Produce says {@link ErrorCode.TRANSACTION_ABORTABLE} from this version on. */
+/** The first Produce version that supports {@link ErrorCode.TRANSACTION_ABORTABLE}. */
 const ABORTABLE_SINCE_VERSION = 11;
 
 export interface LedTransactionsOptions extends Omit<TransactionGateOptions, 'ask'> {
   readonly group: Pick<RaftGroup, 'propose' | 'isReady'>;
   readonly clock: Clock;
   readonly featureLevel: () => number;
-  /** Undefined: nobody coordinates transactions. */
+  /** Without it, transactional batches are rejected. */
   readonly ask: TransactionGateOptions['ask'] | undefined;
-  /** Of the next command; undefined while it is in doubt. */
+  /** The time for the next command. Undefined while the time is uncertain. */
   readonly nextTimeMs: () => number | undefined;
 }
 
@@ -36,7 +36,7 @@ export class LedTransactions {
     this.#gate = ask && new TransactionGate({ ...options, ask });
   }
 
-  /** Of batches that wait for an answer of a coordinator. */
+  /** Bytes of batches that are waiting for a coordinator. */
   get waitingBytes(): number {
     return this.#gate?.waitingBytes ?? 0;
   }
@@ -53,7 +53,7 @@ export class LedTransactions {
     this.#gate?.refuseWaiting(errorCode, message);
   }
 
-  /** Tells when all are applied, those that had been before included. INVALID_TXN_STATE: one contradicts what is open, which must not happen. */
+  /** Idempotent. Calls back after apply. INVALID_TXN_STATE, which is a bug, means that an earlier one is still open. */
   end(ends: readonly TransactionEnd[], done: (errorCode: ErrorCode) => void): void {
     const { group, clock, nextTimeMs } = this.#options;
     if (!group.isReady) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER);
@@ -63,7 +63,7 @@ export class LedTransactions {
     );
   }
 
-  /** As a command of the extension that counts when the transaction is committed. An applied outcome carries a TransactionalResult. */
+  /** Proposes an extension command that takes effect on commit. An applied outcome carries a TransactionalResult. */
   proposeExtension(
     transaction: TransactionIdentity,
     pieces: readonly Uint8Array[],
@@ -74,7 +74,7 @@ export class LedTransactions {
   }
 }
 
-/** Answers a producer in the codes that its version of Produce knows. */
+/** Translates error codes that the client's Produce version does not support. */
 export function inOlderCodes(apiVersion: number, done: (result: ProduceResult) => void): typeof done {
   return (result) => {
     const { errorCode } = result;

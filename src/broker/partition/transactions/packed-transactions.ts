@@ -1,18 +1,18 @@
 /**
- * A run of aborted transactions as a few bytes each, in memory as in checkpoints:
+ * A compact block of aborted transactions, with the same format in memory and in checkpoints:
  *
- *     first offset int64, smallest of all | last offset int64, largest of all | int32 bytes
- *       × (producer id, offsets since the last one of the transaction before, offsets from its first to its last one: varints)
+ *     block = smallest first offset int64 | largest last offset int64 | length int32 | rows
+ *     row   = varints: producer id | last offset − previous row's last offset | last offset − first offset
  */
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../../std/assert.ts';
 
-/** All that the producer wrote in transactions between the two offsets, both included, is aborted. */
+/** The producer's transactional records in [firstOffset, lastOffset] are aborted. */
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Of the record that ends it. */
+  /** The marker's offset. */
   readonly lastOffset: number;
 }
 
@@ -30,7 +30,7 @@ export class PackedTransactions {
     this.#bytes = bytes;
   }
 
-  /** `transactions`: at least one, in the order of their ends. */
+  /** `transactions` must be non-empty and ordered by last offset. */
   static of(transactions: readonly AbortedTransaction[]): PackedTransactions {
     const bytes = new Uint8Array(transactions.length * 3 * VARINT_BYTES_MAX);
     let at = 0;
@@ -76,13 +76,13 @@ export class PackedTransactions {
   static decode(reader: ByteReader): PackedTransactions {
     const firstOffset = reader.int64();
     const lastOffset = reader.int64();
-    // A copy: a view would hold all of the checkpoint.
+    // Copy, because a view would keep the whole checkpoint in memory.
     return new PackedTransactions(firstOffset, lastOffset, new Uint8Array(reader.view(reader.int32())));
   }
 }
 
 function writeVarint(to: Uint8Array, at: number, value: number): number {
-  assert(value >= 0, 'Aborted transactions are kept in the order of their ends');
+  assert(value >= 0, 'Aborted transactions must be ordered by last offset');
   let left = value;
   for (; left >= 0x80; left = Math.floor(left / 0x80)) to[at++] = (left % 0x80) | 0x80;
   to[at] = left;

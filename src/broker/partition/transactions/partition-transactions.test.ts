@@ -38,7 +38,7 @@ interface Write {
   readonly isResuming?: boolean;
 }
 
-/** Its error code, or the offset as text. */
+/** Returns the error code, or the offset as a string. */
 function write({ producerId = 1, epoch = 0, sequence = 0, number, isResuming = false }: Write): number | string {
   const options = { producerId, producerEpoch: epoch, baseSequence: sequence, isTransactional: number > 0 };
   const command = Buffer.concat([encodeTransactionalHeader(1_000, [number], isResuming), testBatch({ options })]);
@@ -78,7 +78,7 @@ describe('batches in transactions', () => {
     expect(aborted()).toEqual([[2, 2, 5]]);
   });
 
-  it('are refused behind the end of their transaction, and while another one is open', () => {
+  it('are rejected after their transaction has ended, and while another is open', () => {
     write({ number: 5 });
     expect(write({ sequence: 1, number: 6 })).toBe(TRANSACTION_ABORTABLE);
     expect(write({ epoch: 1, number: 5 })).toBe(TRANSACTION_ABORTABLE);
@@ -88,19 +88,19 @@ describe('batches in transactions', () => {
     expect(write({ sequence: 1, number: 7 })).toBe('2');
   });
 
-  it('are repetitions in the same transaction only', () => {
+  it('count as duplicates only within the same transaction', () => {
     expect(write({ number: 5 })).toBe('0');
     expect(write({ sequence: 1, number: 5 })).toBe('1');
     expect(write({ number: 5 })).toBe('0 again');
     end(5, false);
-    // Answered from what was remembered, whatever became of it.
+    // A retry gets its original offset, even after the abort.
     expect(write({ number: 5 })).toBe('0 again');
     expect(write({ number: 6 })).toBe(OUT_OF_ORDER_SEQUENCE_NUMBER);
     expect(write({ sequence: 2, number: 6 })).toBe('3');
     expect(write({ sequence: 1, number: 6 })).toBe(OUT_OF_ORDER_SEQUENCE_NUMBER);
   });
 
-  it('keep the batches of the same producer that belong to none out', () => {
+  it("block the same producer's non-transactional batches", () => {
     write({ number: 5 });
     expect(write({ sequence: 1, number: 0 })).toBe(INVALID_TXN_STATE);
     end(5);
@@ -109,7 +109,7 @@ describe('batches in transactions', () => {
 });
 
 describe('the end of a transaction', () => {
-  it('is one control record, however often it is told', async () => {
+  it('writes one marker however often it is repeated', async () => {
     write({ number: 5 });
     for (let i = 0; i < 3; i++) expect(end(5, false)).toBe(NONE);
     expect(end(5, true)).toBe(NONE);
@@ -123,17 +123,17 @@ describe('the end of a transaction', () => {
     expect(Buffer.from(record!.value!).toString('hex')).toBe('000000000009');
   });
 
-  it('takes no offset where nothing was written, and fences what comes after it', () => {
+  it('takes no offset if nothing was written, and fences later batches', () => {
     expect(end(5, false, { epoch: 3 })).toBe(NONE);
     expect(state()).toEqual({ stable: 0, end: 0 });
     expect(write({ epoch: 2, number: 6 })).toBe(INVALID_PRODUCER_EPOCH);
     expect(write({ epoch: 3, number: 5 })).toBe(TRANSACTION_ABORTABLE);
-    // The producer may have been forgotten: it is judged as an unknown one.
+    // The producer may have expired, so it is treated as unknown.
     expect(write({ epoch: 3, sequence: 7, number: 6 })).toBe(OUT_OF_ORDER_SEQUENCE_NUMBER);
     expect(write({ epoch: 3, sequence: 7, number: 6, isResuming: true })).toBe('0');
   });
 
-  it('with a new epoch makes the sequences begin anew', () => {
+  it('restarts the sequence if it bumps the epoch', () => {
     write({ number: 5 });
     end(5, true, { epoch: 1 });
     expect(write({ epoch: 0, sequence: 1, number: 6 })).toBe(INVALID_PRODUCER_EPOCH);
@@ -141,7 +141,7 @@ describe('the end of a transaction', () => {
     expect(write({ epoch: 1, number: 6 })).toBe('2');
   });
 
-  it('says so if an earlier one is open, and does nothing if a later one is', () => {
+  it('fails if an earlier transaction is open, and is ignored if a later one is', () => {
     write({ number: 5 });
     expect(end(4)).toBe(NONE);
     expect(state()).toEqual({ stable: 0, end: 1 });
@@ -163,7 +163,7 @@ describe('the end of a transaction', () => {
 });
 
 describe('producers', () => {
-  it('are not forgotten with an open transaction, nor before the leader knew that it had ended', () => {
+  it('do not expire with an open transaction, or before the leader has applied its end', () => {
     const forget = (appliedIndex: number): void => {
       fixture.apply(encodeForgetProducers(9_000, { beforeMs: 8_000, beforeOffset: 100, appliedIndex }));
     };
@@ -180,7 +180,7 @@ describe('producers', () => {
   });
 });
 
-it('a restored partition has aborted what was open in the backup, unless its coordinator had committed it', async () => {
+it('a restore aborts open transactions, unless their coordinator had committed them', async () => {
   write({ number: 5 });
   write({ producerId: 2, number: 6 });
   end(6, false, { producerId: 2 });
@@ -218,7 +218,7 @@ it('a restored partition has aborted what was open in the backup, unless its coo
   expect(decodePartitionState(captured).transactions.length).toBeGreaterThan(0);
 });
 
-/** Counts what is in it, at once or with the transaction. */
+/** Sums its commands, immediately or when their transaction commits. */
 class Counter implements PartitionExtension {
   count = 0;
   pending = new Map<number, number>();
@@ -251,7 +251,7 @@ class Counter implements PartitionExtension {
 }
 
 describe('an extension', () => {
-  it('hears how the transaction ended that its commands belong to', async () => {
+  it("is told the outcome of its commands' transaction", async () => {
     const counter = new Counter();
     fixture = new PartitionFixture({ extension: () => counter });
     await fixture.start();

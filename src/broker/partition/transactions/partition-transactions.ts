@@ -1,7 +1,6 @@
 /**
- * The transactions of one partition: which are open, from which offset on, and which were aborted. Applied state, a pure function of the commands.
- *
- * What is written in a transaction is in the log at once, but nobody who reads committed records gets beyond the first open one: the last stable offset.
+ * A partition's open and aborted transactions, as a pure function of the applied commands. Transactional records are
+ * appended immediately, and the first open transaction sets the last stable offset.
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
@@ -10,23 +9,22 @@ import type { CommittedTransactions, TransactionEnd } from '../transaction.ts';
 import { AbortedTransactions } from './aborted-transactions.ts';
 
 const NO_BYTES = new Uint8Array(0);
-/** Three counts of nothing. */
+/** The size of an empty state: three int32 counts of zero. */
 const NOTHING_BYTES = 12;
 
-/** What an end does to a partition. */
 export type EndEffect =
-  /** Nothing: it was applied before. */
+  /** Already applied. */
   | 'repeated'
   /** Nothing was open, or no record was written. */
   | 'closed'
-  /** A record at the given offset has to say so in the log. */
+  /** The caller must append a marker. */
   | 'marked'
-  /** A later transaction has ended what an earlier one left open: who decides about transactions never says that. */
+  /** An earlier transaction is still open. A correct coordinator never causes this. */
   | 'impossible';
 
 export class PartitionTransactions {
   readonly #producers: ProducerStates;
-  /** Of open ones that have records, by producer, in the order of these offsets. */
+  /** The first offset of each producer's open transaction, in ascending order. */
   readonly #firstOffsets = new Map<number, number>();
   #aborted = new AbortedTransactions();
   #firstOpenOffset = Number.POSITIVE_INFINITY;
@@ -35,7 +33,7 @@ export class PartitionTransactions {
     this.#producers = producers;
   }
 
-  /** Where the first open transaction begins; infinity if none is open. */
+  /** Infinity if no open transaction has records. */
   get firstOpenOffset(): number {
     return this.#firstOpenOffset;
   }
@@ -44,26 +42,26 @@ export class PartitionTransactions {
     return this.#aborted;
   }
 
-  /** Where the open transaction of a producer begins; undefined if none has records. */
+  /** Undefined unless the producer has an open transaction with records. */
   openOffsetOf(producerId: number): number | undefined {
     return this.#firstOffsets.get(producerId);
   }
 
-  /** A record was written in a transaction. */
+  /** Call for each transactional batch. */
   didAppend(producerId: number, offset: number): void {
     if (this.#firstOffsets.has(producerId)) return;
     this.#firstOffsets.set(producerId, offset);
     this.#firstOpenOffset = Math.min(this.#firstOpenOffset, offset);
   }
 
-  /** `at`: the entry that says so, and the log end. */
+  /** `at` has the entry's index and the log end offset. */
   end(
     end: TransactionEnd,
     at: { readonly index: number; readonly offset: number; readonly timeMs: number },
   ): { readonly effect: EndEffect; readonly wasOpen: boolean } {
     const { producerId, number, isCommitted } = end;
     const { openNumber, endedNumber } = this.#producers.transactionsOf(producerId);
-    // With a higher one open it was applied before, and the producer forgotten since.
+    // If a later transaction is open, this end was applied earlier and the producer has expired in between.
     if (number <= endedNumber || number < openNumber) return { effect: 'repeated', wasOpen: false };
     const wasOpen = openNumber === number;
     if (openNumber !== 0 && !wasOpen) return { effect: 'impossible', wasOpen };
@@ -77,7 +75,7 @@ export class PartitionTransactions {
     return { effect: 'marked', wasOpen };
   }
 
-  /** For a log that goes on in another cluster, where no marker will come. Gives the producers that committed. */
+  /** Ends all open transactions for a restore, where no markers will arrive. Returns the producers that committed. */
   endOpen(logEndOffset: number, committed: CommittedTransactions): ReadonlySet<number> {
     const isOpen = (producerId: number) =>
       this.#producers.transactionsOf(producerId).openNumber === committed.get(producerId);
@@ -91,7 +89,7 @@ export class PartitionTransactions {
     return committers;
   }
 
-  /** Empty as long as there was no transaction. `producers`: others than those that were written with. */
+  /** Empty if there is no transaction state. A restore may substitute other `producers`. */
   encode(producers = this.#producers): Uint8Array {
     const writer = new ByteWriter();
     producers.encodeTransactions(writer);
@@ -105,7 +103,7 @@ export class PartitionTransactions {
     return bytes.length === NOTHING_BYTES ? NO_BYTES : bytes;
   }
 
-  /** Completes `producers`, which were decoded before. */
+  /** Also adds the transaction fields to `producers`. */
   static decode(bytes: Uint8Array, producers: ProducerStates): PartitionTransactions {
     const transactions = new PartitionTransactions(producers);
     if (bytes.length === 0) return transactions;

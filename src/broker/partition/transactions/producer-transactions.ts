@@ -1,14 +1,14 @@
-/** What a partition knows of the transactions of one producer: enough to refuse whatever comes too late, or in another transaction than the open one. */
+/** One producer's transaction state: enough to reject late batches and those of the wrong transaction. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 
 export interface ProducerTransactions {
-  /** Number of the open one; 0 if none is. */
+  /** 0 if no transaction is open. */
   openNumber: number;
-  /** The highest that ended here. Nothing of it, or of an earlier one, is taken any more. */
+  /** Batches of this transaction and earlier ones are rejected. */
   endedNumber: number;
-  /** Of the entry that ended it. */
+  /** The Raft index at which it ended. */
   endedIndex: number;
-  /** Of the one that the remembered batches were written in; 0: in none. */
+  /** The transaction of the remembered batches, or 0. */
   writtenNumber: number;
 }
 
@@ -19,7 +19,7 @@ export const NO_TRANSACTIONS: Readonly<ProducerTransactions> = {
   writtenNumber: 0,
 };
 
-/** Whether what came for transaction `number` (0: for none) is late, or has to wait for an end; undefined if it may go on. */
+/** The error for a write in transaction `number` (0: none) if that has ended or another is open. */
 export function transactionFault(
   { openNumber, endedNumber }: Readonly<ProducerTransactions>,
   number: number,

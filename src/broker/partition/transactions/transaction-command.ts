@@ -1,10 +1,11 @@
 /**
- * Commands of a partition's state machine that transactions need, as those of partition-command.ts; all of them are proposed from feature level 8 on.
+ * Bodies of the transaction commands, which require feature level 8. See partition-command.ts for the header.
  *
- *     transactionalBatches body   = count int32 | isResuming int8 | number int64 of each batch's transaction, 0 for none | record batches
- *     endTransactions body        = stamp int64 | count int32 × (producer id int64, epoch int16, number int64, committed int8, coordinator's term int64)
- *     transactionalExtension body = producer id int64 | epoch int16 | number int64 | bytes of the extension's own codec
- *     forgetProducers body        = as expireProducers | index int64 up to which the leader had applied
+ *     transactionalBatches   = count int32 | isResuming int8 | count × transaction number int64 (0: none) | batches
+ *     endTransactions        = stamp int64 | count int32 × (identity | committed int8 | coordinator term int64)
+ *     transactionalExtension = identity | the extension's command
+ *     forgetProducers        = as expireProducers | the leader's applied index int64
+ *     identity               = producer id int64 | epoch int16 | number int64
  */
 import { assert } from '../../../std/assert.ts';
 import type { BatchesCommand, BatchesInPieces } from '../batches-command.ts';
@@ -25,7 +26,7 @@ export type TransactionCommand =
   | {
       readonly kind: 'endTransactions';
       readonly timeMs: number;
-      /** Timestamp of the records that say so in the log. */
+      /** The markers' timestamp. */
       readonly stampMs: number;
       readonly ends: readonly TransactionEnd[];
     }
@@ -35,7 +36,7 @@ export type TransactionCommand =
       readonly transaction: TransactionIdentity;
       readonly body: Uint8Array;
     }
-  /** As expireProducers, and also those that wrote in transactions, if the leader had applied the end of their last one. */
+  /** Like expireProducers, but includes transactional producers whose last end the leader had applied. */
   | {
       readonly kind: 'forgetProducers';
       readonly timeMs: number;
@@ -66,7 +67,6 @@ export function encodeEndTransactions(timeMs: number, stampMs: number, ends: rea
   return bytes;
 }
 
-/** What goes before the pieces of an extension's own command. */
 export function encodeTransactionalExtensionHeader(timeMs: number, transaction: TransactionIdentity): Uint8Array {
   const bytes = commandHeader(KIND.transactionalExtension, timeMs, IDENTITY_BYTES);
   writeIdentity(bytes, COMMON_BYTES, transaction);

@@ -14,7 +14,7 @@ let fixture: PartitionFixture;
 let group: FakeRaftGroup;
 let partition: Partition;
 let featureLevel: number;
-/** Questions that wait for the test. */
+/** Coordinator requests that the test has yet to answer. */
 let questions: { question: TransactionQuestion; answer: (answer: TransactionAnswer) => void }[];
 
 beforeEach(async () => {
@@ -53,7 +53,7 @@ interface Sent {
   readonly isTransactional?: boolean;
 }
 
-/** Offset or error code once there is one. */
+/** The result gets its offset or error code when the response arrives. */
 function send(sent: Sent = {}): { code?: number; offset?: number } {
   const { producerId = 1, epoch = 0, sequence = 0, apiVersion = 11, valueBytes = 20, isTransactional = true } = sent;
   const identity = isTransactional ? { producerId, producerEpoch: epoch, baseSequence: sequence } : {};
@@ -84,7 +84,7 @@ async function end(number: number, producerEpoch = 0): Promise<void> {
 }
 
 describe('a batch of a transaction', () => {
-  it('waits for the number with all that the producer sends behind it, and nobody else', async () => {
+  it('waits for its transaction number, and blocks only later batches of the same producer', async () => {
     const answers = [send(), send({ sequence: 1 }), send({ isTransactional: false })];
     await commit();
     expect(answers).toEqual([{}, {}, { offset: 0 }]);
@@ -99,7 +99,7 @@ describe('a batch of a transaction', () => {
       isConfirmed: true,
     });
     questions.pop()!.answer({ kind: 'open', number: 5 });
-    // Not applied yet, and known all the same.
+    // The number is cached although no batch has been applied yet.
     answers.push(send({ sequence: 2 }));
     await commit();
     expect(answers.map(({ offset }) => offset)).toEqual([1, 2, 0, 3]);
@@ -111,7 +111,7 @@ describe('a batch of a transaction', () => {
     expect(partition.pendingBytes).toBe(0);
   });
 
-  it('asks anew for the next transaction, and until the answer is not that of the last one', async () => {
+  it('looks up the next transaction, retrying while the coordinator returns the previous one', async () => {
     send();
     questions.pop()!.answer({ kind: 'open', number: 5 });
     await commit();
@@ -128,7 +128,7 @@ describe('a batch of a transaction', () => {
     expect(next).toEqual({ offset: 2 });
   });
 
-  it('is refused with a code that clients repeat when the last transaction does not end', async () => {
+  it('is rejected with a retriable code when the previous transaction does not end', async () => {
     const answers = [send(), send({ sequence: 1, epoch: 1 })];
     const sinceMs = fixture.time.monotonicMs();
     while (answers[0]!.code === undefined) {
@@ -140,7 +140,7 @@ describe('a batch of a transaction', () => {
     expect(fixture.time.monotonicMs() - sinceMs).toBeLessThan(2_100);
   });
 
-  it('gets the refusal of the coordinator in a code that its version knows', async () => {
+  it("gets the coordinator's error in a code that its version supports", async () => {
     const cases = [
       [ErrorCode.TRANSACTION_ABORTABLE, 11, ErrorCode.TRANSACTION_ABORTABLE],
       [ErrorCode.TRANSACTION_ABORTABLE, 7, INVALID_TXN_STATE],
@@ -153,7 +153,7 @@ describe('a batch of a transaction', () => {
     }
   });
 
-  it('is answered for the epoch that was asked for; a newer one behind it is a question of its own', async () => {
+  it('needs a separate lookup if it has a newer epoch', async () => {
     const answers = [send(), send({ epoch: 1 }), send({ epoch: 1, sequence: 1 })];
     questions.pop()!.answer({ kind: 'refused', errorCode: ErrorCode.PRODUCER_FENCED });
     expect(answers).toEqual([{ code: INVALID_PRODUCER_EPOCH }, {}, {}]);
@@ -164,7 +164,7 @@ describe('a batch of a transaction', () => {
     expect(send()).toEqual({ code: INVALID_PRODUCER_EPOCH });
   });
 
-  it('is asked for again if the producer was forgotten meanwhile', async () => {
+  it('is looked up again if the producer expired meanwhile', async () => {
     send();
     questions.pop()!.answer({ kind: 'open', number: 5 });
     await commit();
@@ -178,7 +178,7 @@ describe('a batch of a transaction', () => {
     expect(late).toEqual({ code: ErrorCode.TRANSACTION_ABORTABLE });
   });
 
-  it('is refused when this broker does not lead any more, and the late answer changes nothing', async () => {
+  it('is rejected when leadership is lost, and a late response changes nothing', async () => {
     const answer = send();
     group.become('follower', false);
     expect(answer).toEqual({ code: NOT_LEADER_OR_FOLLOWER });
@@ -187,12 +187,12 @@ describe('a batch of a transaction', () => {
     expect(partition.highWatermark).toBe(0);
   });
 
-  it('is limited in the bytes that wait', async () => {
+  it('is rejected when too many bytes are waiting', async () => {
     const answers = Array.from({ length: 5 }, (_, sequence) => send({ sequence, valueBytes: 4_000_000 }));
     expect(answers.map(({ code }) => code)).toEqual([undefined, undefined, undefined, undefined, NOT_ENOUGH_REPLICAS]);
   });
 
-  it('is refused below the feature level', () => {
+  it('is rejected below the required feature level', () => {
     featureLevel--;
     expect(send()).toEqual({ code: INVALID_TXN_STATE });
     expect(questions).toEqual([]);

@@ -1,21 +1,22 @@
 /**
- * Where the leader of a partition finds out which transaction a producer writes in. The coordinator is asked once for each transaction; what the producer sends meanwhile waits behind the question, and others pass.
+ * Looks up a producer's open transaction at the coordinator, once per transaction. That producer's batches wait for the
+ * response, while other producers proceed.
  *
- * Memory of the leader, not state: an answer may be old when it comes. Apply refuses what belongs to a transaction that has ended; what it could not notice, because the producer was forgotten since, is asked again here.
+ * This is a leader-local cache, and a response may be stale. Apply rejects batches of ended transactions. It cannot do
+ * so once the producer has expired, so the gate then asks again.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { Clock, TimerHandle, Timers } from '../../../std/environment.ts';
 import type { ProducerStates } from '../producer-states.ts';
 import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../transaction.ts';
 
-/** Between two questions while the last transaction is ending, doubling up to the second. */
+/** Exponential backoff while the previous transaction is ending. */
 const RETRY_MS_MIN = 10;
 const RETRY_MS_MAX = 160;
-/** Then all that wait are refused, in order; clients repeat them. */
+/** After this long, waiting batches are rejected in order with a retriable code. */
 const PATIENCE_MS = 2_000;
-/** Of batches that wait for answers. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
-/** A transaction that is asked for again costs a question and no more. */
+/** The cache is cleared at this size. A miss only costs another lookup. */
 const GRANTS_MAX = 10_000;
 
 export interface TransactionRequest {
@@ -24,15 +25,14 @@ export interface TransactionRequest {
   readonly producerEpoch: number;
   /** See {@link TransactionQuestion}. */
   readonly isJoining: boolean;
-  /** That are held until the answer. */
+  /** Bytes held until the response. */
   readonly sizeBytes: number;
 }
 
-/** The transaction that a producer writes in. */
 export interface TransactionGrant {
   readonly kind: 'open';
   readonly number: number;
-  /** False: the producer was forgotten since, so that nothing would notice that the transaction has ended. */
+  /** False if the producer may have expired since, so that apply could not detect an ended transaction. */
   isValid(): boolean;
 }
 
@@ -82,7 +82,7 @@ export class TransactionGate {
     return this.#waitingBytes;
   }
 
-  /** Calls back once, at once where the transaction is known, and in the order of calls for each producer. */
+  /** Calls back once, in call order per producer. Synchronous if the transaction is cached. */
   find(request: TransactionRequest, done: (found: FoundTransaction) => void): void {
     const { producerId, producerEpoch, sizeBytes } = request;
     const question = this.#questions.get(producerId);
@@ -94,14 +94,14 @@ export class TransactionGate {
       }
     }
     if (this.#waitingBytes + sizeBytes > WAITING_BYTES_MAX && this.#questions.size > 0) {
-      return done(refused(ErrorCode.NOT_ENOUGH_REPLICAS, 'Too many bytes wait for the coordinators of transactions'));
+      return done(refused(ErrorCode.NOT_ENOUGH_REPLICAS, 'Too many bytes are waiting for transaction coordinators'));
     }
     this.#waitingBytes += sizeBytes;
     if (question !== undefined) question.askers.push({ request, done });
     else this.#ask(this.#hold([{ request, done }]));
   }
 
-  /** Answers everything that waits: this broker does not lead, or the partition is gone. */
+  /** Call when leadership is lost or the partition is deleted. */
   refuseWaiting(errorCode: ErrorCode, message: string): void {
     this.#granted.clear();
     const questions = [...this.#questions.values()];
@@ -112,7 +112,7 @@ export class TransactionGate {
     }
   }
 
-  /** Only what the coordinator told this leader: a transaction that is open in the log may have lost its marker to a recovery. */
+  /** Trusts only the coordinator: a transaction that is open in the log may have lost its marker in a recovery. */
   #grantOf(producerId: number, producerEpoch: number): TransactionGrant | undefined {
     const { endedNumber } = this.#options.producers().transactionsOf(producerId);
     const known = this.#granted.get(producerId);
@@ -122,7 +122,7 @@ export class TransactionGate {
     return undefined;
   }
 
-  /** `expiries`: as they were when the transaction was known to go on. */
+  /** `expiries` is the counter's value when the lookup was sent. */
   #grant(producerId: number, producerEpoch: number, number: number, expiries: number): TransactionGrant {
     const isValid = (): boolean => {
       const producers = this.#options.producers();
@@ -164,7 +164,7 @@ export class TransactionGate {
     const { producers } = this.#options;
     const { producerId, producerEpoch } = question.askers[0]!.request;
     if (answer.kind === 'refused') {
-      return this.#end(question, refused(answer.errorCode, 'The coordinator of the transaction refuses the producer'));
+      return this.#end(question, refused(answer.errorCode, 'The transaction coordinator rejected the producer'));
     }
     const { endedNumber } = producers().transactionsOf(producerId);
     const isOpen = answer.kind === 'open' && answer.number > endedNumber && producers().expiries === expiries;
@@ -176,14 +176,14 @@ export class TransactionGate {
     const { clock, timers } = this.#options;
     const { delayMs } = question;
     if (clock.monotonicMs() + delayMs > question.sinceMs + PATIENCE_MS) {
-      const message = 'The last transaction of the producer is still ending, or nobody coordinates it now';
+      const message = "The producer's previous transaction is still ending, or its coordinator is unavailable";
       return this.#end(question, refused(ErrorCode.NOT_ENOUGH_REPLICAS, message), true);
     }
     question.delayMs = Math.min(delayMs * 2, RETRY_MS_MAX);
     question.timer = timers.after(delayMs, () => this.#ask(question));
   }
 
-  /** The answer is for the epoch that was asked for. What the producer sent with another one behind it is a question of its own. */
+  /** A response covers one epoch. Waiting batches with another epoch start a new lookup. */
   #end({ askers }: Question, found: FoundTransaction, isForAll = false): void {
     const { producerId, producerEpoch } = askers[0]!.request;
     const other = isForAll ? -1 : askers.findIndex(({ request }) => request.producerEpoch !== producerEpoch);
