@@ -30,7 +30,7 @@ function createOrders(...brokers: number[]): MetadataCommand {
   };
 }
 
-/** Partition 0 of the topic is to be on brokers 2 and 3 instead of 1 and 2. */
+/** Reassigns partition 0 from brokers 1 and 2 to brokers 2 and 3. */
 function moveOrders() {
   const created = run([register(1), register(2), register(3), createOrders(1, 2)]);
   const at = { topicId: TOPIC_ID, partition: 0 };
@@ -76,7 +76,7 @@ describe('applyMetadataCommand()', () => {
     );
   });
 
-  test('goes on from a decoded state at any point as from the original', () => {
+  test('continues from a decoded state exactly as from the original', () => {
     fc.assert(
       fc.property(arbitraryHistory, fc.nat(), (history, at) => {
         const cut = at % (history.length + 1);
@@ -88,7 +88,7 @@ describe('applyMetadataCommand()', () => {
     );
   });
 
-  test('never gives out a group, replica or producer id twice, and keeps track of every replica until it is removed', () => {
+  test('never reuses a group, replica or producer id, and tracks every replica until it is removed', () => {
     fc.assert(
       fc.property(arbitraryHistory, (history) => {
         let state = INITIAL;
@@ -106,12 +106,12 @@ describe('applyMetadataCommand()', () => {
             owners.set(id, owner);
             expect(state.tombstones.has(id)).toBe(false);
           }
-          // What is no longer placed has a tombstone, unless nobody is left to remove it.
+          // An unassigned replica has a deletion marker, unless its data directory is retired.
           const placed = new Set(replicas.map(({ id }) => id));
           for (const { id, storeId } of replicasOf(before)) {
             if (!placed.has(id) && !state.retiredStores.has(storeId)) expect(state.tombstones.has(id)).toBe(true);
           }
-          // Tombstones go only on acknowledgement or with their store.
+          // A marker is cleared only when the deletion is confirmed or the directory is retired.
           for (const [id, tombstone] of before.tombstones) {
             if (state.tombstones.has(id) || state.retiredStores.has(tombstone.storeId)) continue;
             expect(command.kind === 'replicasRemoved' && command.replicaIds.includes(id)).toBe(true);
@@ -127,7 +127,7 @@ describe('applyMetadataCommand()', () => {
     );
   });
 
-  test('refuses a name or topic id that is taken, unknown brokers and overtaken versions', () => {
+  test('rejects a duplicate name or topic id, unknown brokers and stale versions', () => {
     const outcomes = (state: MetadataState, command: MetadataCommand): ApplyResult =>
       applyMetadataCommand(state, command).result;
     const state = run([register(1), register(2), createOrders(1, 2)]);
@@ -143,7 +143,7 @@ describe('applyMetadataCommand()', () => {
     });
   });
 
-  test('buries a replica that was given out and is placed nowhere, and no other', () => {
+  test('marks a replica for deletion only if its id was allocated and is unassigned', () => {
     const { at, moved } = moveOrders();
     const { groupId, removing } = moved.topics.get('orders')!.partitions[0]!;
     const left = { ...removing[0]!, groupId };
@@ -166,7 +166,7 @@ describe('applyMetadataCommand()', () => {
     expect(bury(gone, other).result).toEqual({ kind: 'items', outcomes: ['unknownBroker'] });
   });
 
-  test('a moved partition keeps the replica that leaves until the final configuration is reported', () => {
+  test('a reassignment keeps the outgoing replica until the final configuration is reported', () => {
     const { at, created, moved } = moveOrders();
     const before = created.topics.get('orders')!.partitions[0]!;
     const placement = moved.topics.get('orders')!.partitions[0]!;
@@ -179,7 +179,7 @@ describe('applyMetadataCommand()', () => {
     expect(final.topics.get('orders')!.partitions[0]!.removing).toEqual([]);
     expect([...final.tombstones.values()]).toEqual([{ ...before.replicas[0], groupId: before.groupId }]);
 
-    // Taken back before it was final: the same replica goes on.
+    // A reverted reassignment reuses the same replica.
     const back = run(
       [{ kind: 'setReplicas', partitions: [{ ...at, version: 1, brokerIds: [1, 2].map(brokerId) }] }],
       moved,
@@ -188,7 +188,7 @@ describe('applyMetadataCommand()', () => {
     expect(run([{ kind: 'replicasFinal', partitions: [{ ...at, version: 1 }] }], back)).toEqual(back);
   });
 
-  test('a new store under an old broker id gets new replicas as targets, and the old store never counts again', () => {
+  test('a new data directory under an existing broker id gets new replicas and retires the old directory', () => {
     const created = run([register(1), register(2), createOrders(1, 2)]);
     const replaced = run([register(2, 'new')], created);
     for (const [index, placement] of replaced.topics.get('orders')!.partitions.entries()) {

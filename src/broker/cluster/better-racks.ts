@@ -2,8 +2,8 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { PartitionPlacement } from './metadata-image.ts';
 
 /**
- * The replicas on the partition's most crowded rack, and the brokers on racks that have at least two fewer. Undefined
- * if no move spreads it better. A broker without a rack counts as a rack of its own.
+ * Finds moves that improve rack spread: from the partition's most crowded rack to racks with at least two fewer
+ * replicas. Undefined if there are none. A broker without a rack counts as its own rack.
  */
 export function betterRacks(
   { replicas }: PartitionPlacement,

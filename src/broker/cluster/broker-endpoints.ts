@@ -2,10 +2,9 @@ import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { type BrokerId, brokerId } from '../../std/brands.ts';
 
-/** A store and where clients and peers reach it. */
 export interface BrokerEndpoints {
   readonly brokerId: BrokerId;
-  /** Hex. */
+  /** The data directory's id, in hex. */
   readonly storeId: string;
   /** Kafka endpoint as advertised. */
   readonly host: string;

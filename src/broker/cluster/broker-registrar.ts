@@ -1,6 +1,6 @@
 /**
- * Makes this broker known: registers its store and endpoints with the metadata group whenever the image says otherwise, and gives a broker that is not among the first voters its replica of the
- * metadata group.
+ * Registers this broker's data directory and endpoints whenever the image differs. Also creates the metadata replica of
+ * a broker that is not an initial voter.
  */
 
 import type { Membership } from '../../raft/core/types.ts';
@@ -20,14 +20,14 @@ import { encodeReplicaDescriptor } from './replica-descriptor.ts';
 const TIMEOUT_MS = 5_000;
 const INTERVAL_MS = 250;
 
-/** Another store took this broker's place: this one never counts again. */
+/** This data directory is permanently excluded from the cluster. */
 export class StoreReplacedError extends Error {
   override name = 'StoreReplacedError';
 }
 
 interface LeaderView {
   readonly membership: Membership | null;
-  /** The registered ones. A leader that is not ready, or runs an older version, does not say. */
+  /** The registered brokers. Omitted by a controller that is not ready or runs an older version. */
   readonly brokers?: readonly number[];
 }
 
@@ -39,7 +39,7 @@ export interface BrokerRegistrarOptions {
   readonly stateMachine: MetadataStateMachine;
   readonly changes: ChangeClient;
   readonly timers: Timers;
-  /** With a {@link StoreReplacedError}, or because something broke: the broker stops. */
+  /** Stops the broker, on a {@link StoreReplacedError} or an unexpected error. */
   fail(error: unknown): void;
 }
 
@@ -64,7 +64,7 @@ export class BrokerRegistrar {
     });
   }
 
-  /** The image has this broker as it is. */
+  /** The image has this broker's current directory and endpoints. */
   get isRegistered(): boolean {
     const { broker, stateMachine } = this.#options;
     const known = stateMachine.image.brokers.get(broker.brokerId);
@@ -88,11 +88,11 @@ export class BrokerRegistrar {
   #replaced(): StoreReplacedError {
     const { brokerId, storeId } = this.#options.broker;
     return new StoreReplacedError(
-      `Store ${storeId} was replaced by another store of broker ${brokerId}. Its data is not part of the cluster any more; start the broker with an empty directory`,
+      `Data directory ${storeId} of broker ${brokerId} was replaced and is no longer part of the cluster. Start the broker with an empty directory`,
     );
   }
 
-  /** Metadata that was recovered from an old replica may lack this broker, and then never reaches it. */
+  /** Metadata recovered from a stale replica may lack this broker, and would then never be replicated to it. */
   async #checkStillKnown(): Promise<void> {
     const { broker, raft } = this.#options;
     const { term = 0 } = raft.leaderOf(METADATA_GROUP_ID) ?? {};
@@ -100,11 +100,11 @@ export class BrokerRegistrar {
     const brokers = (await this.#askLeader())?.brokers;
     if (brokers === undefined || brokers.includes(broker.brokerId)) return;
     throw new StoreReplacedError(
-      `The cluster's metadata was recovered from a time before broker ${broker.brokerId} joined. Its data is not part of the cluster any more; start the broker with an empty directory`,
+      `The cluster's metadata was recovered from a time before broker ${broker.brokerId} joined, so its data is no longer part of the cluster. Start the broker with an empty directory`,
     );
   }
 
-  /** Undefined if the leader died or the link broke: the next run asks again. */
+  /** Resolves to undefined on failure. The next run retries. */
   async #askLeader(): Promise<LeaderView | undefined> {
     const { raft, changes, broker } = this.#options;
     const { leader } = changes;
@@ -115,7 +115,7 @@ export class BrokerRegistrar {
     );
   }
 
-  /** Creates the local replica once the leader's configuration has it: from then on the log comes by itself. */
+  /** Creates the local replica once it is in the controller's Raft configuration. */
   async #join(replicaId: ReplicaId): Promise<void> {
     const { raft } = this.#options;
     const { membership = null } = (await this.#askLeader()) ?? {};

@@ -1,4 +1,4 @@
-/** Which brokers may get partitions, keep what they have, or shall hold nothing: because somebody drains them, or because they have been away for so long that they may never come back. */
+/** Classifies brokers for replica placement. A broker is leaving if it is drained, lost, or offline for too long. */
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
@@ -17,7 +17,7 @@ export interface BrokerStandingsOptions {
 
 export class BrokerStandings {
   readonly #options: BrokerStandingsOptions;
-  /** When each broker was last seen to come or go, as far as this one knows. */
+  /** When this broker last saw each broker's liveness change. */
   readonly #sinceMs = new Map<BrokerId, number>();
 
   constructor(options: BrokerStandingsOptions) {
@@ -39,7 +39,7 @@ export class BrokerStandings {
     return broker === this.#options.brokerId || this.#options.raft.isBrokerLive(broker);
   }
 
-  /** How long a broker has been as it is, alive or away. */
+  /** Time since the broker's liveness last changed. */
   settledMs(broker: BrokerId): number {
     const nowMs = this.#options.clock.monotonicMs();
     const sinceMs = this.#sinceMs.get(broker) ?? nowMs;

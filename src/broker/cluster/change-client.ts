@@ -1,8 +1,8 @@
 /**
- * Brings metadata changes and reads to the leader of the metadata group, wherever it is: executes here if this broker leads, else asks the leader, and tries again while leadership moves.
+ * Sends metadata changes and reads to the controller, which may be this broker, and retries across leader changes.
  *
- * Promises: an answer `done` means that the change is in effect. After an attempt with an unknown outcome it is planned again,
- * as after a client's own retry. When the time is up the caller learns whether the change may still be on its way.
+ * `done` means that the change is in effect. After an unknown outcome, the change is planned again. On timeout, the
+ * caller learns whether it may still take effect.
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -32,7 +32,7 @@ export const SERVICE = {
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 200;
-/** A request is never given less, so that a caller's tiny time-out does not turn every answer into "unknown". */
+/** Keeps a very short caller timeout from making every outcome unknown. */
 const REQUEST_TIMEOUT_MIN_MS = 100;
 
 export type Executed<Kind extends ChangeKind> =
@@ -40,10 +40,10 @@ export type Executed<Kind extends ChangeKind> =
       readonly kind: 'done';
       readonly index: number;
       readonly result: ChangeResults[Kind];
-      /** How long the client has to wait afterwards. */
+      /** The client's throttle time. */
       readonly waitMs?: number;
     }
-  /** Not in effect as far as is known; `maybe`: it may still take effect; `waitMs`: it was not begun, as the client is above its quota for so long. */
+  /** `maybe`: the change may still take effect. `waitMs`: it was not attempted, because the client is throttled. */
   | { readonly kind: 'timedOut'; readonly maybe: boolean; readonly reason: string; readonly waitMs?: number };
 
 export interface ChangeClientOptions {
@@ -69,7 +69,7 @@ export class ChangeClient {
     raft.serve(SERVICE.readIndex, async () => encodeMessage({ index: (await this.#readHere()) ?? -1 }));
   }
 
-  /** Leader of the metadata group; undefined during an election. */
+  /** The controller, or undefined during an election. */
   get leader(): BrokerId | undefined {
     const { raft, brokerId } = this.#options;
     const group = raft.get(METADATA_GROUP_ID);
@@ -83,7 +83,7 @@ export class ChangeClient {
     { asker, payer }: Pick<ChangeRequest, 'asker' | 'payer'> = {},
   ): Promise<Executed<Kind>> {
     let maybe = false;
-    let reason = 'The metadata group has no leader';
+    let reason = 'The cluster has no controller';
     const reply = await this.#untilAnswered(timeoutMs, async (leader, leftMs) => {
       const answer = await this.#ask(leader, {
         change: change as MetadataChange,
@@ -104,12 +104,11 @@ export class ChangeClient {
     return reply ?? { kind: 'timedOut', maybe, reason };
   }
 
-  /** An index that contains everything committed before the call, confirmed by a quorum; undefined if none was found in time. */
+  /** A quorum-confirmed index that covers everything committed before the call. Undefined on timeout. */
   async readIndex(timeoutMs: number): Promise<number | undefined> {
     return this.#untilAnswered(timeoutMs, async (leader, leftMs) => {
       if (leader === this.#options.brokerId) return this.#readHere();
       const answer = await this.#request<{ index: number }>(leader, SERVICE.readIndex, {}, leftMs);
-      // Nothing was changed, so nothing is lost: the next attempt asks whoever leads then.
       return typeof answer === 'string' || answer.index < 0 ? undefined : answer.index;
     });
   }
@@ -119,11 +118,13 @@ export class ChangeClient {
     if (leader === brokerId) return executor.execute(request);
     const answer = await this.#request<ChangeReply>(leader, SERVICE.change, request, request.timeoutMs);
     if (typeof answer === 'object') return answer;
-    // The change may be on its way.
-    return { kind: 'unknown', reason: `Broker ${leader}, which led the metadata group, did not answer: ${answer}` };
+    return { kind: 'unknown', reason: `The controller (broker ${leader}) did not respond: ${answer}` };
   }
 
-  /** The answer, or why there is none. Ends early when somebody else leads: whatever the broker that was asked still does, the new leader knows it or it will never be. */
+  /**
+   * Returns the response, or an error text. Gives up when the controller changes, because the new one either has the
+   * change or it will never commit.
+   */
   async #request<Message extends object>(
     leader: BrokerId,
     service: string,
@@ -144,10 +145,10 @@ export class ChangeClient {
     );
     const isOvertaken = (): boolean => this.leader !== undefined && this.leader !== leader;
     await waiters.until(() => answer !== undefined || isOvertaken(), timeoutMs);
-    return answer ?? 'no answer in time';
+    return answer ?? 'the request timed out';
   }
 
-  /** Index up to which this leader had applied when a quorum confirmed it; undefined if it does not lead. */
+  /** The applied index after a read barrier, or undefined if this broker is not the controller. */
   #readHere(): Promise<number | undefined> {
     const group = this.#options.raft.get(METADATA_GROUP_ID);
     if (group === undefined || group.role !== 'leader') return Promise.resolve(undefined);
@@ -156,7 +157,7 @@ export class ChangeClient {
     });
   }
 
-  /** Calls `attempt` with whoever leads until it answers; pauses in between end early when leaders change. One attempt is made even with no time left. */
+  /** Retries `attempt` until it returns a value. A new controller ends the backoff. Tries even with no time left. */
   async #untilAnswered<T>(
     timeoutMs: number,
     attempt: (leader: BrokerId, leftMs: number) => Promise<T | undefined>,

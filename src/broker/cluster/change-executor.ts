@@ -1,6 +1,6 @@
 /**
- * Executes metadata changes on the leader of the metadata group, one at a time: each is planned against a state in which everything before it is applied, so two concurrent creations of one name
- * can not both be found right. A change costs one commit; everything that is large (many topics, partitions, replicas) travels in one change.
+ * Executes metadata changes on the controller, one at a time. Each is validated after all earlier ones are applied, so
+ * two concurrent creations of one topic cannot both succeed. Each change costs a commit, so callers should batch.
  */
 
 import type { StoreClaim } from '../../raft/identity/store-claim.ts';
@@ -28,9 +28,9 @@ export interface ClusterDefaults {
   readonly replicationFactor: number;
   /** delete.topic.enable */
   readonly allowsTopicDeletion: boolean;
-  /** What the properties file sets, and topics fall back to. */
+  /** Topic defaults from the properties file. */
   readonly fileValues: BrokerConfig['fileValues'];
-  /** iceberg.warehouse is set. */
+  /** The Iceberg export is configured. */
   readonly hasLake: boolean;
   /** remote.storage.url is set. */
   readonly hasBucket: boolean;
@@ -55,7 +55,7 @@ export interface ChangeExecutorOptions {
   highestLevelOf(broker: BrokerId): number | undefined;
   readonly authorizer: Authorizer;
   readonly quotas?: ClientQuotas | undefined;
-  /** What is in the way of a store that wants to be registered. */
+  /** Checks whether a data directory may register. See store-claims.ts. */
   readonly judgeStore?: JudgeStore | undefined;
 }
 
@@ -69,7 +69,7 @@ export class ChangeExecutor {
     this.#options = options;
   }
 
-  /** Resolves when the change is applied here, or with the reason why it is not. A change that waited longer than its time-out is not begun. */
+  /** Resolves when the change is applied locally or has failed. A change that times out in the queue is skipped. */
   execute(request: ChangeRequest): Promise<ChangeReply> {
     if (this.#queued >= CHANGES_QUEUED_MAX) {
       return Promise.resolve({ kind: 'refused', reason: 'Too many metadata changes are waiting' });
@@ -86,20 +86,21 @@ export class ChangeExecutor {
 
   async #executeNow(request: ChangeRequest, expiresAtMs: number): Promise<ChangeReply> {
     const { raft, stateMachine, clock } = this.#options;
-    if (clock.monotonicMs() > expiresAtMs) return { kind: 'refused', reason: 'The change waited too long' };
+    if (clock.monotonicMs() > expiresAtMs)
+      return { kind: 'refused', reason: "The change timed out in the controller's queue" };
     const group = raft.get(METADATA_GROUP_ID);
     if (group === undefined || group.role !== 'leader') {
-      return { kind: 'refused', reason: 'This broker does not lead the metadata group' };
+      return { kind: 'refused', reason: 'This broker is not the controller' };
     }
-    // Only then is everything applied that an earlier leader committed.
-    if (!group.isReady) return { kind: 'refused', reason: 'The leader of the metadata group is not ready yet' };
+    // Only a ready leader has applied everything that its predecessors committed.
+    if (!group.isReady) return { kind: 'refused', reason: 'The controller is not ready yet' };
     if (request.change.kind === 'registerBroker') {
       const { broker, replaces } = request.change;
       const claim = this.#options.judgeStore?.({ ...broker, ...(replaces === undefined ? {} : { replaces }) });
       if (claim?.verdict === 'taken')
         return { kind: 'done', index: stateMachine.image.appliedIndex, result: { claim } };
       if (claim?.verdict === 'examining' || claim?.verdict === 'absent') {
-        return { kind: 'refused', reason: `Broker ${broker.brokerId} is registered with another store` };
+        return { kind: 'refused', reason: `Broker ${broker.brokerId} is registered with another data directory` };
       }
     }
     let context = this.#contextOf(group, request);
@@ -111,9 +112,9 @@ export class ChangeExecutor {
     }
     const plan = planChange(context, request.change);
     if (plan.command === undefined) {
-      // Nothing is committed, so nothing else would show that a successor has changed the state since.
+      // Without a commit, only a read barrier shows that this controller's state is current.
       const isLeader = await new Promise<boolean>((resolve) => group.readBarrier(resolve));
-      if (!isLeader) return { kind: 'refused', reason: 'The leader of the metadata group stepped down' };
+      if (!isLeader) return { kind: 'refused', reason: 'The controller stepped down' };
       return { kind: 'done', index: context.state.appliedIndex, result: plan.finish(undefined) };
     }
     const waitMs = this.#charge(request.payer, changedPartitions(context.state, plan.command));
@@ -121,18 +122,19 @@ export class ChangeExecutor {
       return {
         kind: 'throttled',
         waitMs,
-        reason: 'The client is above its quota of partitions (controller_mutation_rate)',
+        reason: 'The client exceeded its partition mutation quota (controller_mutation_rate)',
       };
     }
     const outcome = await proposed(group, encodeMetadataCommand(plan.command, context.state.featureLevel));
-    if (outcome.kind === 'unknown') return { kind: 'unknown', reason: 'The leader of the metadata group stepped down' };
-    if (outcome.kind === 'refused') return { kind: 'refused', reason: `The metadata group refused: ${outcome.reason}` };
-    assert(stateMachine.image.appliedIndex >= outcome.index, 'An applied change is in the image');
+    if (outcome.kind === 'unknown') return { kind: 'unknown', reason: 'The controller stepped down' };
+    if (outcome.kind === 'refused')
+      return { kind: 'refused', reason: `The metadata quorum rejected the change: ${outcome.reason}` };
+    assert(stateMachine.image.appliedIndex >= outcome.index, 'An applied change must be in the image');
     const result = plan.finish(outcome.result as ApplyResult);
     return { kind: 'done', index: outcome.index, result, ...(waitMs > 0 ? { waitMs } : {}) };
   }
 
-  /** Counts partitions against the quota of a client, and gives its wait. For a strict one that is 0, or nothing is counted and nothing may be done. */
+  /** Charges the quota and returns the throttle time. For a strict payer, nonzero means rejected and not charged. */
   #charge(payer: Payer | undefined, partitions: number): number {
     const { quotas, clock } = this.#options;
     if (payer === undefined || partitions === 0 || quotas?.isActive !== true) return 0;

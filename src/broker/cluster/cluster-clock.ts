@@ -1,6 +1,7 @@
 /**
- * Watches over the clocks: says when they do not agree, and on the leader of the metadata group commits the time on which they do. That is the memory of a cluster whose clocks may all begin behind
- * after a restart, and what brokers of earlier versions delete by: so it follows a jump of all clocks only once that has lasted, because it never goes back.
+ * Warns about clock skew and, on the controller, commits the agreed time. The committed time is a lower bound in case
+ * all clocks restart too early, and older brokers use it for retention. It never moves back, so it follows a jump of
+ * all clocks only after ten minutes.
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -29,7 +30,7 @@ export interface ClusterClockOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Log;
-  /** Whether anything in the image depends on time; without, nothing is committed. */
+  /** The time is committed only if something in the image depends on it. */
   isNeeded(image: MetadataImage): boolean;
   fail(error: unknown): void;
 }
@@ -37,9 +38,9 @@ export interface ClusterClockOptions {
 export class ClusterClock {
   readonly task: BackgroundTask;
   readonly #options: ClusterClockOptions;
-  /** The last committed time and when, on the monotonic clock of this broker, it was at most that. */
+  /** The last committed time, and the local monotonic time from which it is extrapolated. */
   #base: { readonly timeMs: number; readonly atMs: number } | undefined;
-  /** Rounds since the clocks are further than time can have passed. */
+  /** Consecutive rounds in which the clocks were well ahead of the extrapolated time. */
   #roundsAhead = 0;
   #warning: string | undefined;
 
@@ -52,12 +53,12 @@ export class ClusterClock {
       run: () => this.#run(),
       fail: (error) => options.fail(error),
     });
-    // Leaders of earlier versions ask for it.
+    // Used by older controllers.
     raft.serve(SERVICE.wallClock, () => Promise.resolve(encodeMessage({ wallMs: clock.wallMs() })));
     stateMachine.onImageChanged(() => this.#observe());
   }
 
-  /** Every broker notes each commit when it applies it, to go on from there if it comes to lead. */
+  /** Runs on every broker, because any of them may become the controller. */
   #observe(): void {
     const timeMs = this.#options.stateMachine.image.clusterTimeMs;
     if (timeMs === undefined || this.#base?.timeMs === timeMs) return;
@@ -77,11 +78,11 @@ export class ClusterClock {
     const timeMs = Math.floor(Math.min(agreedMs, limitMs));
     if (timeMs <= (stateMachine.image.clusterTimeMs ?? 0)) return;
     const executed = await changes.execute<'clusterTime'>({ kind: 'clusterTime', timeMs }, COMMIT_TIMEOUT_MS);
-    // The time was right when it was decided, not when it was applied.
+    // Extrapolate from when the time was chosen, not from when it was applied.
     if (executed.kind === 'done' && stateMachine.image.clusterTimeMs === timeMs) this.#base = { timeMs, atMs };
   }
 
-  /** How late it can be: as much later than the last time as passed since, unless the clocks say otherwise for long. */
+  /** The latest plausible time: the last commit plus the elapsed time, unless a jump has persisted. */
   #limitMs(agreedMs: number, atMs: number): number {
     if (this.#base === undefined) return agreedMs;
     const limitMs = this.#base.timeMs + (atMs - this.#base.atMs);
@@ -90,7 +91,7 @@ export class ClusterClock {
     return limitMs;
   }
 
-  /** Says once what is wrong with the clocks, and when it is over. */
+  /** Logs once per change of state. */
   #warn(): void {
     const { time, log } = this.#options;
     const offsetMs = time.ownOffsetMs();
@@ -99,12 +100,12 @@ export class ClusterClock {
     else if (time.disagreementMs() > DISAGREEMENT_WARN_MS) warning = NO_AGREEMENT;
     if (warning === this.#warning) return;
     this.#warning = warning;
-    if (warning === undefined) log.info({}, 'The clocks of the brokers agree');
+    if (warning === undefined) log.info({}, "The brokers' clocks agree again");
     else log.warn({ secondsAheadOfThisBroker: time.offsetsSeconds() }, warning);
   }
 }
 
 const OWN_CLOCK_WRONG =
-  'The clock of this broker is wrong, going by those of a majority of controller.quorum.voters: until it is set, their time is used';
+  "This broker's clock differs from a majority of controller.quorum.voters: using their time until it is corrected";
 const NO_AGREEMENT =
-  'The clocks of a majority of controller.quorum.voters are not known or too far apart: until they agree, nothing is deleted for its age';
+  'The clocks of a majority of controller.quorum.voters are unknown or too far apart: time-based deletion is paused until they agree';

@@ -23,7 +23,7 @@ async function codes(cluster: FakeMetadataCluster, topics: readonly NewTopic[]):
 }
 
 describe('ClusterController.createTopics()', () => {
-  test('answers when every broker knows the topic and a ready leader of each partition', async () => {
+  test('responds once every broker knows the topic and a ready leader for each partition', async () => {
     const cluster = await FakeMetadataCluster.start();
     const [outcome] = await create(cluster, [newTopic('orders')]);
     expect(outcome).toMatchObject({ errorCode: ErrorCode.NONE, partitionCount: 3, replicationFactor: 3 });
@@ -50,7 +50,7 @@ describe('ClusterController.createTopics()', () => {
     ]);
   });
 
-  test("refuses with Kafka's error codes", async () => {
+  test("rejects invalid topics with Kafka's error codes", async () => {
     const cluster = await FakeMetadataCluster.start();
     await create(cluster, [newTopic('a.b')]);
     const assignments = (...partitions: number[][]) => ({
@@ -130,7 +130,7 @@ describe('ClusterController.createTopics()', () => {
     expect(replicas.map((replica) => replica.brokerId)).not.toContain(3);
   });
 
-  test('creates an internal topic with all its replicas while a quorum of them lives', async () => {
+  test('creates an internal topic with all its replicas while a majority is live', async () => {
     const cluster = await FakeMetadataCluster.start();
     const internal = newTopic('__consumer_offsets', { partitionCount: 4, replicationFactor: 3 });
     const ensure = () =>
@@ -142,7 +142,7 @@ describe('ClusterController.createTopics()', () => {
       expect(replicas.map((replica) => replica.brokerId).sort()).toEqual([1, 2, 3]);
   });
 
-  test('survives a lost outcome, a lost answer and a change of leader, each time creating once', async () => {
+  test('creates a topic exactly once despite an unknown outcome, a lost response or a leader change', async () => {
     for (const fault of ['unknownButCommitted', 'unknownAndLost', 'refused'] as const) {
       const cluster = await FakeMetadataCluster.start();
       cluster.network.faults.push(fault);
@@ -160,7 +160,7 @@ describe('ClusterController.createTopics()', () => {
     expect(cluster.broker(2).controller.image.topicById(outcome!.topicId)?.name).toBe('orders');
   });
 
-  test('answers NOT_CONTROLLER when nothing was written for want of a leader, REQUEST_TIMED_OUT when it may have been', async () => {
+  test('returns NOT_CONTROLLER if nothing was written, and REQUEST_TIMED_OUT if the outcome is unknown', async () => {
     const cluster = await FakeMetadataCluster.start();
     cluster.network.elect(METADATA_GROUP_ID, undefined);
     expect(await codes(cluster, [newTopic('orders')])).toEqual([ErrorCode.NOT_CONTROLLER]);
@@ -187,7 +187,7 @@ describe('ClusterController.createTopics()', () => {
 describe('ClusterController.deleteTopics()', () => {
   const byName = (name: string) => [{ name, topicId: '' }];
 
-  test('deletes on every store by tombstone, and a topic of that name starts afresh', async () => {
+  test('deletes the replicas on every broker, and a recreated topic gets new ones', async () => {
     const cluster = await FakeMetadataCluster.start();
     const [created] = await create(cluster, [newTopic('orders')]);
     const before = cluster.broker(1).controller.image.topics.get('orders')!;
@@ -211,7 +211,7 @@ describe('ClusterController.deleteTopics()', () => {
     expect(cluster.broker(1).controller.partition('orders', 0)?.topicId).toBe(again?.topicId);
   });
 
-  test('refuses unknown names and ids, internal topics, and everything while deletion is disabled', async () => {
+  test('rejects unknown names and ids, internal topics, and everything while deletion is disabled', async () => {
     const cluster = await FakeMetadataCluster.start();
     const { controller } = cluster.broker(2);
     await cluster.time.settle(
@@ -251,10 +251,10 @@ describe('ClusterController.deleteTopics()', () => {
     expect(outcome?.errorCode).toBe(ErrorCode.TOPIC_DELETION_DISABLED);
   });
 
-  test('a repeated deletion does not touch a topic of that name created since', async () => {
+  test('a retried deletion does not affect a recreated topic', async () => {
     const cluster = await FakeMetadataCluster.start();
     await create(cluster, [newTopic('orders')]);
-    // The first attempt takes effect, its outcome gets lost; before the second one somebody creates the topic again.
+    // The first attempt succeeds but its response is lost. The topic is recreated before the retry.
     let lost = 0;
     cluster.network.loses = (from, to, service) =>
       from === 1 && to === 2 && service === 'metadata.change' && lost++ === 0;
@@ -270,7 +270,7 @@ describe('ClusterController.deleteTopics()', () => {
 });
 
 describe('ClusterController', () => {
-  test('a repeated creation does not bring back what somebody deleted since', async () => {
+  test('a retried creation does not bring back a deleted topic', async () => {
     const cluster = await FakeMetadataCluster.start();
     let lost = 0;
     cluster.network.loses = (from, to, service) =>
@@ -282,7 +282,7 @@ describe('ClusterController', () => {
     await cluster.time.settle(
       cluster.broker(3).controller.deleteTopics([{ name: 'orders', topicId: '' }], { timeoutMs: 10_000 }),
     );
-    // The one that created it asks again, because another broker leads now.
+    // The leader change makes the creating broker retry.
     cluster.network.elect(METADATA_GROUP_ID, brokerId(3));
     const [outcome] = await cluster.time.settle(creation);
     expect(outcome).toMatchObject({ errorCode: ErrorCode.NONE, topicId });
@@ -290,7 +290,7 @@ describe('ClusterController', () => {
     for (const { controller } of cluster.brokers) expect(controller.image.topics.size).toBe(0);
   });
 
-  test('concurrent changes of different configs of one topic all hold', async () => {
+  test('concurrent changes to different configs of one topic all take effect', async () => {
     const cluster = await FakeMetadataCluster.start();
     await create(cluster, [newTopic('orders')]);
     const names = ['retention.ms', 'segment.ms', 'max.message.bytes'];
@@ -369,7 +369,7 @@ describe('ClusterController', () => {
     expect((await alter('broker', '1', 'message.max.bytes', '99'))[0]?.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('allocateProducerId() never gives an id twice, over all brokers and lost outcomes', async () => {
+  test('allocateProducerId() never repeats an id, across brokers and unknown outcomes', async () => {
     const cluster = await FakeMetadataCluster.start();
     cluster.network.faults.push('unknownButCommitted', 'unknownAndLost');
     const answers = await cluster.time.settle(
@@ -410,7 +410,7 @@ describe('ClusterController.alterConfigs()', () => {
         OPTIONS,
       );
 
-  test('refuses to append to a list until it is too long to be stored', async () => {
+  test('rejects an append that makes a list too long to store', async () => {
     const cluster = await FakeMetadataCluster.start();
     await create(cluster, [newTopic('orders')]);
     const append = (broker: number) => {

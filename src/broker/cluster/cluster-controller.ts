@@ -1,8 +1,8 @@
 /**
- * The cluster as the handlers of one broker see it: reads come from the local image, changes go to the leader of the metadata group, wherever it is.
+ * Implements {@link Cluster} on every broker. Reads use the local image, and changes are forwarded to the controller.
  *
- * Promises: an operation that answers without error is in effect and applied by every live broker, so whichever broker a client asks next knows it; topics created have leaders then. What could not be
- * confirmed in time is answered with REQUEST_TIMED_OUT (it may still happen) or NOT_CONTROLLER (nothing was written).
+ * Success means that every live broker has applied the change and that new partitions have leaders, so the client can
+ * use any broker next. A timeout gives REQUEST_TIMED_OUT (may still take effect) or NOT_CONTROLLER (nothing written).
  */
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -29,7 +29,7 @@ import { ProducerIdAllocator } from './producer-id-allocator.ts';
 import { TopicList } from './topic-list.ts';
 import { newTopicId } from './topic-name.ts';
 
-/** Longest wait for other brokers, whatever a client asks for. */
+/** Caps the client's timeout. */
 const TIMEOUT_MAX_MS = 300_000;
 const REPEAT_PAUSE_MS = 50;
 
@@ -43,15 +43,14 @@ export interface ClusterControllerOptions {
   readonly random: Random;
   readonly defaults: ClusterDefaults;
   readonly judgeStore?: JudgeStore | undefined;
-  /** Judges the clients for which other brokers ask; undefined: everything is allowed. */
+  /** Authorizes forwarded changes. Without it, everything is allowed. */
   readonly authorizer?: Authorizer | undefined;
-  /** Undefined: there are none. */
   readonly quotas?: ClientQuotas | undefined;
-  /** Resolves when topics may go; in time, so that the deletion has some. */
+  /** Delays a deletion until it resolves. Must leave part of the timeout for the deletion itself. */
   beforeDeletion?(topicIds: readonly string[], timeoutMs: number): Promise<void>;
 }
 
-/** Changes that can take a login or a permission away. */
+/** Changes that can revoke a credential or a permission. */
 const REVOKING: ReadonlySet<ChangeKind> = new Set(['alterScramCredentials', 'createAcls', 'deleteAcls']);
 
 interface AwaitRequest {
@@ -63,7 +62,7 @@ interface AwaitRequest {
 
 export class ClusterController implements Cluster {
   readonly brokerId: BrokerId;
-  /** For what the brokers themselves change: registration, removals, reassignment, cluster time. */
+  /** For the broker's own changes: registration, removals, reassignment and cluster time. */
   readonly changes: ChangeClient;
   readonly #options: ClusterControllerOptions;
   readonly #waiters: ConditionWaiters;
@@ -100,7 +99,7 @@ export class ClusterController implements Cluster {
     });
     this.#producerIds = new ProducerIdAllocator(this.changes);
     this.#topicList = this.#newTopicList();
-    // In this order: whoever waits for the image finds the partitions that it places here.
+    // Reconcile first, so that waiters find the new partitions.
     stateMachine.onImageChanged((image) => {
       if (this.#isStarted) registry.reconcile(image);
       this.#topicList.follow(image);
@@ -120,7 +119,7 @@ export class ClusterController implements Cluster {
     });
   }
 
-  /** Opens the partitions that the image knows already; from then on they follow its changes. Called once the local replicas were recovered. */
+  /** Opens the local partitions and starts following the image. Call after the local replicas are recovered. */
   start(): void {
     this.#isStarted = true;
     this.#options.registry.reconcile(this.image);
@@ -144,7 +143,7 @@ export class ClusterController implements Cluster {
     if (registration === undefined) return undefined;
     const { rack } = registration;
     const addresses = this.#options.raft.clientAddressesOf(broker);
-    // A broker of the first release says nothing, and has one listener.
+    // A first-release broker announces no addresses, and has one listener.
     const address = addresses === undefined ? registration : addresses.find(({ name }) => name === listener);
     return address === undefined ? undefined : { host: address.host, port: address.port, rack };
   }
@@ -174,7 +173,7 @@ export class ClusterController implements Cluster {
     options: ChangeOptions & { validateOnly: boolean; internal?: boolean },
   ): Promise<readonly NewTopicOutcome[]> {
     const endMs = this.#endMs(options.timeoutMs);
-    // Chosen here, so that a repeated attempt recognizes what an earlier one created.
+    // Ids are chosen here, so that a retry recognizes the topics of an earlier attempt.
     const named = topics.map((topic) => ({ ...topic, topicId: newTopicId(this.#options.random) }));
     const executed = await this.changes.execute<'createTopics'>(
       {
@@ -208,9 +207,9 @@ export class ClusterController implements Cluster {
     options: ChangeOptions,
   ): Promise<readonly (Outcome & { name: string | null; topicId: string })[]> {
     const endMs = this.#endMs(options.timeoutMs);
-    // By id from here on: an attempt that is repeated must not delete a topic of that name created since.
+    // Resolve names to ids, so that a retry cannot delete a recreated topic.
     if (topics.some(({ name }) => name !== null) && !(await this.refresh(this.#leftMs(endMs)))) {
-      const outcome = timedOutOutcome({ kind: 'timedOut', maybe: false, reason: 'The metadata group has no leader' });
+      const outcome = timedOutOutcome({ kind: 'timedOut', maybe: false, reason: 'The cluster has no controller' });
       return topics.map((topic) => ({ ...topic, ...outcome }));
     }
     const resolved = topics.map(({ name, topicId }) => {
@@ -241,7 +240,7 @@ export class ClusterController implements Cluster {
     return resolved.map(({ name, topicId }, position) => {
       if (topicId === undefined) return { ...unknownName, name, topicId: ZERO_UUID };
       const outcome = outcomes[next++] ?? unknownName;
-      // Deleted by somebody else in between.
+      // The topic was deleted concurrently.
       const isGone = outcome.errorCode === ErrorCode.UNKNOWN_TOPIC_ID && topics[position]?.name !== null;
       return { ...(isGone ? unknownName : outcome), name, topicId };
     });
@@ -315,7 +314,7 @@ export class ClusterController implements Cluster {
     if (leader !== undefined && this.#options.raft.featureLevelOf(leader) === 1) {
       return refuse(
         ErrorCode.UNSUPPORTED_VERSION,
-        `Broker ${leader}, which leads the cluster's metadata, runs a version that does not know this request. Start it with a newer version`,
+        `The controller (broker ${leader}) runs a version that does not support this request. Start it with a newer version`,
       );
     }
     const executed = await this.changes.execute<typeof change.kind>(change, this.#leftMs(endMs), { asker });
@@ -334,7 +333,6 @@ export class ClusterController implements Cluster {
     return index !== undefined && (await this.#awaitHere(index, [], this.#leftMs(endMs)));
   }
 
-  /** Ends all waits. */
   close(): void {
     this.#waiters.close();
   }
@@ -370,7 +368,7 @@ export class ClusterController implements Cluster {
     return answers.every(Boolean);
   }
 
-  /** True also if that broker is excused meanwhile. One that died will know before it serves again. */
+  /** Also true if the broker is excused meanwhile. A dead broker catches up before it serves again. */
   async #awaitAt(
     broker: BrokerId,
     awaited: Omit<AwaitRequest, 'timeoutMs'>,
@@ -387,7 +385,7 @@ export class ClusterController implements Cluster {
             answer = decodeMessage<{ isMet: boolean }>(payload).isMet;
             this.#waiters.check();
           },
-          // The link broke, or the time is up: looked at below.
+          // A broken link or a timeout is handled below.
           () => {
             answer = false;
             this.#waiters.check();
@@ -412,7 +410,7 @@ export class ClusterController implements Cluster {
     }, timeoutMs);
   }
 
-  /** Whatever the image has now counts as finished. */
+  /** Treats the topics in the current image as fully created. */
   #newTopicList(): TopicList {
     return new TopicList(this.image, this.#options.clock, (groupId) => this.#hasReadyLeader(groupId));
   }

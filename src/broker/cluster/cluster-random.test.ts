@@ -1,4 +1,4 @@
-/** Random operations, leader changes, lost outcomes and broker deaths on a cluster in virtual time; afterwards everything must have come together. */
+/** Checks that a cluster converges after random operations, leader changes, unknown outcomes and broker crashes. */
 import { describe, expect, test } from 'vitest';
 import { FakeMetadataCluster } from '../../../test/fakes/fake-metadata-cluster.ts';
 import type { ProposalFault } from '../../../test/fakes/fake-raft-groups.ts';
@@ -18,7 +18,7 @@ class RandomRun {
   readonly #random: SeededRandom;
   readonly #pending = new Set<Promise<void>>();
   #dead: BrokerId | undefined;
-  /** Ids of topics whose creation was confirmed, and of those somebody tried to delete. */
+  /** Topic ids, by what the test has attempted and seen confirmed. */
   readonly created = new Map<string, string>();
   readonly deletionTried = new Set<string>();
   readonly deletionConfirmed = new Set<string>();
@@ -73,7 +73,7 @@ class RandomRun {
     this.#healGroups();
   }
 
-  /** What elections would do: partitions whose leader died get another one. */
+  /** Stands in for elections: gives leaderless partitions a new leader. */
   #healGroups(): void {
     const { network } = this.#cluster;
     for (const { groupId, leader, replicas } of network.shared.values()) {
@@ -118,7 +118,7 @@ class RandomRun {
 }
 
 describe('a cluster under faults', () => {
-  test(`comes together again: nothing confirmed is lost, nothing deleted comes back (${SEEDS} seeds)`, async () => {
+  test(`converges without losing confirmed changes or reviving deleted topics (${SEEDS} seeds)`, async () => {
     let created = 0;
     let deleted = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {

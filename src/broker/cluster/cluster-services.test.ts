@@ -57,7 +57,7 @@ describe('ClusterServices', () => {
     expectNoFailures(cluster);
   });
 
-  test('take a deleted topic off every store, then forget its tombstones', async () => {
+  test("delete a topic's replicas on every broker, then clear their deletion markers", async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [
       [1, 2, 3],
@@ -73,7 +73,7 @@ describe('ClusterServices', () => {
     expectNoFailures(cluster);
   });
 
-  test('keep the tombstone of a broker that is away until it is back and has deleted its data', async () => {
+  test("keep an offline broker's deletion marker until it returns and deletes its data", async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
     cluster.network.setLive(brokerId(3), false);
@@ -89,7 +89,7 @@ describe('ClusterServices', () => {
     expectNoFailures(cluster);
   });
 
-  test('report a removal until the metadata group has taken note', async () => {
+  test('retry a removal report until it is committed', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
     cluster.network.loses = (from, _, service) => from === 3 && service === 'metadata.change';
@@ -167,7 +167,7 @@ describe('ClusterServices', () => {
     expectNoFailures(cluster);
   });
 
-  test('replace a lost store: new replicas on the new one, for partitions and for the metadata group', async () => {
+  test('give a replacement data directory new partition and metadata replicas', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [
       [1, 2, 3],
@@ -191,7 +191,7 @@ describe('ClusterServices', () => {
     expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
     expectNoFailures(cluster);
 
-    // The old store is found again: it stays out.
+    // The old directory reappears and is rejected.
     const { image } = cluster.broker(1).controller;
     const { featureLevel } = image;
     const live = (): string => 'new-store';
@@ -207,7 +207,7 @@ describe('ClusterServices', () => {
     expect(old.failures[0]).toBeInstanceOf(StoreReplacedError);
   });
 
-  test('create nothing from an image older than what their store acted on before', async () => {
+  test('create no replica from an image older than one that the broker has already acted on', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
     const { raft, registry, controller } = cluster.broker(3);
@@ -226,7 +226,7 @@ describe('ClusterServices', () => {
     expectEqualImages(cluster);
   });
 
-  test('remove a damaged replica again that metadata had removed, and leave one alone that is placed', async () => {
+  test('delete a corrupt replica that was already removed, but not an assigned one', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
     const topicId = await createTopic(cluster, 'gone', [[1, 2, 3]]);
@@ -236,7 +236,7 @@ describe('ClusterServices', () => {
     await cluster.time.runFor(5_000);
     const { raft } = cluster.broker(3);
     expect(raft.removed).toEqual([replicaId]);
-    // What a WAL shows that lost the frame of the removal.
+    // Simulate a WAL that lost the removal frame.
     const membership = { voters: replicas, votersOutgoing: [], learners: [] };
     const descriptor = encodeReplicaDescriptor({
       kind: 'partition',
@@ -260,7 +260,7 @@ describe('ClusterServices', () => {
     expect(cluster.broker(1).controller.image.tombstones.size).toBe(0);
   });
 
-  test('replace a replica that may have forgotten a vote by a successor in the same store, one at a time', async () => {
+  test('replace replicas that may have forgotten a vote on the same broker, one at a time', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [
       [1, 2, 3],
@@ -273,7 +273,7 @@ describe('ClusterServices', () => {
       replicaId: replicas[2]!.replicaId,
       kind: 'identity' as const,
     }));
-    // Who only lost entries is repaired by its leader.
+    // A replica that only lost entries is repaired by its leader.
     const entries = { groupId: before[2]!.groupId, replicaId: before[2]!.replicas[2]!.replicaId };
     cluster.damaged.set(3, [...damaged, { ...entries, kind: 'entries' }]);
     const { services, raft, registry } = cluster.broker(3);
@@ -319,7 +319,7 @@ describe('ClusterServices', () => {
     expectNoFailures(cluster);
   });
 
-  test('bring leadership back to the preferred replica once its broker has lived for a while', async () => {
+  test('return leadership to the preferred replica once its broker has been up for a while', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[3, 1, 2]]);
     const { groupId } = placement(cluster.broker(1), 'orders');
@@ -335,7 +335,7 @@ describe('ClusterServices', () => {
     expect(leader()).toBe(3);
   });
 
-  test('leave leadership where it is while a new replica is filled', async () => {
+  test('do not move leadership while a new replica is catching up', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2]]);
     const { groupId, replicas } = placement(cluster.broker(1), 'orders');
@@ -380,7 +380,7 @@ describe('ClusterClock', () => {
     expect(agreed).toBeLessThanOrEqual(cluster.time.wallMs());
   });
 
-  test('follows a jump of all clocks once it has lasted, and no earlier under a new leader', async () => {
+  test('follows a jump of all clocks only after it persists, even under a new controller', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     await createTopic(cluster, 'orders', [[1, 2, 3]]);
     await cluster.time.runFor(30_000);
@@ -418,13 +418,13 @@ describe('ClusterClock', () => {
     expect(cluster.warnings).toEqual([]);
   });
 
-  test('says once when a clock is wrong, and when there is no agreement', async () => {
+  test('warns once about a wrong clock, and once about disagreement', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     cluster.broker(2).machine.wallOffsetMs = 3_600_000;
     await cluster.time.runFor(120_000);
-    expect(cluster.warnings).toEqual([expect.stringMatching('clock of this broker is wrong')]);
+    expect(cluster.warnings).toEqual([expect.stringMatching('clock differs from a majority')]);
     cluster.broker(3).machine.wallOffsetMs = -3_600_000;
     await cluster.time.runFor(300_000);
-    expect(cluster.warnings.slice(1)).toEqual([1, 2, 3].map(() => expect.stringMatching('nothing is deleted')));
+    expect(cluster.warnings.slice(1)).toEqual([1, 2, 3].map(() => expect.stringMatching('deletion is paused')));
   });
 });

@@ -1,7 +1,4 @@
-/**
- * The cluster part of one broker, put together: what handlers use ({@link ClusterController}) and what runs beside them (registration, membership of the metadata group, reassignment, leader
- * balance, cluster time, removals).
- */
+/** Wires up a broker's {@link ClusterController} and the background tasks around it. */
 
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import type { BackgroundTask } from '../../std/background-task.ts';
@@ -35,10 +32,9 @@ import { type DamagedReplica, ReplicaReplacement } from './replica-replacement.t
 import { securityFounderTask } from './security-founder.ts';
 
 export interface ClusterServicesOptions {
-  /** This broker as it shall be registered. */
   readonly broker: BrokerEndpoints;
   readonly raft: RaftGroups;
-  /** The one that the driver's factory gives for the metadata group. */
+  /** Must be the instance that the Raft driver uses for the metadata group. */
   readonly stateMachine: MetadataStateMachine;
   readonly time: ClusterTime;
   readonly clock: Clock;
@@ -71,9 +67,9 @@ export interface ClusterServicesOptions {
   /** Whether anything in the image is deleted by time. */
   needsClusterTime(image: MetadataImage): boolean;
   readonly log: Log;
-  /** Replicas of this broker that lost something; those that may have lost a vote are replaced. */
+  /** Local replicas that lost data. Those that may have lost a vote are replaced. */
   damagedReplicas(): readonly DamagedReplica[];
-  /** Something broke, or another store took this broker's place: the broker stops. */
+  /** Stops the broker, on an unexpected error or when its data directory was replaced. */
   fail(error: unknown): void;
 }
 
@@ -218,7 +214,7 @@ export class ClusterServices {
     });
   }
 
-  /** Called once the local replicas were recovered and the transport runs. */
+  /** Call after the local replicas are recovered and the transport has started. */
   start(): void {
     this.controller.start();
     for (const task of this.#tasks) task.start();

@@ -8,7 +8,7 @@ import { DeletionTime } from './deletion-time.ts';
 const DAY_MS = 86_400_000;
 const NOW_MS = 1_000 * DAY_MS;
 
-/** The clocks of brokers 1, 2, 3 …, as far as they were heard by broker 1. */
+/** The clocks of brokers 1, 2, 3 …, as broker 1 sees them. */
 function stage(...clocks: (number | undefined)[]) {
   const voters = clocks.map((_, at) => ({ brokerId: brokerId(at + 1) }));
   const state = { clocks, monotonicMs: 0, committedMs: undefined as number | undefined };
@@ -47,7 +47,7 @@ describe('ClusterTime', () => {
     expect(agreedByOneVoter(NOW_MS, undefined)).toBe(NOW_MS);
   });
 
-  it('neither deletes nor makes old what a wrong minority of clocks says', () => {
+  it('ignores a wrong minority of clocks for deletion and timestamps', () => {
     const wrong = fc.option(fc.integer({ min: -2_000, max: 2_000 }), { nil: undefined });
     const right = fc.integer({ min: -10_000, max: 10_000 });
     fc.assert(
@@ -90,7 +90,7 @@ describe('ClusterTime', () => {
     expect(time.stampMs()).toBe(NOW_MS + 20_000);
   });
 
-  it('waits for heartbeats when its machine slept for days, and believes its clock', () => {
+  it('waits for heartbeats after its machine slept for days, then trusts its own clock', () => {
     const { time, state } = stage(NOW_MS, NOW_MS, NOW_MS);
     expect(time.stampMs()).toBe(NOW_MS);
     state.clocks = [NOW_MS + 3 * DAY_MS, NOW_MS, NOW_MS];
@@ -101,7 +101,7 @@ describe('ClusterTime', () => {
     expect(time.agreedMs()).toBe(NOW_MS + 3 * DAY_MS);
   });
 
-  it('takes the latest clock when nobody else is heard, and never goes far behind what was committed', () => {
+  it('uses the latest clock without a majority, and never falls far behind the committed time', () => {
     const { time, state } = stage(NOW_MS, undefined, undefined);
     expect(time.stampMs()).toBeUndefined();
     state.monotonicMs += 1_000;

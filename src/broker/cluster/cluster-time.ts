@@ -1,25 +1,25 @@
 /**
- * What time it is, as far as a broker can tell: the clocks of the brokers that vote on metadata, as their heartbeats tell them, and its own.
+ * Derives the time from the metadata voters' wall clocks, which their heartbeats carry.
  *
- * As long as a majority of them is right, a wrong clock neither deletes anything nor gives a record a time that will look old to the others. Nothing of this is remembered: a cluster that was off
- * for days knows the time as soon as its brokers hear each other.
+ * While a majority is right, a wrong clock can neither delete data nor backdate records. Agreement needs no stored
+ * state, so a cluster that was down for days knows the time as soon as its brokers connect.
  */
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { type BrokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
 
-/** Clocks that nobody sets drift apart; they still say what is days old. */
+/** Generous, because unsynchronized clocks drift but are still good enough for retention. */
 const AGREEMENT_SPREAD_MAX_MS = 30 * 60_000;
-/** Further from the others, a clock gives no record its time. */
+/** A clock with more skew than this is not used for timestamps. */
 const OWN_CLOCK_OFF_MAX_MS = 60_000;
-/** Several heartbeats: after a machine slept, the own clock has moved on and what was heard before has not. */
+/** Several heartbeats. After a suspend, the local clock is right and the last heartbeats are stale. */
 const DOUBT_MS = 1_000;
 
 export interface ClusterTimeOptions {
   readonly brokerId: BrokerId;
   readonly raft: Pick<RaftGroups, 'get' | 'wallClockOf'>;
   readonly clock: Clock;
-  /** The last time that the metadata group committed: it was at least that late once. */
+  /** The last committed cluster time, a lower bound. */
   committedMs(): number | undefined;
   registeredBrokers(): Iterable<{ readonly brokerId: BrokerId }>;
 }
@@ -27,7 +27,7 @@ export interface ClusterTimeOptions {
 export class ClusterTime {
   readonly #options: ClusterTimeOptions;
   #agreedAtMs: number;
-  /** Since when, on the monotonic clock, a majority does not confirm the own clock. */
+  /** The monotonic time since which no majority has confirmed the local clock. */
   #doubtedAtMs: number | undefined;
 
   constructor(options: ClusterTimeOptions) {
@@ -35,10 +35,10 @@ export class ClusterTime {
     this.#agreedAtMs = options.clock.monotonicMs();
   }
 
-  /** The median of the voters' clocks, if a majority of the voters is near it: the only time by which anything may be deleted. */
+  /** The median of the voters' clocks, if a majority is near it. Time-based deletion must use only this. */
   agreedMs(): number | undefined {
     const clocks = this.#clocks().sort((a, b) => a - b);
-    // The lower one of two in the middle: too late deletes nothing.
+    // Use the lower median: deleting late is harmless.
     const medianMs = clocks[Math.floor((clocks.length - 1) / 2)];
     if (medianMs === undefined || !this.#isConfirmed(medianMs, AGREEMENT_SPREAD_MAX_MS)) return undefined;
     this.#agreedAtMs = this.#options.clock.monotonicMs();
@@ -50,13 +50,13 @@ export class ClusterTime {
     return this.agreedMs() === undefined ? this.#options.clock.monotonicMs() - this.#agreedAtMs : 0;
   }
 
-  /** How far the own clock is ahead of the agreed time; undefined without one. */
+  /** How far the local clock is ahead of the agreed time, if there is one. */
   ownOffsetMs(): number | undefined {
     const agreedMs = this.agreedMs();
     return agreedMs === undefined ? undefined : this.#options.clock.wallMs() - agreedMs;
   }
 
-  /** The voters' clocks by broker, for people. */
+  /** Each voter's clock relative to the local one, for log messages. */
   offsetsSeconds(): Record<string, number | 'unknown'> {
     const ownMs = this.#options.clock.wallMs();
     const offsets = this.#clockSources().map(({ brokerId }) => {
@@ -67,13 +67,13 @@ export class ClusterTime {
   }
 
   /**
-   * What is written now carries this time: the own clock's, unless a majority contradicts it. Undefined for a moment after they began to differ: ask again. The others may be wrong only because they
-   * were not heard since this machine slept.
+   * The timestamp for writes: the local clock, unless a majority contradicts it. Undefined for DOUBT_MS after they
+   * start to differ, because the heartbeats may just be stale. The caller must then retry.
    */
   stampMs(): number | undefined {
     const { clock } = this.#options;
     const ownMs = clock.wallMs();
-    // Nearer to be trusted again than to be trusted still: a clock at the limit would be doubted again and again.
+    // Hysteresis, so that a clock near the limit does not flap.
     const offMaxMs = this.#doubtedAtMs === undefined ? OWN_CLOCK_OFF_MAX_MS : OWN_CLOCK_OFF_MAX_MS / 2;
     if (this.#isConfirmed(ownMs, offMaxMs)) {
       this.#doubtedAtMs = undefined;
@@ -85,18 +85,18 @@ export class ClusterTime {
     return this.#notBehindCommitted(this.agreedMs() ?? this.#latestMs());
   }
 
-  /** As {@link stampMs}, for what cannot wait: rather too late than too early. */
+  /** Like {@link stampMs}, for callers that cannot wait. Errs toward a later time. */
   stampNowMs(): number {
     return this.stampMs() ?? this.#notBehindCommitted(this.#latestMs());
   }
 
-  /** All clocks may begin behind, on machines that keep no time while they are off. */
+  /** All clocks may restart too early on machines without a real-time clock. */
   #notBehindCommitted(timeMs: number): number {
     const committedMs = this.#options.committedMs() ?? 0;
     return committedMs - timeMs > OWN_CLOCK_OFF_MAX_MS ? committedMs : timeMs;
   }
 
-  /** A clock that is behind must not make anything look old as soon as the brokers agree; one that is ahead only keeps it longer. */
+  /** A timestamp that is too early could expire a record at once. One that is too late only keeps it longer. */
   #latestMs(): number {
     return Math.floor(Math.max(this.#options.clock.wallMs(), ...this.#clocks()));
   }

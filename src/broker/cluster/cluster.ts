@@ -1,7 +1,4 @@
-/**
- * What handlers may ask of the cluster: read the image, change metadata (on whichever broker leads it: requests are forwarded), find local partitions.
- * Implemented by `cluster-controller.ts` (changes, on top of the metadata group) and `partition-registry.ts` (local replicas).
- */
+/** The interface that request handlers use to read metadata, change it and find local partitions. */
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -11,14 +8,13 @@ import type { ConfigChange, NewTopic, NewTopicOutcome } from './change-requests.
 import type { ChangeKind, ChangeOf, ChangeResults, Payer } from './metadata-change.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 
-/** Where a client finds a broker. */
 export interface BrokerAddress {
   readonly host: string;
   readonly port: number;
   readonly rack: string | null;
 }
 
-/** How long a change may take, and for whom the broker that leads the metadata has to see whether it is allowed. */
+/** The controller authorizes `asker` and charges the quota of `payer`. */
 export interface ChangeOptions {
   readonly timeoutMs: number;
   readonly asker?: Client | undefined;
@@ -26,20 +22,20 @@ export interface ChangeOptions {
 }
 
 export type Changed<Kind extends ChangeKind> =
-  /** Every live broker has applied it; one with a stalled disk only if it changes users or ACLs. */
+  /** Every live broker has applied it. Brokers with a stalled disk are awaited only for user and ACL changes. */
   | { readonly kind: 'done'; readonly result: ChangeResults[Kind] }
   | { readonly kind: 'failed'; readonly outcome: Outcome };
 
 export interface Cluster {
   readonly brokerId: BrokerId;
   readonly image: MetadataImage;
-  /** The topics of the image without those, and without those partitions, that are being created. */
+  /** Omits topics and partitions that are still being created. */
   listedTopics(): readonly TopicImage[];
-  /** Broker that leads the metadata group, undefined during an election. */
+  /** Undefined during an election. */
   readonly controllerId: BrokerId | undefined;
   /** Brokers registered with a live session, this one included. */
   liveBrokers(): readonly BrokerId[];
-  /** For clients of a listener of that name; undefined if the broker is not registered, or has no such listener. */
+  /** The advertised address. Undefined if the broker is not registered or has no such listener. */
   addressOf(broker: BrokerId, listener: string): BrokerAddress | undefined;
 
   /** Local replica of a partition, undefined if this broker has none. */
@@ -47,7 +43,7 @@ export interface Cluster {
   partitionByGroup(groupId: GroupId): PartitionLog | undefined;
   partitions(): Iterable<PartitionLog>;
 
-  /** Resolves when the change is done (see {@link Changed}) and each new partition has a leader, or with REQUEST_TIMED_OUT after `timeoutMs`. */
+  /** Waits until the change is done (see {@link Changed}) and each new partition has a leader, or times out. */
   createTopics(
     topics: readonly NewTopic[],
     options: ChangeOptions & { validateOnly: boolean; internal?: boolean },
@@ -65,15 +61,15 @@ export interface Cluster {
     changes: readonly ConfigChange[],
     options: ChangeOptions & { validateOnly: boolean },
   ): Promise<readonly Outcome[]>;
-  /** In effect when answered without an error; refused (95, with the broker's name) until every registered broker knows the level. It never goes down. */
+  /** Fails with INVALID_UPDATE_VERSION unless every registered broker supports the level. It cannot be lowered. */
   raiseFeatureLevel(level: number, options: ChangeOptions & { validateOnly: boolean }): Promise<Outcome>;
-  /** Forgets a broker that is gone for good. Refused while it lives, votes on metadata or holds replicas. */
+  /** Fails while the broker is running, is a metadata voter or holds replicas. */
   unregisterBroker(broker: BrokerId, options: ChangeOptions): Promise<Outcome>;
   /** Any other change. */
   change<Kind extends ChangeKind>(change: ChangeOf<Kind>, options: ChangeOptions): Promise<Changed<Kind>>;
-  /** A producer id never given before (blocks are committed by the metadata group). */
+  /** Ids are unique in the cluster and never reused. */
   allocateProducerId(timeoutMs: number): Promise<{ errorCode: ErrorCode; producerId: number }>;
-  /** Makes sure that the local image is at least as new as everything committed before the call (ReadIndex on the metadata leader); false on time-out. For topics that the image does not know. */
+  /** Waits until the image has everything committed before the call (ReadIndex). Returns false on timeout. */
   refresh(timeoutMs: number): Promise<boolean>;
   onImageChanged(listener: (image: MetadataImage) => void): () => void;
 }

@@ -1,4 +1,4 @@
-/** Waiting for something that other events bring about: conditions are looked at again when {@link ConditionWaiters.check} is called, and given up after their time. */
+/** Waits for conditions, which are re-evaluated on each {@link ConditionWaiters.check}. */
 import type { Timers } from '../../std/environment.ts';
 
 interface Waiter {
@@ -14,7 +14,7 @@ export class ConditionWaiters {
     this.#timers = timers;
   }
 
-  /** Resolves true as soon as `condition` holds (at once if it does), false after `timeoutMs`. Conditions must be cheap and must not throw. */
+  /** Resolves to true once `condition` holds, or false on timeout. Conditions must be cheap and must not throw. */
   until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     if (condition()) return Promise.resolve(true);
     if (timeoutMs <= 0) return Promise.resolve(false);
@@ -32,12 +32,11 @@ export class ConditionWaiters {
     });
   }
 
-  /** Looks at every condition again. */
   check(): void {
     for (const waiter of [...this.#waiters]) if (waiter.condition()) waiter.settle(true);
   }
 
-  /** Ends all waits, unmet. */
+  /** Resolves all waits with false. */
   close(): void {
     for (const waiter of [...this.#waiters]) waiter.settle(false);
   }

@@ -1,6 +1,6 @@
 /**
- * A broker whose only broken link is the one to the controller goes on leading partitions and groups, with metadata that
- * gets older and older. So the controller hands over to a voter that reaches more brokers than it does.
+ * Hands the controller role to a voter that reaches more brokers. Otherwise a broker that is cut off from only the
+ * controller would keep leading partitions and groups with increasingly stale metadata.
  */
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -30,9 +30,9 @@ export interface ControllerHandoverOptions {
 export class ControllerHandover {
   readonly task: BackgroundTask;
   readonly #options: ControllerHandoverOptions;
-  /** Found in the last pass. A broker that is just starting reaches its peers one after the other. */
+  /** The last pass's candidate. It must win twice, because a starting broker connects to its peers one by one. */
   #better: BrokerId | undefined;
-  /** It did not take over, perhaps because its disk is full, so the others are tried first. */
+  /** The last candidate that did not take over, perhaps due to a full disk. It is tried last. */
   #failed: BrokerId | undefined;
 
   constructor(options: ControllerHandoverOptions) {
@@ -53,7 +53,7 @@ export class ControllerHandover {
     if (isDone)
       log.warn(
         { broker: before },
-        'The controller did not reach all brokers, and handed over to one that reaches more',
+        'The controller could not reach all brokers, and handed over to a broker that reaches more',
       );
     this.#failed = isDone ? undefined : before;
     this.#better = undefined;
@@ -77,14 +77,14 @@ export class ControllerHandover {
     return undefined;
   }
 
-  /** Those that answer this broker, so that their links work in both directions. */
+  /** The brokers that respond, which shows that their links work in both directions. */
   async #reached(brokers: readonly BrokerId[]): Promise<BrokerId[]> {
     const { brokerId } = this.#options;
     const answers = await Promise.all(brokers.map((id) => (id === brokerId ? [] : this.#ask(id, [], TIMEOUT_MS))));
     return brokers.filter((_, at) => answers[at] !== undefined);
   }
 
-  /** Which of `brokers` another one reaches; undefined if it does not answer. */
+  /** Asks `broker` which of `brokers` it reaches. Undefined if it does not respond. */
   #ask(broker: BrokerId, brokers: readonly BrokerId[], timeoutMs: number): Promise<readonly BrokerId[] | undefined> {
     return this.#options.raft.request(broker, SERVICE, encodeMessage({ brokers }), timeoutMs).then(
       (answer) => decodeMessage<Brokers>(answer).brokers,

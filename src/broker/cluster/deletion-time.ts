@@ -1,6 +1,6 @@
 /**
- * The time by which old things are deleted, looked at in rounds. What moves the agreed time faster than time passes counts from the next round on: all clocks may be wrong for a moment, and after a
- * cluster was off its clients get a round to say that they are still there.
+ * The time for each round of time-based deletion. A forward jump takes effect one round later: all clocks may be wrong
+ * for a moment, and after downtime clients need a round to become active again.
  */
 import type { Clock } from '../../std/environment.ts';
 
@@ -14,7 +14,7 @@ export class DeletionTime {
     this.#clock = clock;
   }
 
-  /** Begins a round. Undefined: nothing may be deleted for its age in this one. */
+  /** Starts a round. If undefined, nothing may be deleted by age in this round. */
   next(): number | undefined {
     const last = this.#last;
     const agreedMs = this.#agreedMs();

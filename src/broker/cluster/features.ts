@@ -1,24 +1,23 @@
 /**
- * Features, as Kafka's tools name them: versions that clients may rely on because all brokers of the cluster know them. They follow from the feature level, so raising one raises the level, with
- * everything else that comes with it.
+ * Features as Kafka's tools see them. Their versions derive from the feature level, so raising one raises the level and
+ * everything else that it enables.
  */
 import { HIGHEST_FEATURE_LEVEL, LEVEL } from '../../std/feature-level.ts';
 
 export interface Feature {
   readonly name: string;
-  /** Its version at each feature level, beginning with level 1. 0: there is none yet. */
+  /** The version at each feature level, starting with level 1. 0 means unsupported. */
   readonly versions: readonly number[];
 }
 
 const LEVELS = Array.from({ length: HIGHEST_FEATURE_LEVEL }, (_, index) => index + 1);
 
 export const FEATURES: readonly Feature[] = [
-  // The level by itself, for what Kafka has no feature for.
+  // Exposes the level itself, for changes without a Kafka equivalent.
   { name: 'flotilla.level', versions: LEVELS },
   { name: 'transaction.version', versions: LEVELS.map((level) => (level < LEVEL.transactions ? 0 : 2)) },
 ];
 
-/** Version of a feature at a feature level. */
 export function versionAt({ versions }: Feature, featureLevel: number): number {
   return versions[Math.min(featureLevel, versions.length) - 1]!;
 }

@@ -6,7 +6,7 @@ import type { Role } from '../../raft/core/types.ts';
 import { brokerId, groupId, replicaId } from '../../std/brands.ts';
 import { FirstElections } from './first-elections.ts';
 
-/** A group of brokers 1 and 2 of which only broker 1 has a replica yet, so that nobody can be elected. */
+/** A group of brokers 1 and 2 where only broker 1 has created its replica, so no election can succeed. */
 function lonelyGroup() {
   const time = new SimulatedTime();
   const network = new FakeRaftNetwork({ timers: time, makeStateMachine: () => new NullStateMachine() });
@@ -21,7 +21,7 @@ function lonelyGroup() {
 }
 
 describe('FirstElections', () => {
-  test('asks a few times and leaves the rest to election timeouts', async () => {
+  test('campaigns a few times, then relies on election timeouts', async () => {
     const { time, group, elections } = lonelyGroup();
     elections.begin(groupId(7));
     await time.runFor(60_000);

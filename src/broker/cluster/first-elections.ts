@@ -1,6 +1,6 @@
 /**
- * Gives new groups their first leader without waiting for an election timeout: the preferred replica campaigns as soon as it exists. The other brokers may not have created theirs yet and then
- * do not hear it, so it asks again after short pauses, a few times; after that the groups' own election timeouts take over.
+ * Speeds up a new group's first election: the preferred replica campaigns as soon as it exists. It retries a few times,
+ * because the other replicas may not exist yet. After that, normal election timeouts take over.
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -47,7 +47,7 @@ export class FirstElections {
       });
       for (const groupId of leaderless) {
         const group = this.#raft.get(groupId);
-        // A candidate has a majority of pre-votes and waits for its own vote's flush or for votes: to begin anew would throw those away, again and again while the disk is slow.
+        // A candidate has won its pre-vote. Restarting it would discard that progress, endlessly on a slow disk.
         if (group?.role !== 'candidate') group?.campaign();
       }
       this.#campaignAgain(leaderless, attempt + 1);

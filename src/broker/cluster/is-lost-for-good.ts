@@ -3,8 +3,8 @@ import type { GroupId } from '../../std/brands.ts';
 import type { MetadataImage, PartitionPlacement } from './metadata-image.ts';
 
 /**
- * For a partition without a leader: so many of its data directories were replaced or declared lost that waiting cannot
- * help. Their successors do not count, because they vote only after a leader has filled them.
+ * Whether a leaderless partition has lost so many data directories that it can never elect a leader. Replacement
+ * replicas do not count, because they vote only after catching up from a leader.
  */
 export function isLostForGood(
   { retiredStores }: Pick<MetadataImage, 'retiredStores'>,
@@ -16,7 +16,7 @@ export function isLostForGood(
   return left.length < majority(voters.length);
 }
 
-/** The groups of all partitions that {@link isLostForGood} holds for, if they have no leader. */
+/** The groups for which {@link isLostForGood} holds. Meaningful only for those without a leader. */
 export function lostGroups(image: Pick<MetadataImage, 'retiredStores' | 'topics'>): ReadonlySet<GroupId> {
   if (image.retiredStores.size === 0) return new Set();
   const placements = [...image.topics.values()].flatMap(({ partitions }) => partitions);

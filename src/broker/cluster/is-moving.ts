@@ -1,6 +1,6 @@
 import type { PartitionPlacement } from './metadata-image.ts';
 
-/** The partition has a target that its group has not reported as reached. */
+/** Whether a reassignment is in progress. */
 export function isMoving({ movedFrom, removing }: PartitionPlacement): boolean {
   return movedFrom !== undefined || removing.length > 0;
 }

@@ -4,6 +4,6 @@ import { assert } from '../../std/assert.ts';
 export function assertKnownLevel(level: number, knownLevel: number): void {
   assert(
     level >= 1 && level <= knownLevel,
-    `The metadata of this cluster is at feature level ${level}, and this version knows levels up to ${knownLevel}: start a newer version`,
+    `The metadata of this cluster is at feature level ${level}, but this version supports levels up to ${knownLevel}: start a newer version`,
   );
 }

@@ -1,6 +1,6 @@
 /**
- * Brings leadership back to the preferred replica (the first one of a partition), so that a broker that was restarted takes its share again. Each leader hands over what is not its own, gently: only to a
- * broker that has lived for a while, is in sync and votes, one transfer after the other, some per pass.
+ * Returns leadership to the preferred (first) replica, so that a restarted broker gets its share back. Transfers run
+ * one at a time, and only to an in-sync voter that has been up for a while.
  */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -12,7 +12,7 @@ import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { PartitionRegistry } from './partition-registry.ts';
 
 const INTERVAL_MS = 5_000;
-/** A broker that has lived shorter may be one that keeps crashing. */
+/** Avoids transfers to a broker in a crash loop. */
 const LIVE_MIN_MS = 10_000;
 const TRANSFERS_PER_PASS_MAX = 200;
 
@@ -31,7 +31,6 @@ export interface LeaderBalancerOptions {
 export class LeaderBalancer {
   readonly task: BackgroundTask;
   readonly #options: LeaderBalancerOptions;
-  /** When each broker was first seen live, of those that are. */
   readonly #liveSinceMs = new Map<BrokerId, number>();
 
   constructor(options: LeaderBalancerOptions) {
@@ -54,20 +53,20 @@ export class LeaderBalancer {
     for (const log of [...this.#options.registry.all()]) {
       const target = this.#targetOf(log);
       if (target === undefined) continue;
-      // False: it did not take effect, and the next pass tries again.
+      // If the transfer fails, the next pass retries.
       await log.group.transferLeadership(target);
       if (++transfers >= TRANSFERS_PER_PASS_MAX) return;
     }
   }
 
-  /** The broker that shall lead instead of this one; undefined: leave it. */
+  /** The broker to transfer leadership to, if any. */
   #targetOf({ group, topicId, partition }: PartitionLog): BrokerId | undefined {
     const { brokerId, raft, stateMachine } = this.#options;
     if (group.role !== 'leader' || !group.isReady) return undefined;
     const preferred = stateMachine.image.topicById(topicId)?.partitions[partition]?.replicas[0];
     if (preferred === undefined || preferred.brokerId === brokerId) return undefined;
     const { voters, votersOutgoing, learners } = group.membership;
-    // Another leader would fill a new replica from its first byte again.
+    // A new leader would restart the learner's snapshot transfer.
     if (learners.some((learner) => raft.isBrokerLive(learner.brokerId))) return undefined;
     if (votersOutgoing.length > 0 || !voters.some((voter) => voter.replicaId === preferred.replicaId)) return undefined;
     if (!group.inSyncBrokers.includes(preferred.brokerId) || !this.#hasLived(preferred.brokerId)) return undefined;

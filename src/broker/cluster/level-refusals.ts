@@ -7,7 +7,7 @@ import { refuse } from './change-outcomes.ts';
 type LevelRefusal = (image: { readonly featureLevel: number }) => Outcome | undefined;
 
 export const movesLevelRefusal: LevelRefusal = refuseBelow(LEVEL.reassignment, 'Moving partitions');
-export const securityLevelRefusal: LevelRefusal = refuseBelow(LEVEL.security, 'This');
+export const securityLevelRefusal: LevelRefusal = refuseBelow(LEVEL.security, 'This request');
 
 function refuseBelow(level: number, subject: string): LevelRefusal {
   return ({ featureLevel }) =>

@@ -1,4 +1,4 @@
-/** Lists in what the metadata group stores: their length, then their items. */
+/** Lists in stored metadata: a uvarint count, then the items. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';

@@ -1,7 +1,7 @@
 /**
- * The durable form of the metadata state: inside the checkpoint itself while small (checkpoints are copied whenever a WAL segment is reused), else a file that it names.
- *
- * Promise: a file named by a checkpoint that was returned is complete and fsynced with its directory. It stays until a later checkpoint is durable in the WAL: no crash falls back to it then.
+ * Stores the metadata state: inline if it is small, otherwise in a file, because checkpoints are copied whenever a WAL
+ * segment is reused. The file and its directory are synced before the checkpoint is returned. The file is kept until a
+ * later checkpoint is durable.
  */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
@@ -44,7 +44,7 @@ export class MetadataCheckpointFiles {
     return Buffer.concat(writer.finish());
   }
 
-  /** The state's bytes that a payload stands for. Rejects with a {@link StateDamageError} if the file is missing, cannot be read or has another length. */
+  /** Rejects with a {@link StateDamageError} if the state file is missing, unreadable or of the wrong length. */
   async load(payload: Uint8Array): Promise<Uint8Array> {
     const reader = new ByteReader(payload);
     const form = reader.int8();
@@ -54,7 +54,7 @@ export class MetadataCheckpointFiles {
     const length = reader.int64();
     const bytes = await this.#read(path, length + 1);
     if (bytes.length === length) return bytes;
-    throw new StateDamageError(`Damage in ${path}: it has ${bytes.length} bytes instead of ${length}`);
+    throw new StateDamageError(`Corruption in ${path}: it has ${bytes.length} bytes instead of ${length}`);
   }
 
   async #read(path: string, bytesMax: number): Promise<Uint8Array> {
@@ -64,19 +64,19 @@ export class MetadataCheckpointFiles {
       return await file.read(0, bytesMax);
     } catch (error) {
       const isDamage = error instanceof DiskError && (error.code === 'ENOENT' || error.code === 'EIO');
-      throw isDamage ? new StateDamageError(`Damage in ${path}: ${error.message}`, { cause: error }) : error;
+      throw isDamage ? new StateDamageError(`Corruption in ${path}: ${error.message}`, { cause: error }) : error;
     } finally {
       await file?.close();
     }
   }
 
-  /** Removes what is left of a state that is given up. */
+  /** Removes all state files. */
   async discard(): Promise<void> {
     for (const name of await this.#disk.list(this.#directory))
       await this.#disk.removeFile(`${this.#directory}/${name}`);
   }
 
-  /** The checkpoint of `index` is durable: files of earlier ones go with the next {@link save}. */
+  /** Marks a checkpoint as durable. The next {@link save} removes the files of earlier ones. */
   durable(index: number): void {
     this.#durableIndex = Math.max(this.#durableIndex, index);
   }

@@ -27,7 +27,7 @@ const CREDENTIAL = {
   id: '0d',
 };
 
-/** Every kind in the bytes that stand in the logs of clusters: they never change. */
+/** The released encoding of every kind. These bytes must never change. */
 const STORED: {
   readonly [Kind in MetadataCommand['kind']]: readonly [Extract<MetadataCommand, { kind: Kind }>, string];
 } = {
@@ -194,12 +194,12 @@ const STORED: {
 };
 
 describe('metadata commands', () => {
-  test.each(Object.values(STORED))('of kind $kind have the bytes that are stored', (command, bytes) => {
+  test.each(Object.values(STORED))('of kind $kind keep their released encoding', (command, bytes) => {
     expect(Buffer.concat(encodeMetadataCommand(command)).toString('hex')).toBe(bytes);
     expect(decodeMetadataCommand(Buffer.from(bytes, 'hex'))).toEqual(command);
   });
 
-  test('come back from their bytes as they were', () => {
+  test('survive a round trip', () => {
     fc.assert(
       fc.property(arbitraryCommand, (command) => {
         expect(decodeMetadataCommand(Buffer.concat(encodeMetadataCommand(command)))).toEqual(command);
@@ -218,7 +218,7 @@ describe('metadata commands', () => {
       `at feature level ${HIGHEST_FEATURE_LEVEL + 1}`,
     );
     expect(() => decodeMetadataCommand(changed(1, 99))).toThrow('kind 99');
-    expect(() => decodeMetadataCommand(Buffer.concat([bytes, Buffer.from([0])]))).toThrow('1 bytes too many');
+    expect(() => decodeMetadataCommand(Buffer.concat([bytes, Buffer.from([0])]))).toThrow('1 trailing bytes');
     for (let length = 0; length < bytes.length; length++) {
       expect(() => decodeMetadataCommand(bytes.subarray(0, length))).toThrow();
     }

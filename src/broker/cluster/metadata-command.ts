@@ -1,10 +1,9 @@
 /**
- * What the metadata group replicates: commands, and their bytes.
+ * Format of metadata commands: feature level (1 byte), kind (1 byte), fields. An unknown kind or level stops the
+ * broker, because skipping it would fork the state.
  *
- * A command names what was decided (which brokers, which topic id, which final config values); identities that only
- * have to be new (group, replica and producer ids) are given out by apply from counters in the state, so no two
- * commands can ever carry the same one. Format: feature level (1 byte), kind (1 byte), fields. A kind or level that is
- * not known stops the broker: to skip it would fork the state.
+ * A command carries the controller's decisions, such as brokers, topic ids and final config values. Group, replica and
+ * producer ids are allocated by apply, so two commands can never use the same one.
  */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
@@ -27,10 +26,7 @@ export function commandDefinition(kind: MetadataCommand['kind']): CommandDefinit
   return BY_KIND.get(kind)!;
 }
 
-/**
- * `featureLevel`: that of the cluster, so that a broker of an older version stops before it misunderstands anything.
- * The command that raises it belongs to the new one already.
- */
+/** The cluster's `featureLevel` makes an older broker stop rather than misread. A raise carries its new level. */
 export function encodeMetadataCommand(command: MetadataCommand, featureLevel = 1): Uint8Array[] {
   const writer = new ByteWriter();
   const definition = commandDefinition(command.kind);
@@ -40,7 +36,7 @@ export function encodeMetadataCommand(command: MetadataCommand, featureLevel = 1
   return writer.finish();
 }
 
-/** Throws on anything this version of the broker does not know or that is not exactly one command: the caller stops. */
+/** Throws on an unknown or malformed command. */
 export function decodeMetadataCommand(payload: Uint8Array, knownLevel = HIGHEST_FEATURE_LEVEL): MetadataCommand {
   const reader = new ByteReader(payload);
   assertKnownLevel(reader.int8(), knownLevel);
@@ -49,6 +45,6 @@ export function decodeMetadataCommand(payload: Uint8Array, knownLevel = HIGHEST_
   assert(definition !== undefined, `Metadata command of kind ${code} is not known to this version`);
   const { kind } = definition;
   const command = { kind, ...definition.read(reader) } as MetadataCommand;
-  assert(reader.remaining === 0, `Metadata command ${kind} has ${reader.remaining} bytes too many`);
+  assert(reader.remaining === 0, `Metadata command ${kind} has ${reader.remaining} trailing bytes`);
   return command;
 }

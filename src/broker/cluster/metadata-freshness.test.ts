@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SimulatedTime } from '../../../test/simulation/simulated-clock.ts';
 import { MetadataFreshness } from './metadata-freshness.ts';
 
-test('MetadataFreshness says in time that nothing was heard for too long, and when it is again', async () => {
+test('MetadataFreshness reports stale metadata before the limit, and reports recovery', async () => {
   const time = new SimulatedTime();
   let isHeard = true;
   const changes: [number, boolean][] = [];

@@ -1,13 +1,13 @@
 /**
- * For clusters that would rather serve nobody than somebody who has lost his rights: notices that this broker has not heard for too long what the others agreed on. It may be cut off, or nobody may be left
- * to agree on anything; from here both look the same.
+ * Detects that this broker's metadata has gone unconfirmed for too long, for clusters that prefer an outage to honoring
+ * revoked permissions. It cannot tell a network partition from a lost quorum.
  */
 
 import { BackgroundTask } from '../../std/background-task.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Parts of the time in which the broker asks once. */
+/** Refreshes per `maxMs`. */
 const QUESTIONS = 5;
 
 export interface MetadataFreshnessOptions {
@@ -27,7 +27,7 @@ export class MetadataFreshness {
   #knownMs: number;
   #isStale = false;
 
-  /** The metadata are known now. */
+  /** Assumes that the metadata is current. */
   constructor(options: MetadataFreshnessOptions) {
     this.#options = options;
     this.#questionMs = options.maxMs / QUESTIONS;
@@ -52,7 +52,7 @@ export class MetadataFreshness {
     const { cluster, clock, maxMs, onChange } = this.#options;
     const askedMs = clock.monotonicMs();
     if (await cluster.refresh(this.#questionMs)) this.#knownMs = askedMs;
-    // The next answer may come too late.
+    // Report early, because the next check may finish after the limit.
     const isStale = clock.monotonicMs() - this.#knownMs > maxMs - 2 * this.#questionMs;
     if (isStale === this.#isStale) return;
     this.#isStale = isStale;

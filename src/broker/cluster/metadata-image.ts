@@ -1,7 +1,4 @@
-/**
- * Applied cluster metadata, as every broker has it: brokers, topics, placements, configs. Read-only; changed only by the metadata group's state machine (metadata-state-machine.ts).
- * Who leads is not in here: leaders announce that directly, see RaftGroups.leaderOf.
- */
+/** A read-only view of the applied cluster metadata. It does not include leadership: see RaftGroups.leaderOf. */
 import type { BrokerId, GroupId, ReplicaId } from '../../std/brands.ts';
 import type { BrokerEndpoints } from './broker-endpoints.ts';
 import type { OwnershipState } from './ownership-state.ts';
@@ -10,7 +7,7 @@ import type { RestoredTopic } from './restored-topic.ts';
 import type { SecurityState } from './security-state.ts';
 
 export interface BrokerRegistration extends BrokerEndpoints {
-  /** This store's replica of the metadata group; given at registration, like every replica id never reused. */
+  /** This data directory's replica of the metadata group, assigned at registration. */
   readonly metadataReplicaId: ReplicaId;
 }
 
@@ -23,16 +20,16 @@ export interface ReplicaPlacement {
 export interface PartitionPlacement {
   readonly partition: number;
   readonly groupId: GroupId;
-  /** Target of the group's membership, preferred leader first; the version grows with each change. */
+  /** The target membership, preferred leader first. Each change increments `version`. */
   readonly replicas: readonly ReplicaPlacement[];
   readonly version: number;
-  /** Replicas of earlier targets that still exist: they may vote until the group's leader reported the final configuration. Usually empty. */
+  /** Outgoing replicas. They may vote until the leader reports the final configuration. */
   readonly removing: readonly ReplicaPlacement[];
-  /** While the partition moves: the brokers of the target before, so that the move can be cancelled. */
+  /** During a reassignment, the original brokers, so that it can be cancelled. */
   readonly movedFrom?: readonly BrokerId[] | undefined;
 }
 
-/** A replica that is no longer part of anything, but whose store has not confirmed yet that its data is gone. */
+/** A deletion marker for a replica. It is kept until the broker confirms that the data is deleted. */
 export interface Tombstone {
   readonly replicaId: ReplicaId;
   readonly groupId: GroupId;
@@ -61,18 +58,17 @@ export interface MetadataImage {
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** Committed feature level of the cluster. */
   readonly featureLevel: number;
-  /** On which the clocks agreed when it was committed last, in milliseconds since 1970: a lower bound, see ClusterClock. Undefined before. */
+  /** The last committed cluster time in epoch milliseconds, if any. A lower bound; see ClusterClock. */
   readonly clusterTimeMs: number | undefined;
-  /** The backup that this cluster goes on from; undefined if it began empty. */
+  /** Set if this cluster was restored from a backup. */
   readonly restored: RestoredFrom | undefined;
-  /** By id: topics that were restored one by one. Also deleted ones of which something is still held in a backup. */
+  /** Individually restored topics, by id. Includes deleted ones that still hold data in a backup. */
   readonly restoredTopics: ReadonlyMap<string, RestoredTopic>;
-  /** Brokers that shall hold no partitions. */
   readonly drained: ReadonlySet<BrokerId>;
-  /** Stores that were replaced or declared lost. They never count again, and nothing waits for them. */
+  /** Data directories that were replaced or declared lost. They are fenced, and nothing waits for them. */
   readonly retiredStores: ReadonlySet<string>;
   readonly security: SecurityState;
   readonly ownership: OwnershipState;
-  /** Replicas to be deleted; the only licence to delete data. */
+  /** Deletion markers. A broker deletes a replica only if it is listed here. */
   readonly tombstones: ReadonlyMap<ReplicaId, Tombstone>;
 }

@@ -1,8 +1,7 @@
 /**
- * Who shall be in the metadata group. As many brokers vote as formed the cluster, at least three, as far as there are
- * that many; every other registered broker is a learner. A voter whose store was lost is followed by the replica on its
- * broker's new store. One whose broker is drained, or gone for long, gives its vote away. The leader compares and
- * changes; if leadership moves, the next leader goes on.
+ * Maintains the metadata group's membership. It has as many voters as formed the cluster, and at least three if there
+ * are enough brokers. All other brokers are learners. A voter's new data directory inherits its seat, and a drained or
+ * long-offline voter is replaced. A new controller continues where the last one stopped.
  */
 import type { Member, Membership } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -15,7 +14,7 @@ import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { BrokerStanding } from './next-moves.ts';
 
 const INTERVAL_MS = 1000;
-/** So many survive the loss of one. */
+/** The fewest that survive one failure. */
 export const VOTERS_MIN = 3;
 
 export interface MembershipFacts {
@@ -78,12 +77,12 @@ function withActiveVoters(
     racks.add(chosen.rack);
     added.push(memberOf(brokers.get(chosen.brokerId)!));
   }
-  // Where nobody else is there, who leaves goes on voting.
+  // A leaving broker stays a voter if there is no replacement.
   const kept = new Set(voters.filter(({ brokerId }) => leaving.has(brokerId)).slice(0, missing - added.length));
   return [...voters.filter((voter) => staying.includes(voter) || kept.has(voter)), ...added];
 }
 
-/** An odd number, since one voter more than that survives no further loss. */
+/** Prefers an odd number, because one more voter tolerates no more failures. */
 function voterCount(present: number, available: number, founders: number): number {
   if (available < VOTERS_MIN) return present;
   const most = Math.min(available, Math.max(founders, VOTERS_MIN));
@@ -105,7 +104,7 @@ export interface MetadataMembershipOptions extends MembershipFacts {
   fail(error: unknown): void;
 }
 
-/** Keeps the group's membership as it shall be, while this broker leads it. */
+/** Acts only on the controller. */
 export function metadataMembershipTask(options: MetadataMembershipOptions): BackgroundTask {
   const { raft, timers, fail } = options;
   return new BackgroundTask({
@@ -116,7 +115,7 @@ export function metadataMembershipTask(options: MetadataMembershipOptions): Back
       const group = raft.get(METADATA_GROUP_ID);
       if (group === undefined || group.role !== 'leader' || !group.isReady) return;
       const desired = desiredMembership(group.membership, options);
-      // False: leadership was lost or the change made no progress; the next run looks again.
+      // If the change fails, the next run retries.
       if (desired !== undefined) await group.changeVoters(desired.voters, desired.learners);
     },
   });

@@ -1,7 +1,6 @@
 /**
- * The bytes of the whole metadata state, for checkpoints and catch-ups. Equal states give equal bytes on every broker (everything is sorted), so digests of them can be compared.
- *
- * Format: feature level (1 byte), fields, CRC-32C of all before it (4 bytes).
+ * Format of the metadata state in checkpoints and snapshot transfers: feature level (1 byte), fields, CRC-32C (4
+ * bytes). Collections are sorted, so that equal states have equal bytes and digests.
  */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
@@ -25,7 +24,6 @@ import { NO_SECURITY, readSecurity, writeSecurity } from './security-state.ts';
 
 const CHECKSUM_BYTES = 4;
 
-/** One buffer. */
 export function encodeMetadataState(state: MetadataState): Uint8Array {
   const writer = new ByteWriter(64 * 1024);
   writer.int8(state.featureLevel);
@@ -86,7 +84,7 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
   return bytes;
 }
 
-/** Whether the bytes are what {@link encodeMetadataState} once gave, in whatever format. */
+/** Verifies the checksum, for any feature level. */
 export function isMetadataStateIntact(bytes: Uint8Array): boolean {
   if (bytes.length <= CHECKSUM_BYTES) return false;
   const bodyBytes = bytes.length - CHECKSUM_BYTES;
@@ -94,9 +92,9 @@ export function isMetadataStateIntact(bytes: Uint8Array): boolean {
   return crc32c(bytes.subarray(0, bodyBytes)) === checksum;
 }
 
-/** Throws if the bytes are damaged or of another format: nothing of them may be believed. */
+/** Throws if the bytes are corrupt or in an unsupported format. */
 export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEATURE_LEVEL): MetadataState {
-  assert(isMetadataStateIntact(bytes), 'Metadata state is damaged: its checksum does not fit');
+  assert(isMetadataStateIntact(bytes), 'Metadata state is corrupt: checksum mismatch');
   const body = bytes.subarray(0, bytes.length - CHECKSUM_BYTES);
   const reader = new ByteReader(body);
   assertKnownLevel(reader.int8(), knownLevel);
@@ -149,7 +147,7 @@ export function decodeMetadataState(bytes: Uint8Array, knownLevel = HIGHEST_FEAT
   const security = featureLevel >= LEVEL.security ? readSecurity(reader) : NO_SECURITY;
   const ownership = featureLevel >= LEVEL.takeOver ? readOwnership(reader) : NO_OWNERSHIP;
   const drained = featureLevel >= LEVEL.reassignment ? readBrokerIds(reader) : [];
-  assert(reader.remaining === 0, `Metadata state has ${reader.remaining} bytes too many`);
+  assert(reader.remaining === 0, `Metadata state has ${reader.remaining} trailing bytes`);
   return new MetadataState({
     clusterId,
     appliedIndex,

@@ -23,7 +23,7 @@ class Machine {
     this.disk = new SimulatedDisk(this.time);
   }
 
-  /** On the disk as a power loss leaves it, if it was open before. */
+  /** Reopening simulates a power loss first. */
   open(clusterId = 'cluster'): MetadataStateMachine {
     if (this.#opened) this.disk.crash(new SeededRandom(1));
     this.#opened = true;
@@ -67,7 +67,7 @@ describe('MetadataStateMachine', () => {
     );
   });
 
-  test('a checkpoint describes the state at its call although apply goes on', async () => {
+  test('a checkpoint captures the state at its call while apply continues', async () => {
     const machine = new Machine(0);
     const stateMachine = machine.open();
     apply(stateMachine, [producerIds(5)]);
@@ -102,18 +102,20 @@ describe('MetadataStateMachine', () => {
     }
   });
 
-  test('believes neither a damaged file nor the state of another cluster', async () => {
+  test('rejects a corrupt file and the state of another cluster', async () => {
     const machine = new Machine(0);
     const stateMachine = machine.open();
     apply(stateMachine, [producerIds(1)]);
     const checkpoint = await machine.time.settle(stateMachine.checkpoint());
-    await expect(machine.time.settle(machine.open('other').restore(checkpoint))).rejects.toThrow('Metadata of cluster');
+    await expect(machine.time.settle(machine.open('other').restore(checkpoint))).rejects.toThrow(
+      'metadata belongs to cluster',
+    );
     const path = machine.disk.paths().find((candidate) => candidate.startsWith('metadata/state-'))!;
     machine.disk.flipBit(path, 12, 3);
     await expect(machine.time.settle(machine.open().restore(checkpoint))).rejects.toThrow(StateDamageError);
   });
 
-  test('begins with nothing after a restore that met damage, and leaves nothing of it', async () => {
+  test('starts empty after a failed restore and removes the old files', async () => {
     for (const loss of ['flip', 'lost'] as const) {
       const machine = new Machine(0);
       const stateMachine = machine.open();
@@ -134,7 +136,7 @@ describe('MetadataStateMachine', () => {
     }
   });
 
-  test('a catch-up brings the whole state, durable before it counts', async () => {
+  test('a snapshot transfer carries the whole state, and is durable before it takes effect', async () => {
     const leader = new Machine(0);
     const source = leader.open();
     apply(source, [producerIds(5), { kind: 'clusterTime', timeMs: 77 }]);
@@ -159,7 +161,7 @@ describe('MetadataStateMachine', () => {
     expect(victim.image.appliedIndex).toBe(0);
   });
 
-  test('tells listeners once per loop turn', async () => {
+  test('notifies listeners once per event loop turn', async () => {
     const machine = new Machine(0);
     const stateMachine = machine.open();
     const seen: number[] = [];

@@ -1,8 +1,6 @@
 /**
- * The metadata group's state machine: turns committed commands into the image that the whole broker reads.
- *
- * Promises: the image is immutable and complete up to its `appliedIndex`; apply is pure (apply-metadata-command.ts); listeners hear of changes once per loop turn, however many commands
- * were applied in it. One instance lives as long as the broker, also before this broker's replica exists.
+ * Applies committed metadata commands to an immutable image that the whole broker reads. One instance lives as long as
+ * the broker, even before the local metadata replica exists.
  */
 
 import { CatchUpDataError } from '../../raft/catch-up-data-error.ts';
@@ -27,7 +25,7 @@ import { MetadataState } from './metadata-state.ts';
 import { decodeMetadataState, encodeMetadataState, isMetadataStateIntact } from './metadata-state-codec.ts';
 
 const CATCH_UP_PIECE_BYTES = 1 << 20;
-/** Far above any real cluster (100,000 partitions are about 15 MB); a peer can not make this broker hold more. */
+/** Bounds the memory that a peer can make this broker use. 100,000 partitions take about 15 MB. */
 const CATCH_UP_BYTES_MAX = 256 << 20;
 
 export interface MetadataStateMachineOptions {
@@ -37,7 +35,7 @@ export interface MetadataStateMachineOptions {
   /** Where large checkpoints go, relative to the data directory; default `metadata`. */
   readonly directory?: string;
   readonly inlineBytesMax?: number;
-  /** That this broker knows; default: all that this version knows. */
+  /** Defaults to the highest level that this version supports. */
   readonly highestFeatureLevel?: number;
 }
 
@@ -50,7 +48,7 @@ export class MetadataStateMachine implements StateMachine {
   #state: MetadataState;
   #bytesSinceCheckpoint = 0;
   #isNotifying = false;
-  /** Set by the controller: role, leader or readiness of the metadata group changed. */
+  /** Set by ClusterController. Called when the metadata group's role, leader or readiness changes. */
   leadershipChanged: () => void = () => {};
 
   constructor(options: MetadataStateMachineOptions) {
@@ -86,10 +84,10 @@ export class MetadataStateMachine implements StateMachine {
   }
 
   async restore(checkpoint: StateCheckpoint | undefined): Promise<void> {
-    // Before the first entry; or after an attempt that failed and changed nothing.
+    // The replica is new, or restoring its checkpoint failed without changing the state.
     if (checkpoint === undefined) return this.#files.discard();
     const bytes = await this.#files.load(checkpoint.payload);
-    if (!isMetadataStateIntact(bytes)) throw new StateDamageError('Damage in the state of cluster metadata');
+    if (!isMetadataStateIntact(bytes)) throw new StateDamageError('The cluster metadata state is corrupt');
     this.#replace(decodeMetadataState(bytes, this.#highestFeatureLevel), checkpoint.index);
   }
 
@@ -109,7 +107,7 @@ export class MetadataStateMachine implements StateMachine {
     return this.#bytesSinceCheckpoint;
   }
 
-  /** A catch-up always carries the whole state. */
+  /** Empty, because a snapshot transfer always carries the whole state. */
   catchUpPosition(): Uint8Array {
     return new Uint8Array(0);
   }
@@ -137,15 +135,15 @@ export class MetadataStateMachine implements StateMachine {
     for await (const piece of source.pieces()) {
       sizeBytes += piece.length;
       if (sizeBytes > CATCH_UP_BYTES_MAX) {
-        throw new CatchUpDataError(`Metadata catch-up is larger than ${CATCH_UP_BYTES_MAX} bytes`);
+        throw new CatchUpDataError(`The metadata snapshot is larger than ${CATCH_UP_BYTES_MAX} bytes`);
       }
       pieces.push(piece);
     }
     const bytes = Buffer.concat(pieces);
-    if (!isMetadataStateIntact(bytes)) throw new CatchUpDataError('Metadata catch-up is cut or damaged');
+    if (!isMetadataStateIntact(bytes)) throw new CatchUpDataError('The metadata snapshot is truncated or corrupt');
     const state = decodeMetadataState(bytes, this.#highestFeatureLevel);
     const payload = await this.#files.save(bytes, state.appliedIndex);
-    assert(state.appliedTerm === source.term, 'Metadata catch-up has another term than announced');
+    assert(state.appliedTerm === source.term, "The metadata snapshot's term differs from the announced one");
     this.#replace(state, source.index);
     this.#bytesSinceCheckpoint = 0;
     return { index: source.index, term: source.term, payload };
@@ -163,15 +161,15 @@ export class MetadataStateMachine implements StateMachine {
   #replace(state: MetadataState, index: number): void {
     assert(
       state.clusterId === this.#state.clusterId,
-      `Metadata of cluster ${state.clusterId} in ${this.#state.clusterId}`,
+      `The metadata belongs to cluster ${state.clusterId}, not ${this.#state.clusterId}`,
     );
-    assert(state.appliedIndex === index, `Metadata state of index ${state.appliedIndex} is announced as ${index}`);
+    assert(state.appliedIndex === index, `The metadata state has index ${state.appliedIndex} instead of ${index}`);
     this.#state = state;
     this.#notifySoon();
   }
 
   #moveTo(state: MetadataState, index: LogIndex, atTerm: Term): void {
-    assert(index > this.#state.appliedIndex, `Metadata entry ${index} after ${this.#state.appliedIndex}`);
+    assert(index > this.#state.appliedIndex, `Metadata entry ${index} is applied after ${this.#state.appliedIndex}`);
     this.#state = state.with({ appliedIndex: index, appliedTerm: atTerm });
     this.#notifySoon();
   }

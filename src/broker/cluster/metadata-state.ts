@@ -1,6 +1,6 @@
 /**
- * The whole applied state of the metadata group: the image that everybody sees, and the counters that give out identities. Immutable: a change makes a new object that shares
- * what did not change, so an image once handed out stays as it is and a checkpoint is written from it while apply goes on.
+ * The metadata image plus the id counters. Immutable with structural sharing, so that readers and checkpoints can keep
+ * a state while apply continues.
  */
 import type { BrokerId, ReplicaId } from '../../std/brands.ts';
 import type { BrokerRegistration, MetadataImage, Tombstone, TopicImage } from './metadata-image.ts';
@@ -10,13 +10,13 @@ import type { RestoredFrom } from './restored-from.ts';
 import type { RestoredTopic } from './restored-topic.ts';
 import { NO_SECURITY, type SecurityState } from './security-state.ts';
 
-/** Replica ids below belong to the initial voters of the metadata group, which exist before anybody can give out ids: 1 … n in the order of their broker ids. */
+/** Lower ids are reserved for the initial metadata voters: 1 … n, in broker id order. */
 export const FIRST_REPLICA_ID = 1000;
 /** Group 0 is the metadata group. */
 export const FIRST_GROUP_ID = 1;
-/** More deletions than can happen while one creation is being repeated. */
+/** More deletions than can happen while one creation is being retried. */
 export const DELETED_TOPICS_MAX = 1024;
-/** Before the first entry. A new cluster is raised to the highest level with its first registration, so that the logs of older ones mean what they meant. */
+/** Must stay 1, so that old logs replay unchanged. A new cluster is raised at its first registration. */
 const INITIAL_FEATURE_LEVEL = 1;
 
 export interface StateFields {
@@ -47,22 +47,22 @@ export class MetadataState implements MetadataImage {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
   /**
-   * Also of brokers that were unregistered: they have no host, and a store that nobody has. The first release knows no other way to say that a broker is gone, and an older version may not be raised
-   * before such brokers are.
+   * Includes unregistered brokers, with an empty host and a random directory id. Feature level 1 has no other way to
+   * express that, and dead brokers must be unregistered before the level can be raised.
    */
   readonly registrations: ReadonlyMap<BrokerId, BrokerRegistration>;
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   readonly topics: PersistentMap<string, TopicImage>;
   /** Topic id → name. */
   readonly topicNames: PersistentMap<string, string>;
-  /** The last topics deleted, oldest first: whoever repeats a creation whose outcome got lost must not bring such a topic back. At most {@link DELETED_TOPICS_MAX}. */
+  /** Recently deleted topics, oldest first, so that a retried creation does not bring one back. */
   readonly deletedTopicIds: readonly string[];
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly featureLevel: number;
   readonly clusterTimeMs: number | undefined;
   readonly tombstones: PersistentMap<ReplicaId, Tombstone>;
   readonly retiredStores: ReadonlySet<string>;
-  /** Next identities to give out; they only grow. */
+  /** The counters only increase. */
   readonly nextGroupId: number;
   readonly nextReplicaId: number;
   readonly nextProducerId: number;
@@ -72,7 +72,7 @@ export class MetadataState implements MetadataImage {
   readonly ownership: OwnershipState;
   readonly drained: ReadonlySet<BrokerId>;
 
-  /** `previous`: a state whose registrations may be the same. */
+  /** Reuses `previous.brokers` if the registrations are unchanged. */
   constructor(fields: StateFields, previous?: MetadataState) {
     this.clusterId = fields.clusterId;
     this.appliedIndex = fields.appliedIndex;
@@ -133,7 +133,7 @@ export class MetadataState implements MetadataImage {
     return new MetadataState({ ...this, ...changes }, this);
   }
 
-  /** With a topic that is there already in another form. */
+  /** Updates an existing topic. */
   withTopic(topic: TopicImage): MetadataState {
     return this.with({ topics: this.topics.withChanges([[topic.name, topic]]) });
   }

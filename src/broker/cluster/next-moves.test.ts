@@ -91,7 +91,7 @@ describe('nextMoves()', () => {
     ]);
   });
 
-  test('empties a broker that leaves, onto other racks first, and keeps leaders that stay', () => {
+  test('empties a leaving broker, prefers other racks, and keeps the remaining leaders', () => {
     const topics = topicsOf({
       orders: [
         [1, 2],
@@ -112,7 +112,7 @@ describe('nextMoves()', () => {
     ]);
   });
 
-  test('says how many partitions nobody can take', () => {
+  test('reports the partitions that no broker can take', () => {
     const topics = topicsOf({
       orders: [
         [1, 2, 3],
@@ -123,7 +123,7 @@ describe('nextMoves()', () => {
     expect({ moves, stuck: stuck.length }).toEqual({ moves: [], stuck: 2 });
   });
 
-  test('leaves alone what moves already, and what has no leader', () => {
+  test('skips partitions that are already moving or have no leader', () => {
     const topics = topicsOf({ orders: [[1], [1], [1]] });
     const [first] = topics.get('orders')!.partitions;
     const moving = { ...placed(0, [2]), removing: first!.replicas, movedFrom: [brokerId(1)] };
@@ -139,7 +139,7 @@ describe('nextMoves()', () => {
     expect(planned.moving).toBe(1);
   });
 
-  test('turns a partition back that is on its way to a broker that is lost or forgotten', () => {
+  test('reverts a move to a lost or unregistered broker', () => {
     const moving = { ...placed(0, [1, 4]), removing: placed(0, [3]).replicas, movedFrom: [1, 3].map(brokerId) };
     const topics = new Map([['orders', { ...topicsOf({ orders: [] }).get('orders')!, partitions: [moving] }]]);
     const others = [standing(1), standing(2), standing(3)];
@@ -148,7 +148,7 @@ describe('nextMoves()', () => {
     }
   });
 
-  test('ends with no replica on who leaves, as many replicas as before, each on its own broker, and evenly', () => {
+  test('converges to an even placement without leaving brokers, with the same replication factors', () => {
     const partitions = fc.array(fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 3 }), {
       maxLength: 12,
     });

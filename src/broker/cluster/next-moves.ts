@@ -1,7 +1,7 @@
 /**
- * Which partitions should change their brokers next, in this order: those on a broker that is leaving, internal ones
- * that the cluster has outgrown, those that crowd a rack, and those that even out the brokers' load. The last kind
- * moves one replica and keeps the number of racks. Pure, so every controller comes to the same result.
+ * Chooses the next reassignments. In order of priority, they empty leaving brokers, add replicas to internal topics,
+ * improve rack spread, and balance replica counts. A balancing move changes one replica and never reduces rack spread.
+ * Pure, so every controller gets the same result.
  */
 import type { BrokerId } from '../../std/brands.ts';
 import { betterRacks } from './better-racks.ts';
@@ -12,7 +12,7 @@ import { loadOf, loadOfTopic, type PlacementLoad } from './placement.ts';
 export interface BrokerStanding {
   readonly brokerId: BrokerId;
   readonly rack: string | null;
-  /** active: may get more. busy: keeps what it has. leaving: shall hold nothing. */
+  /** active: may get more replicas. busy: keeps its replicas. leaving: must give them all up. */
   readonly state: 'active' | 'busy' | 'leaving';
   readonly isLive: boolean;
 }
@@ -28,21 +28,21 @@ export interface Move {
 export interface MovesOptions {
   readonly topics: ReadonlyMap<string, TopicImage>;
   readonly brokers: readonly BrokerStanding[];
-  /** Whether anybody leads it: without a leader nothing can move. */
+  /** A partition without a leader cannot move. */
   hasLeader(partition: PartitionPlacement): boolean;
-  /** Also makes brokers even that may get more. */
+  /** Also rebalance across racks and active brokers. */
   readonly isSpreading: boolean;
   /** How many replicas a topic should grow to by itself; undefined for all but internal topics. */
   replicasWanted?(topic: TopicImage): number | undefined;
-  /** Partitions on their way at a time. */
+  /** The limit on concurrent reassignments. */
   readonly movingMax: number;
 }
 
 export interface NextMoves {
   readonly moves: readonly Move[];
-  /** On their way already, with a leader to take them there. */
+  /** Running reassignments of partitions that have a leader. */
   readonly moving: number;
-  /** Partitions that nobody can take from a broker that is leaving: too few others. */
+  /** Partitions on a leaving broker that no other broker can take. */
   readonly stuck: readonly PartitionPlacement[];
 }
 
@@ -60,7 +60,6 @@ class Planner {
   readonly #topicLoads = new Map<TopicImage, PlacementLoad>();
   readonly #racks: ReadonlyMap<BrokerId, string>;
   readonly #active: readonly BrokerId[];
-  /** Without those that are leaving, or were unregistered. */
   readonly #staying: ReadonlySet<BrokerId>;
   readonly #moves: Move[] = [];
   readonly #stuck: PartitionPlacement[] = [];
@@ -69,7 +68,7 @@ class Planner {
   constructor(options: MovesOptions) {
     this.#options = options;
     this.#load = loadOf(options);
-    // A broker without a rack stands for one of its own: '\0' never starts a configured name.
+    // A broker without a rack counts as its own rack. No configured name starts with '\0'.
     this.#racks = new Map(options.brokers.map(({ brokerId, rack }) => [brokerId, rack ?? `\0${brokerId}`]));
     const inState = (wanted: BrokerStanding['state']) =>
       options.brokers.filter(({ state }) => state === wanted).map(({ brokerId }) => brokerId);
@@ -113,7 +112,7 @@ class Planner {
       after.push(next);
     }
     if (after.length < before.length) this.#stuck.push(partition);
-    // One that is on its way to a broker that is lost has its turn already, and would never give it up.
+    // A move to a lost broker already holds a slot and would never free it, so redirect it regardless.
     else if (!this.#isFull || isMoving(partition)) this.#move(topic, partition, this.#withLeader(after, before[0]!));
   }
 
@@ -144,7 +143,7 @@ class Planner {
     );
   }
 
-  /** Who takes a replica beside `others`: on another rack, still having one, with little of the topic or at all. */
+  /** Picks a broker to join `others`. Prefers a new rack, then an outgoing replica, then the lowest load. */
   #best(others: readonly BrokerId[], ofTopic: PlacementLoad, { removing }: PartitionPlacement): BrokerId | undefined {
     const candidates = this.#active.filter((id) => !others.includes(id));
     const cost = (id: BrokerId): readonly number[] => [
@@ -157,7 +156,7 @@ class Planner {
     return least(candidates, cost);
   }
 
-  /** The old leader stays first if it stays; else who leads least takes its place. */
+  /** Keeps the preferred leader if it stays. Otherwise picks the broker with the fewest leaderships. */
   #withLeader(brokerIds: readonly BrokerId[], leader: BrokerId): BrokerId[] {
     const first = brokerIds.includes(leader)
       ? leader
@@ -193,7 +192,7 @@ class Planner {
     }
   }
 
-  /** Not onto a rack that has one of the others, unless `from` is on such a rack, too. */
+  /** False if the move would reduce the partition's rack spread. */
   #canReplace({ replicas }: PartitionPlacement, from: BrokerId, to: BrokerId): boolean {
     const brokerIds = replicas.map(({ brokerId }) => brokerId);
     if (!brokerIds.includes(from) || brokerIds.includes(to)) return false;
@@ -222,7 +221,7 @@ function count(counts: Map<BrokerId, number>, id: BrokerId, by: number): void {
   counts.set(id, (counts.get(id) ?? 0) + by);
 }
 
-/** The item with the smallest cost, of which the first number that differs decides. */
+/** The item with the lexicographically smallest cost. */
 function least<T>(items: Iterable<T>, costOf: (item: T) => readonly number[]): T | undefined {
   let best: T | undefined;
   let bestCost: readonly number[] | undefined;

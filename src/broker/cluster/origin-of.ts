@@ -2,13 +2,13 @@ import type { GroupSeed } from '../../raft/raft-group.ts';
 import type { MetadataImage, PartitionPlacement } from './metadata-image.ts';
 import { isRestored } from './restored-from.ts';
 
-/** What the first replicas of a partition begin with that has a past elsewhere. */
+/** The starting point of a restored partition's first replicas. */
 export interface PartitionOrigin {
   readonly seed: GroupSeed;
   readonly pauseMs: number;
 }
 
-/** Undefined: the partition began empty. */
+/** Undefined unless the partition was restored from a backup. */
 export function originOf(
   { restored, restoredTopics }: Pick<MetadataImage, 'restored' | 'restoredTopics'>,
   topicId: string,

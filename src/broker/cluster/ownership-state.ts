@@ -1,10 +1,10 @@
-/** What the metadata group knows of clusters that took over from each other, see `src/modules/remote/backup/ownership.ts`. */
+/** The metadata about backup takeovers. See `src/modules/remote/backup/ownership.ts`. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { readList, writeList } from './list-codec.ts';
 
 export interface BackupOwner {
-  /** Of the object that says so; the highest one counts. */
+  /** The ownership object's sequence number. The highest wins. */
   readonly number: number;
   readonly clusterId: string;
   readonly sinceMs: number;
@@ -12,25 +12,25 @@ export interface BackupOwner {
 
 /** The backup of a cluster that is gone for good. */
 export interface TakenOverBackup {
-  /** Of the backups, as every broker opens it. */
+  /** The backup location, valid on every broker. */
   readonly address: string;
-  /** Whose backup it was. */
+  /** The cluster that wrote the backup. */
   readonly clusterId: string;
-  /** Another cluster than this one: only that one may do anything with it. */
+  /** Only the owner may act on the backup. It may be another cluster. */
   readonly owner: BackupOwner;
-  /** Nothing is left in there. */
+  /** The backup has been deleted completely. */
   readonly isRemoved: boolean;
 }
 
 export interface OwnershipState {
-  /** Of the backup of this cluster; undefined: nobody ever took it over. */
+  /** The owner of this cluster's backup. Undefined if it was never taken over. */
   readonly owner: BackupOwner | undefined;
   readonly takenOver: readonly TakenOverBackup[];
 }
 
 export const NO_OWNERSHIP: OwnershipState = { owner: undefined, takenOver: [] };
 
-/** What becomes of it in a cluster that is restored: it may take over whatever the other one had taken over, too. */
+/** A restored cluster inherits the source's list, so that it can take those backups over too. */
 export function restoredOwnership(own: OwnershipState, { takenOver }: OwnershipState): OwnershipState {
   return { owner: own.owner, takenOver };
 }

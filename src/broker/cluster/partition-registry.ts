@@ -1,8 +1,9 @@
 /**
- * The partitions of this broker: brings local replicas in line with the metadata image and finds them by topic or group.
+ * Reconciles the local replicas with the metadata image, and looks them up by topic or group.
  *
- * Promises: a replica is created once the image places it on this store; it is deleted only when the image has its tombstone (never because it is absent), and the metadata group
- * learns when it is gone. Between the two a deleted topic is not found any more, from the loop turn in which its deletion was applied.
+ * A replica is created when the image assigns it to this data directory. It is deleted only on a deletion marker, never
+ * because it is absent, and the deletion is reported to the controller. Lookups stop finding a deleted topic in the
+ * event loop turn that applies the deletion.
  */
 
 import type { Member, Membership } from '../../raft/core/types.ts';
@@ -22,15 +23,15 @@ export interface PartitionRegistryOptions {
   readonly storeId: string;
   readonly raft: RaftGroups;
   readonly timers: Timers;
-  /** The partition that runs on a group of this broker; its state machine was made from the descriptor. */
+  /** Wraps a local group, whose state machine was already created from its descriptor. */
   openPartition(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog;
-  /** The configs that hold for a local partition may have changed (also called once after it was opened). */
+  /** Called after opening, and whenever the effective configs may have changed. */
   configure?(partition: PartitionLog, topic: TopicImage): void;
-  /** The partition is not found any more: its topic was deleted or its replica left the group. Its replica is removed afterwards. */
+  /** Called before a replica is removed, because its topic was deleted or it left the group. */
   closePartition?(partition: PartitionLog): void;
-  /** Replicas whose deletion took effect on this store's disk; called again with the same ones is harmless. */
+  /** Called once the replicas are deleted from disk. Must be idempotent. */
   onRemoved(replicaIds: readonly ReplicaId[]): void;
-  /** Deleting files failed: the broker stops. */
+  /** Stops the broker if a deletion fails. */
   fail(error: unknown): void;
 }
 
@@ -40,7 +41,7 @@ export class PartitionRegistry {
   readonly #byTopic = new Map<string, (PartitionLog | undefined)[]>();
   readonly #byGroup = new Map<GroupId, PartitionLog>();
   readonly #removing = new Set<ReplicaId>();
-  /** Replicas whose successors on this store wait until they are gone. */
+  /** Replicas that must be deleted before their local successors can be created. */
   readonly #successors = new Map<ReplicaId, { readonly topic: string; readonly partition: number }>();
   readonly #elections: FirstElections;
   #reconciled: MetadataState | undefined;
@@ -62,9 +63,9 @@ export class PartitionRegistry {
     return this.#byGroup.values();
   }
 
-  /** Makes local replicas follow `image`; looks only at what changed since the last call. An image older than what this store acted on before, which damage can leave behind, waits for the rest. */
+  /** Applies the changes since the last call. */
   reconcile(image: MetadataState): void {
-    // It may place replicas that were removed since: they would come back empty, under ids that have voted.
+    // Corruption can roll the image back. Acting on it could recreate removed replicas under ids that have voted.
     if (image.appliedIndex < (this.#options.raft.get(METADATA_GROUP_ID)?.commitIndexAtStart ?? 0)) return;
     const previous = this.#reconciled ?? MetadataState.initial(image.clusterId);
     this.#reconciled = image;
@@ -104,14 +105,14 @@ export class PartitionRegistry {
     const before = this.#options.raft.get(placement.groupId);
     const own = this.#ownOf(placement);
     if (before !== undefined && own !== undefined && before.replicaId !== own.replicaId) {
-      // A store has one replica of a group at a time.
+      // A broker has at most one replica of a group.
       this.#successors.set(before.replicaId, { topic: topic.name, partition: placement.partition });
       return;
     }
     if (this.#byGroup.has(placement.groupId)) return;
     const group = this.#options.raft.get(placement.groupId) ?? this.#create(topic, placement);
     if (group === undefined) return;
-    // A replica that is on its way out is served too: until the final configuration it may even lead.
+    // An outgoing replica is served too, because it may lead until the final configuration.
     const partition = this.#options.openPartition(group, topic, placement.partition);
     let partitions = this.#byTopic.get(topic.name);
     if (partitions === undefined) {
@@ -123,7 +124,7 @@ export class PartitionRegistry {
     this.#options.configure?.(partition, topic);
   }
 
-  /** Creates the replica that `placement` has on this store; undefined if it has none. */
+  /** Creates the local replica, if `placement` has one. */
   #create(topic: TopicImage, placement: PartitionPlacement): RaftGroup | undefined {
     const own = this.#ownOf(placement);
     if (own === undefined) return undefined;
@@ -142,7 +143,7 @@ export class PartitionRegistry {
       }),
       seed,
     });
-    // With a seed it asks for votes as soon as it may lead.
+    // A restored replica campaigns by itself once it can lead.
     const isFirst = isFirstTarget && placement.replicas[0] === own && seed === undefined;
     if (isFirst) this.#elections.begin(placement.groupId);
     return group;
@@ -153,7 +154,7 @@ export class PartitionRegistry {
     return replicas.find((replica) => replica.brokerId === brokerId && replica.storeId === storeId);
   }
 
-  /** A replica of this store is gone: its successor can begin, if there still is to be one. */
+  /** Creates a deleted replica's successor, if one is still assigned. */
   #succeed(removed: ReplicaId): void {
     const successor = this.#successors.get(removed);
     this.#successors.delete(removed);
@@ -193,7 +194,7 @@ export class PartitionRegistry {
     }, fail);
   }
 
-  /** A replica that left its group while the topic lives on. */
+  /** Closes a replica that left its group while the topic still exists. */
   #forget(groupId: GroupId): void {
     const partition = this.#byGroup.get(groupId);
     if (partition === undefined) return;
@@ -205,14 +206,14 @@ export class PartitionRegistry {
 }
 
 /**
- * Who a new replica believes to vote before its log says so. The first replicas of a group must all start from the same voters. One that joins later starts as a learner that never campaigns: the
- * group's own log tells it the rest.
+ * A new replica's membership until its log has one. A group's first replicas must all start with the same voters. A
+ * later replica starts as a learner, so that it never campaigns.
  */
 function initialMembership(placement: PartitionPlacement, own: ReplicaPlacement): Membership {
   if (placement.version === 0) {
     return { voters: placement.replicas.map(member), votersOutgoing: [], learners: [] };
   }
-  // Without the replica that was lost with this broker's old store.
+  // Excludes the replica on this broker's previous data directory.
   const others = [...placement.replicas, ...placement.removing].filter(({ brokerId }) => brokerId !== own.brokerId);
   return { voters: others.map(member), votersOutgoing: [], learners: [member(own)] };
 }

@@ -18,7 +18,7 @@ class Fixture {
   image = MetadataState.initial('cluster').with({ retiredStores: new Set(['old']) });
   peers: string[] = [];
   calls = 0;
-  /** As they were when the cluster was formed; a test may move them. */
+  /** Initially the addresses at cluster formation. A test may change them. */
   readonly configured = [peer(1), peer(2), peer(3)];
   readonly directory = new PeerDirectory({
     brokerId: brokerId(1),
@@ -49,7 +49,7 @@ class Fixture {
 }
 
 describe('PeerDirectory', () => {
-  test('knows the initial voters, then everybody where it registered, never itself', () => {
+  test('lists the initial voters, then all registered addresses, but never itself', () => {
     const fixture = new Fixture();
     fixture.directory.update();
     expect(fixture.peers).toEqual(['2:9192', '3:9193']);
@@ -70,7 +70,7 @@ describe('PeerDirectory', () => {
     expect(fixture.calls).toBe(3);
   });
 
-  test('looks for brokers where the configuration has them now, too, whatever metadata says', () => {
+  test('also tries the currently configured addresses', () => {
     const fixture = new Fixture();
     fixture.configured.splice(1, 2, peer(2, 8002), peer(3, 8003));
     fixture.directory.update();
@@ -86,7 +86,7 @@ describe('PeerDirectory', () => {
     ]);
   });
 
-  test('looks for a registered broker where it says that it is, until it has registered there', () => {
+  test("also tries a registered broker's announced address until it registers that address", () => {
     const fixture = new Fixture();
     fixture.register(registration(1, 9191), registration(2, 9192), registration(4, 7004));
     fixture.introduce(4, 8004);
@@ -107,7 +107,7 @@ describe('PeerDirectory', () => {
     expect(fixture.peers).toEqual(['2:9192', '3:9193', '4:8004']);
   });
 
-  test('does not expect strangers, replaced stores, or more than it can hold', () => {
+  test('ignores other clusters, retired data directories, and introductions above its limit', () => {
     const fixture = new Fixture();
     fixture.directory.update();
     fixture.introduce(4, 8004, { clusterId: 'other' });
@@ -121,7 +121,7 @@ describe('PeerDirectory', () => {
 });
 
 describe('introductionTask()', () => {
-  test('tells everybody until the broker is known, also when some can not be reached', async () => {
+  test('repeats the introduction until the broker is known, even if some peers are unreachable', async () => {
     const timers = new SimulatedTime();
     const asked: number[] = [];
     let isKnown = false;
@@ -145,7 +145,7 @@ describe('introductionTask()', () => {
     task.stop();
   });
 
-  test('ends the broker when the cluster has another one under its id', async () => {
+  test('stops the broker when another one has its id', async () => {
     const timers = new SimulatedTime();
     const failures: unknown[] = [];
     const refused = new StoreRefusedError('node.id=3 is taken');

@@ -1,9 +1,9 @@
 /**
- * Which brokers this one has links with, and where they are: everybody that is registered, the initial voters until they are, and brokers of this cluster that introduced themselves. A broker that
- * joins is not registered, and to register it needs a link; so it tells the others its address before (formation's Hello) and is expected from then on. A registered broker that moved does the same.
+ * Tracks this broker's peers: registered brokers, initial voters, and brokers that introduced themselves. Registering
+ * needs a link, so a new or relocated broker first announces its address in a Hello.
  *
- * A peer may be in several places: where it registered, where it says that it is, where this broker's configuration has it, where it was when the cluster was formed. All are tried, because after all brokers
- * moved at once metadata knows old addresses only, and new ones can be registered only over links. An address proves nothing, the handshake of the link does.
+ * A peer's registered, announced, configured and original addresses are all tried, because metadata has only stale ones
+ * after all brokers moved at once. The link's handshake verifies the peer's identity.
  */
 
 import { INTRODUCTION_INTERVAL_MS } from '../../raft/identity/formation.ts';
@@ -14,7 +14,7 @@ import type { BrokerId } from '../../std/brands.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { MetadataState } from './metadata-state.ts';
 
-/** Introduced and never registered; more are not taken until some of these have registered. */
+/** The limit on brokers that introduced themselves but are not registered. */
 const INTRODUCED_MAX = 64;
 
 export interface Introduction {
@@ -54,7 +54,7 @@ export class PeerDirectory {
     this.#setPeers();
   }
 
-  /** Takes what a broker says of itself. Whether it may speak is decided by the handshake of its link. */
+  /** Records an announced address. The link's handshake decides whether the broker is accepted. */
   introduce({ brokerId, storeId, cluster, address }: Introduction): void {
     const { brokerId: own, image } = this.#options;
     const { clusterId, retiredStores } = image();
@@ -67,7 +67,7 @@ export class PeerDirectory {
     this.#setPeers();
   }
 
-  /** Every place of every other broker. */
+  /** All candidate addresses of all peers. */
   *places(): Generator<PeerAddress> {
     for (const brokerId of this.#ids()) {
       for (const { host, port } of this.#placesOf(brokerId)) yield { brokerId, host, port };
@@ -117,12 +117,12 @@ export class PeerDirectory {
   }
 }
 
-/** Introduces this broker to others for as long as it has to. */
+/** Repeats this broker's introduction while `places` returns addresses. */
 export function introductionTask<Place>(options: {
-  /** Where others may be that do not know this broker; asked before each run. */
+  /** The addresses of peers that may not know this broker. Called before each run. */
   places(): Iterable<Place>;
   readonly timers: Timers;
-  /** Tells whoever is there the own presence. Rejects if nobody can be reached, or with a {@link StoreRefusedError}. */
+  /** Rejects if the address is unreachable, or with a {@link StoreRefusedError}. */
   introduce(place: Place): Promise<unknown>;
   fail(error: unknown): void;
 }): BackgroundTask {
@@ -131,7 +131,7 @@ export function introductionTask<Place>(options: {
     timers,
     intervalMs: INTRODUCTION_INTERVAL_MS,
     fail,
-    // Those that can not be reached now hear of it in the next run.
+    // Unreachable peers are retried in the next run.
     run: () => introduceToAll(places(), introduce),
   });
 }

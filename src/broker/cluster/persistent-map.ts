@@ -1,11 +1,9 @@
 /**
- * An immutable map whose changed copies share most of their memory with it: a change copies one of 256 shards, so that creating one topic among thousands costs the
- * same as among ten, and comparing two versions looks only at shards that differ.
- *
- * Iteration order depends on the keys and on the order of insertion within a shard; whatever must be equal on all brokers is sorted by whoever writes it.
+ * An immutable map with structural sharing. A change copies one of 256 shards, and a diff skips unchanged shards.
+ * Iteration order depends on insertion order, so sort anything that must be equal on all brokers.
  */
 const SHARDS = 256;
-/** A request may look one name of 32 KB up for each of its partitions. */
+/** Bounds the hashing cost: a request may look up a 32 KB name once per partition. */
 const HASHED_LENGTH_MAX = 256;
 
 type Shards<K, V> = readonly (ReadonlyMap<K, V> | undefined)[];
@@ -35,7 +33,7 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
     return this.#shards[shardOf(key)]?.has(key) ?? false;
   }
 
-  /** A copy with `entries` set and then `removed` keys gone; each shard that changes is copied once. */
+  /** Sets `entries`, then deletes `removed`. Each affected shard is copied once. */
   withChanges(entries: Iterable<readonly [K, V]>, removed: Iterable<K> = []): PersistentMap<K, V> {
     const shards = [...this.#shards];
     const copied = new Map<number, Map<K, V>>();
@@ -63,7 +61,7 @@ export class PersistentMap<K extends string | number, V> implements ReadonlyMap<
     return copied.size === 0 ? this : new PersistentMap(shards, size);
   }
 
-  /** Keys whose value is another one in `previous`, or that only one of both has. */
+  /** The keys that were added, removed or changed. */
   *changedSince(previous: PersistentMap<K, V>): Generator<K, undefined, unknown> {
     for (let index = 0; index < SHARDS; index++) {
       const before = previous.#shards[index];

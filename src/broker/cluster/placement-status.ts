@@ -1,4 +1,4 @@
-/** What each broker holds and what keeps it from giving that up, for the commands that wait for moves. */
+/** Each broker's replicas and what blocks their reassignment, for commands that wait for it. */
 
 import type { PlacementStatus } from '../../admin-api/placement.ts';
 import { allVoters } from '../../raft/core/membership.ts';

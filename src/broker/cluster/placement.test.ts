@@ -6,7 +6,7 @@ import { type PlacementBroker, type PlacementLoad, placePartitions } from './pla
 
 const emptyLoad = (): PlacementLoad => ({ replicas: new Map(), leaders: new Map() });
 
-/** Racks of equal size; one broker a rack and a rack of null when `brokersPerRack` is 0. */
+/** Racks of equal size. If `brokersPerRack` is 0, returns `racks` brokers without a rack. */
 function makeBrokers(racks: number, brokersPerRack: number): PlacementBroker[] {
   const brokers: PlacementBroker[] = [];
   for (let rack = 0; rack < racks; rack++) {
@@ -59,7 +59,7 @@ describe('placePartitions()', () => {
     );
   });
 
-  test('keeps many topics balanced: replicas within one, leaders within three as earlier ones stay', () => {
+  test('keeps many topics balanced: replicas within one, and leaders within three', () => {
     const topics = fc.array(fc.integer({ min: 1, max: 20 }), { minLength: 1, maxLength: 8 });
     fc.assert(
       fc.property(clusters, topics, fc.integer(), ({ brokers, factor }, partitionCounts, seed) => {
@@ -67,7 +67,7 @@ describe('placePartitions()', () => {
         const random = new SeededRandom(seed);
         for (const partitions of partitionCounts) placePartitions(brokers, partitions, factor, load, random);
         expect(spread(load.replicas, brokers)).toBeLessThanOrEqual(1);
-        // Two, but for one history in some ten thousand.
+        // It exceeds two in about one of 10,000 histories.
         expect(spread(load.leaders, brokers)).toBeLessThanOrEqual(3);
       }),
     );

@@ -1,8 +1,7 @@
 /**
- * Where new partitions go: replicas on different racks first, then spread over the brokers topic by topic, then on those
- * that hold least. Preferred leaders are spread within a topic first, too: a broker that was just added holds and leads
- * next to nothing, and would otherwise get all the work of every new topic. Pure: the same input and random sequence give
- * the same placement.
+ * Places new replicas: by rack spread first, then evenly within the topic, then by total load. Preferred leaders are
+ * also balanced within the topic first, or a new, empty broker would get all the work of every new topic. Deterministic
+ * for a given random sequence.
  */
 import { assert } from '../../std/assert.ts';
 import type { BrokerId } from '../../std/brands.ts';
@@ -11,20 +10,18 @@ import type { MetadataImage, TopicImage } from './metadata-image.ts';
 
 export interface PlacementBroker {
   readonly brokerId: BrokerId;
-  /** Null: the broker stands for a rack of its own. */
+  /** A broker without a rack counts as its own rack. */
   readonly rack: string | null;
   /** Gets a replica only when every live broker has one, and is never the preferred leader. */
   readonly isOffline?: boolean;
 }
 
-/** How much each broker holds already. */
 export interface PlacementLoad {
   readonly replicas: Map<BrokerId, number>;
-  /** Partitions it is the preferred leader of. */
+  /** Preferred leaderships. */
   readonly leaders: Map<BrokerId, number>;
 }
 
-/** Counts what `image` places, over all topics. */
 export function loadOf({ topics }: Pick<MetadataImage, 'topics'>): PlacementLoad {
   const load: PlacementLoad = { replicas: new Map(), leaders: new Map() };
   for (const topic of topics.values()) addTopic(load, topic);
@@ -40,7 +37,6 @@ function addTopic(load: PlacementLoad, topic: TopicImage): void {
   }
 }
 
-/** What one topic has, as `image` places it. */
 export function loadOfTopic(topic: TopicImage): PlacementLoad {
   const load: PlacementLoad = { replicas: new Map(), leaders: new Map() };
   addTopic(load, topic);
@@ -48,9 +44,8 @@ export function loadOfTopic(topic: TopicImage): PlacementLoad {
 }
 
 /**
- * Brokers for `partitionCount` partitions, preferred leader first. `brokers` must be at least as many as the replication
- * factor. `load` is brought up to date, so that several topics can be placed one after the other; `ofTopic` is what the
- * topic has already.
+ * Returns each new partition's brokers, preferred leader first. Updates `load`, so that several topics can be placed in
+ * a row. `ofTopic` is the load of the topic's existing partitions.
  */
 export function placePartitions(
   brokers: readonly PlacementBroker[],
@@ -75,7 +70,7 @@ export function placePartitions(
   return placed;
 }
 
-/** Of the topic that is being placed, and of everything, that topic included. */
+/** `all` includes `topic`. */
 interface Loads {
   readonly topic: PlacementLoad;
   readonly all: PlacementLoad;
@@ -85,7 +80,6 @@ interface Candidate {
   readonly id: BrokerId;
   readonly rack: string;
   readonly isOffline: boolean;
-  /** Of the topic. */
   readonly topicReplicas: number;
   readonly replicas: number;
   /** Replicas per broker of its rack. */
@@ -93,10 +87,7 @@ interface Candidate {
   readonly tieBreak: number;
 }
 
-/**
- * Brokers of one partition: never twice from one rack while another rack has fewer of it, the least loaded among those
- * allowed; the one that leads least comes first.
- */
+/** Picks the least loaded brokers from the least used racks. The one with the fewest leaderships comes first. */
 function chooseReplicas(
   brokers: readonly PlacementBroker[],
   count: number,
@@ -106,7 +97,7 @@ function chooseReplicas(
   const usesOfRack = new Map<string, number>();
   const racks = new Map<string, { brokers: number; replicas: number }>();
   const candidates: Candidate[] = brokers.map((broker) => {
-    // A broker without a rack can not share one: '\0' never starts a configured name.
+    // A broker without a rack counts as its own rack. No configured name starts with '\0'.
     const rack = broker.rack ?? `\0${broker.brokerId}`;
     const id = broker.brokerId;
     const replicas = all.replicas.get(id) ?? 0;
@@ -127,7 +118,7 @@ function chooseReplicas(
       if (chosen.includes(candidate)) continue;
       if (best === undefined || compare(candidate, best, usesOfRack) < 0) best = candidate;
     }
-    assert(best !== undefined, 'A broker is left to choose');
+    assert(best !== undefined, 'No broker is left to choose');
     chosen.push(best);
     usesOfRack.set(best.rack, (usesOfRack.get(best.rack) ?? 0) + 1);
   }
@@ -137,10 +128,7 @@ function chooseReplicas(
   return chosen.map(({ id }) => id);
 }
 
-/**
- * Over all topics, a broker leads its share of what it holds. The sum of leaders² / replicas is least then, and this is by
- * how much one more leadership makes it grow.
- */
+/** The increase of leaders² / replicas. Minimizing that sum makes leaderships proportional to replicas. */
 function costOfOneMore(leaders: number, replicas: number): number {
   return (2 * leaders + 1) / replicas;
 }
@@ -151,7 +139,7 @@ function liveFirst(a: Candidate, b: Candidate): number {
 
 function compare(a: Candidate, b: Candidate, usesOfRack: ReadonlyMap<string, number>): number {
   const byRack = (usesOfRack.get(a.rack) ?? 0) - (usesOfRack.get(b.rack) ?? 0);
-  // Between equal brokers the emptier rack: it gets only so many replicas of a partition, so it must not fall behind.
+  // Ties go to the emptier rack. Rack spread limits its replicas per partition, so it could not catch up later.
   return (
     liveFirst(a, b) ||
     byRack ||
@@ -163,9 +151,8 @@ function compare(a: Candidate, b: Candidate, usesOfRack: ReadonlyMap<string, num
 }
 
 /**
- * Evens out preferred leaders among the partitions just placed. Choosing one after the other can end uneven although an
- * even choice exists, so leaderships move along chains (broker A hands one to B, B one to C) until no such chain makes
- * the topic, or all topics without harm to this one, more even.
+ * Evens out the preferred leaders of the new partitions, since the greedy choice can miss an even result. Moves
+ * leaderships along chains (A to B, B to C) while that improves the topic, or the cluster without harming the topic.
  */
 function balanceLeaders(placed: BrokerId[][], loads: Loads, live: ReadonlySet<BrokerId>): void {
   const leads = (id: BrokerId): number => loads.topic.leaders.get(id) ?? 0;
@@ -186,14 +173,14 @@ function balanceLeaders(placed: BrokerId[][], loads: Loads, live: ReadonlySet<Br
 /** Partitions just placed, each a list of brokers, by their leader. */
 type LedBy = Map<BrokerId, Set<BrokerId[]>>;
 
-/** Moves one leadership from `source`, through a chain, to a broker that should rather have it. False: there is no such chain. */
+/** Searches breadth-first for a chain that moves one leadership off `source`. Returns false if none helps. */
 function moveOneLeader(ledBy: LedBy, loads: Loads, source: BrokerId, live: ReadonlySet<BrokerId>): boolean {
   /** Broker → the partition that it would take over from its leader. */
   const cameBy = new Map<BrokerId, BrokerId[] | undefined>([[source, undefined]]);
   const queue = [source];
   for (let from = queue.shift(); from !== undefined; from = queue.shift()) {
     for (const brokers of ledBy.get(from) ?? []) {
-      // Most often everybody was seen after a few partitions of thousands.
+      // Usually a few partitions out of thousands reach all brokers.
       if (cameBy.size === live.size) return false;
       for (const to of brokers) {
         if (cameBy.has(to) || !live.has(to)) continue;

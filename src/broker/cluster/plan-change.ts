@@ -10,13 +10,12 @@ type AnyDefinition = ChangeDefinition<MetadataChange, ChangeResults[ChangeKind],
 const DEFINITIONS: readonly AnyDefinition[] = CHANGES.filter((change) => 'plan' in change);
 const BY_KIND = new Map(DEFINITIONS.map((definition) => [definition.kind, definition]));
 
-/** How the leader of the metadata group turns a change that was asked for into a command. */
 export function planChange(
   context: PlanContext,
   change: MetadataChange,
 ): Plan<MetadataCommand, ChangeResults[ChangeKind]> {
   const definition = BY_KIND.get(change.kind);
-  // Asked by a broker of a newer version.
+  // A newer broker may have sent the change.
   assert(definition !== undefined, `Metadata change ${change.kind} is not known to this version`);
   return definition.plan(context, change);
 }

@@ -23,7 +23,7 @@ async function start(): Promise<{ cluster: FakeMetadataCluster; groupIds: readon
 }
 
 describe('PreferredLeaders', () => {
-  test('ask whoever leads, and say what became of each partition', async () => {
+  test('forward to each leader and return a result per partition', async () => {
     const { cluster, groupIds } = await start();
     cluster.network.setLive(brokerId(3), false);
     const codes = await cluster.time.settle(cluster.broker(1).services.elections.elect(groupIds, 5_000));

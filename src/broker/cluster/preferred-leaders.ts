@@ -1,5 +1,5 @@
 /**
- * Gives leadership of partitions to their first replica when somebody asks for it, whatever broker has it now. {@link LeaderBalancer} does the same by itself, and takes its time.
+ * Preferred leader election on request. {@link LeaderBalancer} does the same gradually in the background.
  *
  *     partition.prefer: groups, time left → an error code for each
  */
@@ -15,7 +15,7 @@ import type { MetadataStateMachine } from './metadata-state-machine.ts';
 import type { PartitionRegistry } from './partition-registry.ts';
 
 const SERVICE = 'partition.prefer';
-/** For the way back of the answer. */
+/** Time reserved for the response. */
 const MARGIN_MS = 100;
 
 export interface PreferredLeadersOptions {
@@ -41,7 +41,7 @@ export class PreferredLeaders {
     );
   }
 
-  /** NONE: the first replica leads now; ELECTION_NOT_NEEDED: it did already; PREFERRED_LEADER_NOT_AVAILABLE: it is away or behind. */
+  /** Per group: NONE, ELECTION_NOT_NEEDED, or an error such as PREFERRED_LEADER_NOT_AVAILABLE (offline or lagging). */
   async elect(groupIds: readonly GroupId[], timeoutMs: number): Promise<ReadonlyMap<GroupId, ErrorCode>> {
     const { brokerId, raft } = this.#options;
     const byLeader = groupBy(new Set(groupIds), (groupId) => raft.leaderOf(groupId)?.leader);
@@ -68,7 +68,7 @@ export class PreferredLeaders {
     }
   }
 
-  /** One after the other, as each moves the load of a partition. */
+  /** Sequential, because each transfer shifts a partition's load. */
   async #preferHere({ groupIds, timeoutMs }: Question): Promise<readonly ErrorCode[]> {
     const { clock, registry } = this.#options;
     const endMs = clock.monotonicMs() + timeoutMs;

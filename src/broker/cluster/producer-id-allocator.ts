@@ -1,7 +1,4 @@
-/**
- * Producer ids of this broker: blocks come from the metadata group, committed, and are handed out from memory. A block that a crash or a lost answer leaves unused is never given again
- *.
- */
+/** Hands out producer ids from committed blocks. Ids left unused by a crash or a lost response are never reused. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ChangeClient } from './change-client.ts';
 
@@ -11,7 +8,7 @@ export class ProducerIdAllocator {
   readonly #changes: ChangeClient;
   #next = 0;
   #end = 0;
-  /** The request for a block under way; all who need an id share it. */
+  /** The pending block request, shared by all callers. */
   #refill: Promise<ErrorCode> | undefined;
 
   constructor(changes: ChangeClient) {
@@ -33,7 +30,7 @@ export class ProducerIdAllocator {
       timeoutMs,
     );
     this.#refill = undefined;
-    // InitProducerId is repeated by every client on this code.
+    // Every client retries InitProducerId on this code.
     if (executed.kind === 'timedOut') return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     this.#next = executed.result.first;
     this.#end = executed.result.first + executed.result.count;

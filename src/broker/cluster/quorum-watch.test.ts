@@ -42,7 +42,7 @@ function stage() {
   return { time, live, leaderless, lost, lines };
 }
 
-test('A lost quorum is one warning with what helps, and its return one line', async () => {
+test('A lost quorum logs one warning with advice, and one line when it returns', async () => {
   const { time, live, leaderless, lines } = stage();
   await time.runFor(60_000);
   expect(lines).toEqual([]);
@@ -50,39 +50,41 @@ test('A lost quorum is one warning with what helps, and its return one line', as
   for (const id of [METADATA_GROUP_ID, ...PARTITIONS]) leaderless.add(id);
   await time.runFor(600_000);
   expect(lines).toEqual([
-    'Warning: The cluster has no leader: start brokers 2, 3, which do not run or cannot be reached. 2 of 2 partitions here have no leader and take no records',
+    'Warning: The cluster has no controller: start brokers 2, 3, which are offline or unreachable. 2 of 2 local partitions have no leader and accept no records',
   ]);
   leaderless.clear();
   await time.runFor(600_000);
-  expect(lines.slice(1)).toEqual(['There is a quorum again: the cluster and all partitions here have a leader']);
+  expect(lines.slice(1)).toEqual([
+    'The quorum is back: the cluster has a controller and all local partitions have a leader',
+  ]);
 });
 
-test('Partitions without a quorum are told while the cluster has one', async () => {
+test('Leaderless partitions are reported while the cluster has a controller', async () => {
   const { time, live, leaderless, lines } = stage();
   for (const id of [2, 3]) live.delete(id);
   leaderless.add(PARTITIONS[1]!);
   await time.runFor(60_000);
   expect(lines).toEqual([
-    'Warning: 1 of 2 partitions here have no leader and take no records. For orders-1, start brokers 2, 3, which do not run or cannot be reached',
+    'Warning: 1 of 2 local partitions have no leader and accept no records. For orders-1, start brokers 2, 3, which are offline or unreachable',
   ]);
   leaderless.add(METADATA_GROUP_ID);
   await time.runFor(60_000);
   expect(lines).toHaveLength(2);
-  expect(lines[1]).toMatch(/^Warning: The cluster has no leader/);
+  expect(lines[1]).toMatch(/^Warning: The cluster has no controller/);
 });
 
-test('Nobody is told to wait for a partition that lost its majority for good', async () => {
+test('A permanently lost majority suggests a recovery instead of waiting', async () => {
   const { time, leaderless, lost, lines } = stage();
   for (const id of PARTITIONS) leaderless.add(id);
   await time.runFor(60_000);
   lost.add(PARTITIONS[1]!);
   await time.runFor(60_000);
   expect(lines.slice(1)).toEqual([
-    'Warning: 2 of 2 partitions here have no leader and take no records. orders-1 lost its majority for good: flotilla recover',
+    'Warning: 2 of 2 local partitions have no leader and accept no records. orders-1 has permanently lost its majority: run flotilla recover',
   ]);
 });
 
-test('An election is no outage', async () => {
+test('An election is not reported as an outage', async () => {
   const { time, leaderless, lines } = stage();
   leaderless.add(METADATA_GROUP_ID);
   await time.runFor(3_000);

@@ -1,6 +1,6 @@
 /**
- * Says in the log that a quorum is lost, and that it is back: one line each, on every broker that holds replicas without a
- * leader. Whoever reads only the log of the last broker that runs learns there why nothing is acknowledged.
+ * Logs once when local replicas lose their quorum and once when it returns, so that the log of the last running broker
+ * explains why nothing is acknowledged.
  */
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
@@ -18,7 +18,7 @@ const PARTITIONS_NAMED_MAX = 10;
 export interface QuorumWatchOptions {
   readonly brokerId: BrokerId;
   readonly raft: Pick<RaftGroups, 'get' | 'leaderOf' | 'isBrokerLive'>;
-  /** Of this broker. */
+  /** The local replicas. */
   readonly partitions: () => Iterable<Pick<PartitionLog, 'group' | 'groupId' | 'topic' | 'partition'>>;
   /** Groups that lost their majority for good. */
   readonly lostGroups: () => ReadonlySet<GroupId>;
@@ -28,13 +28,12 @@ export interface QuorumWatchOptions {
   fail(error: unknown): void;
 }
 
-/** Without a leader of its metadata a whole cluster stands still; else some partitions do, or have lost their majority for good. */
+/** `cluster`: no controller. `partitions`: some have no leader. `lost`: some have lost their majority permanently. */
 type Outage = 'cluster' | 'partitions' | 'lost';
 
 export class QuorumWatch {
   readonly task: BackgroundTask;
   readonly #options: QuorumWatchOptions;
-  /** What goes on now, since when on the monotonic clock, and what the last line said. */
   #outage: Outage | undefined;
   #sinceMs = 0;
   #said: Outage | undefined;
@@ -67,15 +66,15 @@ export class QuorumWatch {
     if (outage === this.#said || (outage !== undefined && nowMs - this.#sinceMs < LEADERLESS_WARN_MS)) return;
     this.#said = outage;
     if (outage === undefined) {
-      log.info({}, 'There is a quorum again: the cluster and all partitions here have a leader');
+      log.info({}, 'The quorum is back: the cluster has a controller and all local partitions have a leader');
       return;
     }
     const names = leaderless.slice(0, PARTITIONS_NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
-    const standstill = `${leaderless.length} of ${held.length} partitions here have no leader and take no records`;
+    const standstill = `${leaderless.length} of ${held.length} local partitions have no leader and accept no records`;
     const warn = (message: string): void => log.warn({ leaderless: leaderless.length, partitions: names }, message);
-    if (isClusterDown) warn(`The cluster has no leader: ${this.#whatElects(metadata)}. ${standstill}`);
+    if (isClusterDown) warn(`The cluster has no controller: ${this.#whatElects(metadata)}. ${standstill}`);
     else if (lost === undefined) warn(`${standstill}. For ${names[0]}, ${this.#whatElects(leaderless[0]!.group)}`);
-    else warn(`${standstill}. ${lost.topic}-${lost.partition} lost its majority for good: flotilla recover`);
+    else warn(`${standstill}. ${lost.topic}-${lost.partition} has permanently lost its majority: run flotilla recover`);
   }
 
   #whatElects({ membership }: RaftGroup): string {

@@ -1,11 +1,10 @@
 /**
- * Moves the groups that this broker leads to their targets: metadata says who shall hold a partition, the group's own
- * configuration who does. The leader drives the one to the other and reports when it is final. Only then do the
- * replicas that left get their tombstones.
+ * Drives the Raft configuration of each led partition to the target in the metadata, and reports when it is reached.
+ * Only then do outgoing replicas get deletion markers.
  *
- * A report deletes data, so the group must never need those replicas again. Two rules see to that. A leader reports
- * only a configuration that is committed, and only after a quorum confirmed that it still leads. And a leader reads the
- * newest metadata before it changes anything, so none that comes after a report pursues an older target.
+ * A report deletes data, so the group must never need those replicas again. Two rules ensure that:
+ * - A leader reports only a committed configuration, and only after a quorum has confirmed its leadership.
+ * - A leader refreshes its metadata before any change, so it never pursues a target older than a report.
  */
 import type { Member } from '../../raft/core/types.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -20,10 +19,10 @@ import { isMoving } from './is-moving.ts';
 import type { PartitionPlacement, ReplicaPlacement } from './metadata-image.ts';
 import { sameReplicas } from './metadata-membership.ts';
 
-/** A run looks at every partition. What changes triggers one; this is for changes that failed. */
+/** A run scans every partition. Metadata changes trigger one, so the interval only serves retries. */
 const INTERVAL_MS = 3_000;
 const TIMEOUT_MS = 10_000;
-/** Groups changed at a time: each new member is sent a whole partition. */
+/** Limits concurrent changes, because each new member receives a whole partition. */
 const CHANGES_MAX = 8;
 
 export interface ReassignmentOptions {
@@ -58,7 +57,7 @@ export class Reassignment {
   async #run(): Promise<void> {
     const { cluster, changes, fail } = this.#options;
     const partitions = this.#unreported.splice(0);
-    // If a report is lost, or refused because the target changed, the partition is due again.
+    // If a report is lost, or rejected because the target changed, the partition becomes due again.
     if (partitions.length > 0)
       await changes.execute<'replicasFinal'>({ kind: 'replicasFinal', partitions }, TIMEOUT_MS);
     const due = this.#due().map((log) => ({ log, term: log.group.currentTerm }));
@@ -69,13 +68,13 @@ export class Reassignment {
     }
   }
 
-  /** Groups whose target changed on the way, then as many others as there is room for. */
+  /** All running changes with a new target, then other groups up to the limit. */
   #due(): PartitionLog[] {
     const { cluster } = this.#options;
     const live = new Set(cluster.liveBrokers());
     const redirected: PartitionLog[] = [];
     const promising: PartitionLog[] = [];
-    // They may wait for an absent broker for ever, and must not keep the others waiting.
+    // These may wait forever for an offline broker, so they come last.
     const doubtful: PartitionLog[] = [];
     for (const log of cluster.partitions()) {
       const target = this.#targetOf(log);
@@ -87,7 +86,7 @@ export class Reassignment {
     return [...redirected, ...[...promising, ...doubtful].slice(0, Math.max(0, CHANGES_MAX - this.#changing.size))];
   }
 
-  /** Undefined: another broker leads the group, or it is at rest, or on its way there already. */
+  /** The target to start driving to. Undefined on a follower, or if it is reached or already being pursued. */
   #targetOf({ group, groupId, topicId, partition }: PartitionLog): PartitionPlacement | undefined {
     if (group.role !== 'leader' || !group.isReady) return undefined;
     const target = this.#options.cluster.image.topicById(topicId)?.partitions[partition];
@@ -98,7 +97,7 @@ export class Reassignment {
     return isThere && (!isMoving(target) || reachable !== target.replicas) ? undefined : target;
   }
 
-  /** While a target has a replica on a lost store, every replica that exists votes, and the move does not end. */
+  /** While the target includes a retired directory, all surviving replicas vote and the reassignment stays open. */
   #reachable({ replicas, removing }: PartitionPlacement): readonly ReplicaPlacement[] {
     const exists = ({ storeId }: ReplicaPlacement): boolean => !this.#options.cluster.image.retiredStores.has(storeId);
     return replicas.every(exists) ? replicas : [...replicas, ...removing].filter(exists);

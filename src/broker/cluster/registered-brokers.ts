@@ -3,7 +3,7 @@ import type { RaftGroups } from '../../raft/raft-group.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import type { Cluster } from './cluster.ts';
 
-/** All that the cluster knows, also those that are away. */
+/** Includes offline brokers. */
 export function registeredBrokers(cluster: Cluster, raft: RaftGroups): RegisteredBroker[] {
   const { brokers, topics } = cluster.image;
   const needed = new Set<number>(raft.get(METADATA_GROUP_ID)?.membership.voters.map((voter) => voter.brokerId));

@@ -1,4 +1,4 @@
-/** Tells the metadata group which replicas this store has deleted, until it has taken note: then their tombstones are gone. */
+/** Reports deleted local replicas to the controller until it clears their deletion markers. */
 
 import { BackgroundTask } from '../../std/background-task.ts';
 import type { ReplicaId } from '../../std/brands.ts';
@@ -42,7 +42,7 @@ export class RemovalReporter {
     while (this.#removed.size > 0) {
       const replicaIds: ReplicaId[] = [];
       for (const id of this.#removed) {
-        // Applied only after its tombstone, so a tombstone that is not there was taken away again.
+        // A removal always follows its marker, so a missing marker was already cleared.
         if (!stateMachine.image.tombstones.has(id)) this.#removed.delete(id);
         else if (replicaIds.length < REPLICAS_PER_CHANGE_MAX) replicaIds.push(id);
       }

@@ -1,4 +1,4 @@
-/** Replicas in what the metadata group stores: those that are placed, and those that are to be deleted. */
+/** The stored format of replica assignments and deletion markers. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { brokerId, groupId, replicaId } from '../../std/brands.ts';

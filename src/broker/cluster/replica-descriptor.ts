@@ -1,4 +1,4 @@
-/** What a local replica is, in the bytes that the Raft driver keeps for it and gives back to the state-machine factory after a restart. */
+/** Identifies a local replica. The Raft driver stores it and passes it to the state machine factory on restart. */
 import { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { assert } from '../../std/assert.ts';
@@ -30,7 +30,7 @@ export function encodeReplicaDescriptor(descriptor: ReplicaDescriptor): Uint8Arr
   return Buffer.concat(writer.finish());
 }
 
-/** Throws on a format or kind that this version does not know: the broker must not start with a replica that it can not run. */
+/** Throws on an unknown format or kind, so that the broker does not start with a replica that it cannot run. */
 export function decodeReplicaDescriptor(bytes: Uint8Array): ReplicaDescriptor {
   const reader = new ByteReader(bytes);
   const version = reader.int8();

@@ -28,7 +28,7 @@ const voters = (cluster: FakeMetadataCluster): number[] =>
   cluster.network.sharedGroup(METADATA_GROUP_ID).membership.voters.map((voter) => voter.brokerId);
 
 describe('ReplicaMover', () => {
-  test('drains a broker, which also gives its vote away and gets nothing new, and lets it back', async () => {
+  test('drains a broker of its replicas and its vote, assigns it nothing new, and undrains it', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances: true });
     cluster.join(4);
     await cluster.time.runFor(2_000);
@@ -47,7 +47,7 @@ describe('ReplicaMover', () => {
     for (const { failures } of cluster.brokers) expect(failures).toEqual([]);
   });
 
-  test('replaces a broker that is away for long, as far as there are others', async () => {
+  test('replaces a long-offline broker if others can take its replicas', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, replaceAfterMs: 60_000 });
     cluster.join(4);
     await cluster.time.runFor(2_000);
@@ -62,7 +62,7 @@ describe('ReplicaMover', () => {
     expect(await ask(cluster, 'status')).toMatchObject({ kind: 'done', result: { stuck: 1 } });
   });
 
-  test('gives a new broker its share once it has been there for a while, unless told not to', async () => {
+  test('gives a new broker its share after a delay, unless rebalancing is disabled', async () => {
     for (const rebalances of [true, false]) {
       const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances });
       await createTopic(cluster, [
@@ -83,7 +83,7 @@ describe('ReplicaMover', () => {
     }
   });
 
-  test('lets a cluster that was formed by one broker survive the loss of one as soon as it has three', async () => {
+  test('grows a single-voter quorum to three once there are three brokers', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 1, tasks: true });
     cluster.join(2);
     await cluster.time.runFor(10_000);
@@ -93,7 +93,7 @@ describe('ReplicaMover', () => {
     expect(voters(cluster)).toEqual([1, 2, 3]);
   });
 
-  test('takes five votes down to three when brokers leave, never further, and up again when they are back', async () => {
+  test('shrinks five voters to three but no further, and grows again when brokers return', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 5, tasks: true });
     for (const broker of [5, 4, 3]) {
       await ask(cluster, 'drain', { broker });
@@ -108,7 +108,7 @@ describe('ReplicaMover', () => {
     expect(voters(cluster)).toEqual([1, 2, 3, 4, 5]);
   });
 
-  test('leaves a broker empty that an operator gave nothing', async () => {
+  test('does not fill a broker that an operator left empty', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances: true });
     await cluster.time.runFor(5_000);
     await createTopic(cluster, new Array(12).fill([1, 2]));
@@ -116,7 +116,7 @@ describe('ReplicaMover', () => {
     expect(held(cluster)).toEqual([12, 12, 0]);
   });
 
-  test('gives a new broker all of its share although the metadata gets another leader half-way', async () => {
+  test('finishes rebalancing across a controller change', async () => {
     const cluster = await FakeMetadataCluster.start({ brokers: 3, tasks: true, rebalances: true });
     await createTopic(cluster, new Array(60).fill([1, 2, 3]));
     cluster.join(4);
@@ -126,7 +126,7 @@ describe('ReplicaMover', () => {
     expect(held(cluster)[3]).toBeGreaterThan(40);
   });
 
-  test('refuses options that name no broker', async () => {
+  test('rejects options without a valid broker', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     for (const options of ['', 'null', '{"broker":"1"}']) {
       const answer = await callCommand(cluster.broker(1).services.mover, 'drain', options);
@@ -134,7 +134,7 @@ describe('ReplicaMover', () => {
     }
   });
 
-  test('has an answer on the broker that leads the metadata only', async () => {
+  test('serves commands only on the controller', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     expect(await callCommand(cluster.broker(2).services.mover, 'status', '{}')).toEqual({ kind: 'elsewhere' });
     expect(await ask(cluster, 'drain', { broker: 9 })).toMatchObject({ kind: 'refused' });

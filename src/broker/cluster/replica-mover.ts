@@ -1,7 +1,6 @@
 /**
- * Keeps partitions where they should be, on the broker that leads the metadata: off brokers that are drained or gone
- * for good, and spread over the others when one arrives that holds next to nothing. A few partitions at a time, each
- * chosen when there is room for it, so that the next leader can go on.
+ * The controller's automatic reassignments: off drained or lost brokers, and onto new, nearly empty ones. It plans a
+ * few moves at a time from the current state, so that a new controller can continue.
  */
 
 import { CommandRefusal } from '../../admin-api/command-refusal.ts';
@@ -27,9 +26,9 @@ import { placementStatus } from './placement-status.ts';
 
 const INTERVAL_MS = 3_000;
 const TIMEOUT_MS = 10_000;
-/** Each fills a new replica: more at once would take what clients need. */
+/** Each move copies a replica, and more of them would starve clients. */
 const MOVING_MAX = 8;
-/** A broker that has lived shorter may be one of several that are added, or one that keeps crashing. */
+/** The wait before filling a new broker, which may be the first of several or in a crash loop. */
 const SETTLED_MS = 60_000;
 
 export interface ReplicaMoverOptions extends MembershipFacts {
@@ -47,7 +46,7 @@ export class ReplicaMover {
   readonly task: BackgroundTask;
   readonly #options: ReplicaMoverOptions;
   #active: ReadonlySet<BrokerId> = new Set();
-  /** Brokers that arrived with less than half of their share, or on a rack that partitions lack. Every broker keeps track, since any may lead next. */
+  /** Brokers that arrived under half full, or on an underused rack. Tracked on all brokers, as any may lead next. */
   readonly #newcomers = new Set<BrokerId>();
   #isAskedToSpread = false;
 
@@ -115,7 +114,7 @@ export class ReplicaMover {
       this.#newcomers.clear();
     }
     if (moves.length === 0 || !this.#isLeader) return;
-    log.info({ partitions: moves.length, moving }, 'Partitions are moved to other brokers');
+    log.info({ partitions: moves.length, moving }, 'Reassigning partitions to other brokers');
     await changes.execute<'setReplicas'>({ kind: 'setReplicas', partitions: moves }, TIMEOUT_MS);
   }
 
@@ -131,7 +130,7 @@ export class ReplicaMover {
     };
   }
 
-  /** Only on arrival: a broker that an operator empties by moving its partitions is not filled again behind them. */
+  /** Checked only on arrival, so that a broker which an operator empties by hand is not refilled. */
   #noteNewcomers(brokers: readonly BrokerStanding[]): void {
     const active = brokers.filter(({ state }) => state === 'active').map((broker) => broker.brokerId);
     const arrived = active.filter((id) => !this.#active.has(id));

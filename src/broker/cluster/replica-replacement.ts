@@ -1,11 +1,12 @@
 /**
- * Has replicas of this broker replaced that may have forgotten a vote: under their ids nobody may act again, so metadata gives them successors with new ids in the same place, which
- * join as learners, are filled by their leaders and then vote.
+ * Replaces local replicas that may have forgotten a vote, since their ids must never act again. Each successor gets a
+ * new id on the same broker, and joins as a learner.
  *
- * One at a time, and only where a majority without it is in sync with a ready leader: then nothing that was acknowledged is left on the damaged one alone, and its files may go. Not all others: of five
- * replicas two may be damaged at a time, and each would wait for the other.
+ * Replicas are replaced one at a time, and only while the others form an in-sync majority with a ready leader. No
+ * acknowledged record then exists only on the corrupt replica. Requiring all others would deadlock if two of five are
+ * corrupt.
  *
- * A damaged replica that is placed nowhere had been removed, and what the damage hides is its removal. It goes as it went before, on a tombstone that metadata commits.
+ * An unassigned corrupt replica has lost the record of its own removal, and gets a new deletion marker.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { majority } from '../../raft/core/quorum.ts';
@@ -43,7 +44,7 @@ export interface ReplicaReplacementOptions {
 export class ReplicaReplacement {
   readonly task: BackgroundTask;
   readonly #options: ReplicaReplacementOptions;
-  /** The group whose successor is being filled. */
+  /** The group whose successor is catching up. */
   #filling: GroupId | undefined;
   #replaced = 0;
 
@@ -57,7 +58,7 @@ export class ReplicaReplacement {
     });
   }
 
-  /** Replicas that got a successor since the start. */
+  /** The number of replacements since startup. */
   get replaced(): number {
     return this.#replaced;
   }
@@ -72,7 +73,7 @@ export class ReplicaReplacement {
     this.#filling = undefined;
     for (const { groupId, replicaId } of lost) {
       const found = placementOf(stateMachine, groupId, replicaId);
-      // One that is being removed needs no successor, but a reassignment may wait for one that stays or joins.
+      // An outgoing replica needs no successor. Any other does, because a reassignment may be waiting for it.
       if (found === undefined || found.placement.removing.some((each) => each.replicaId === replicaId)) continue;
       const { topicId, placement } = found;
       const leader = raft.leaderOf(groupId);
@@ -90,7 +91,7 @@ export class ReplicaReplacement {
       this.#replaced++;
       log.warn(
         { groupId, replicaId },
-        'A replica that may have forgotten a vote is replaced: its successor is filled from the others',
+        'Replacing a replica that may have forgotten a vote; the new replica will copy its data from the leader',
       );
       return;
     }
@@ -104,14 +105,17 @@ export class ReplicaReplacement {
       .filter(({ groupId, replicaId }) => placementOf(stateMachine, groupId, replicaId) === undefined);
     if (strays.length === 0) return;
     for (const { groupId, replicaId } of strays) {
-      log.warn({ groupId, replicaId }, 'A damaged replica is not placed here any more; metadata is asked to remove it');
+      log.warn(
+        { groupId, replicaId },
+        'A corrupt replica is no longer assigned to this broker; asking the controller to remove it',
+      );
     }
     const replicas = strays.map(({ groupId, replicaId }) => ({ groupId, replicaId, brokerId, storeId }));
     await changes.execute<'buryReplicas'>({ kind: 'buryReplicas', replicas }, TIMEOUT_MS);
   }
 }
 
-/** Undefined: this replica is neither placed nor on its way out. */
+/** Undefined if the replica is neither assigned nor outgoing. */
 function placementOf(
   { image }: MetadataStateMachine,
   groupId: GroupId,

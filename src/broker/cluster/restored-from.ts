@@ -1,26 +1,26 @@
-/** The backup from which a cluster was restored, as its metadata remembers it. */
+/** The metadata about the backup that a cluster was restored from. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import type { GroupSeed } from '../../raft/raft-group.ts';
 import { type GroupId, groupId, logIndex, term } from '../../std/brands.ts';
 
 export interface BackupOrigin {
-  /** Of the backups, as every broker opens it. */
+  /** The backup location, valid on every broker. */
   readonly address: string;
-  /** Whose backup it is. */
+  /** The cluster that wrote the backup. */
   readonly clusterId: string;
   readonly point: number;
-  /** When the point was begun, and when it was restored. */
+  /** When the recovery point was started. `timeMs` is when it was restored. */
   readonly pointMs: number;
   readonly timeMs: number;
-  /** All restored groups go on behind these: no client and no broker ever saw higher ones. */
+  /** Restored groups start after this index and term, which exceed any that a client or broker has seen. */
   readonly seed: GroupSeed;
 }
 
 export interface RestoredFrom extends BackupOrigin {
-  /** Between the point and the restore nothing aged. It is more if the backup is that of a restored cluster. */
+  /** Time excluded from retention: from the recovery point to the restore, summed over successive restores. */
   readonly pauseMs: number;
-  /** The groups that go on from the backup: from the first to below the second. */
+  /** The restored groups, as a half-open range. */
   readonly groups: readonly [GroupId, GroupId];
   /** All replicas have their state: the backup is not needed any more. */
   readonly isComplete: boolean;

@@ -38,11 +38,11 @@ async function restore(
 }
 
 describe('a cluster that is restored', () => {
-  test('has the topics under their ids, their settings, and replicas that begin with the state of the backup', async () => {
+  test("has the backup's topic ids and configs, and replicas that start from the backup", async () => {
     const cluster = await FakeMetadataCluster.start();
     const { controller } = cluster.broker(2);
     const timeoutMs = 10_000;
-    // What a consumer brought about before anybody thought of the restore.
+    // A consumer triggered this topic's creation before the restore.
     const early = { name: '__consumer_offsets', partitionCount: 3, replicationFactor: 3, assignments: [], configs: [] };
     await cluster.time.settle(controller.createTopics([early], { validateOnly: false, timeoutMs, internal: true }));
     const before = controller.image;
@@ -75,7 +75,7 @@ describe('a cluster that is restored', () => {
       expect(image.restored).toMatchObject({ ...ORIGIN, pauseMs: 2_000, isComplete: false });
       expect(encodeMetadataState(decodeMetadataState(encodeMetadataState(image)))).toEqual(encodeMetadataState(image));
     }
-    // The replicas of the topic whose place was taken.
+    // The replaced topic's replicas are deleted.
     const gone = before.topics.get('__consumer_offsets')!.partitions.flatMap(({ groupId }) => groupId);
     for (const { raft } of cluster.brokers) expect(gone.filter((group) => raft.get(group))).toEqual([]);
 
@@ -87,7 +87,7 @@ describe('a cluster that is restored', () => {
     for (const { raft } of cluster.brokers) expect(raft.get(added.groupId)?.seed).toBeUndefined();
   });
 
-  test('is restored once: repeated it stays as it is, and from elsewhere it is refused', async () => {
+  test('ignores a retry of the same restore and rejects a different one', async () => {
     const cluster = await FakeMetadataCluster.start();
     await restore(cluster);
     const { entries } = cluster.network.sharedGroup(METADATA_GROUP_ID);
@@ -95,13 +95,13 @@ describe('a cluster that is restored', () => {
     expect(await restore(cluster)).toMatchObject({ errorCode: ErrorCode.NONE });
     expect(entries).toHaveLength(count);
     const other = await restore(cluster, { origin: { ...ORIGIN, point: 8 } });
-    expect(other.errorMessage).toBe('This cluster was restored from point 7 of cluster old-cluster before');
+    expect(other.errorMessage).toBe('This cluster was already restored from point 7 of cluster old-cluster');
   });
 
   test('must be empty, new enough and large enough', async () => {
     const cluster = await FakeMetadataCluster.start();
     const few = await restore(cluster, { replicationFactor: 4 });
-    expect(few.errorMessage).toMatch(/has 4 replicas, and 3 brokers are there.*--replication-factor 3$/);
+    expect(few.errorMessage).toMatch(/has 4 replicas, but only 3 brokers are live.*--replication-factor 3$/);
     const topic = { name: 'a', partitionCount: 1, replicationFactor: 1, assignments: [], configs: [] };
     await cluster.time.settle(
       cluster.broker(1).controller.createTopics([topic], { validateOnly: false, timeoutMs: 5_000 }),
@@ -133,7 +133,7 @@ describe('a topic that is restored', () => {
     return executed.result;
   }
 
-  test('begins beside the others with the state of the backup, and partitions that are added begin empty', async () => {
+  test('starts from the backup next to existing topics, while added partitions start empty', async () => {
     const cluster = await FakeMetadataCluster.start();
     const { controller } = cluster.broker(2);
     expect(await restoreTopic(cluster, 'orders', 1)).toMatchObject({ errorCode: ErrorCode.NONE });
@@ -148,7 +148,7 @@ describe('a topic that is restored', () => {
     expect(encodeMetadataState(decodeMetadataState(encodeMetadataState(image)))).toEqual(encodeMetadataState(image));
   });
 
-  test('is remembered after its deletion until nothing is held for it any more', async () => {
+  test('stays on record after its deletion until its hold on the backup is released', async () => {
     const cluster = await FakeMetadataCluster.start();
     const { controller } = cluster.broker(2);
     for (const [id, name] of ['whole', 'part'].entries()) await restoreTopic(cluster, name, id);
@@ -165,7 +165,7 @@ describe('a topic that is restored', () => {
     expect(controller.image.restoredTopics.size).toBe(0);
   });
 
-  test('needs a feature level at which all brokers know what that is', async () => {
+  test('requires feature level 5', async () => {
     const cluster = await FakeMetadataCluster.start({ levels: [4, 4, 4] });
     expect((await restoreTopic(cluster, 'orders', 1)).errorMessage).toMatch(/needs feature level 5.*cluster raise$/);
   });

@@ -1,4 +1,4 @@
-/** What becomes of the metadata in a backup when it is restored into another cluster. */
+/** Merges a backup's metadata into the cluster that it is restored to. */
 import { assert } from '../../std/assert.ts';
 import { groupId as toGroupId } from '../../std/brands.ts';
 import { type NewPlacements, newPlacements } from './changes/new-placements.ts';
@@ -12,22 +12,22 @@ import type { BackupOrigin, RestoredFrom } from './restored-from.ts';
 import { restoredAgain } from './restored-topic.ts';
 import { restoredSecurity } from './security-state.ts';
 
-/** More than the old cluster can have given out since the point: whoever still has one of its ids must never meet it here. */
+/** More ids than the source cluster can have allocated since the recovery point. Its producers may still use them. */
 const PRODUCER_IDS_SKIPPED = 1_000_000_000;
 
 interface Restoring {
-  /** The state of the cluster that is restored into. */
+  /** The target cluster's state. */
   readonly own: MetadataState;
   readonly captured: MetadataState;
   readonly restored: RestoredFrom;
-  /** Those of the backup, on brokers of this cluster. */
+  /** The backup's topics, placed on this cluster's brokers. */
   readonly topics: readonly TopicImage[];
-  /** Own ones whose names they take: internal ones, which a client may have brought about. */
+  /** Existing internal topics of the same names, whose creation a client may have triggered. */
   readonly replaced: readonly TopicImage[];
   readonly placed: NewPlacements;
 }
 
-/** Has a line for each field of the state: without one a new field does not compile. */
+/** Exhaustive, so that a new state field does not compile without a restore rule. */
 const RESTORED_FIELDS: { readonly [Field in keyof StateFields]: (restoring: Restoring) => StateFields[Field] } = {
   clusterId: ({ own }) => own.clusterId,
   appliedIndex: ({ own }) => own.appliedIndex,
@@ -66,12 +66,12 @@ const RESTORED_FIELDS: { readonly [Field in keyof StateFields]: (restoring: Rest
   drained: ({ own }) => own.drained,
 };
 
-/** In the order in which their partitions are given brokers. */
+/** Sorted in placement order. */
 export function topicsToRestore(captured: MetadataState): TopicImage[] {
   return [...captured.topics.values()].sort((some, other) => (some.name < other.name ? -1 : 1));
 }
 
-/** `brokers`: of all partitions, topic after topic. Undefined if one of them is not registered any more. */
+/** `brokers` lists all partitions, topic by topic. Returns undefined if a broker is no longer registered. */
 export function restoredState(
   own: MetadataState,
   captured: MetadataState,
@@ -80,7 +80,7 @@ export function restoredState(
 ): MetadataState | undefined {
   const captures = topicsToRestore(captured);
   const partitions = captures.reduce((sum, topic) => sum + topic.partitions.length, 0);
-  assert(partitions === brokers.length, `A restore gives brokers to ${brokers.length} of ${partitions} partitions`);
+  assert(partitions === brokers.length, `The restore assigns brokers to ${brokers.length} of ${partitions} partitions`);
   const placed = newPlacements(own, 0, brokers);
   if (placed === undefined) return undefined;
   let next = 0;
@@ -100,7 +100,7 @@ export function restoredState(
   return own.with(Object.fromEntries(fields) as StateFields);
 }
 
-/** Whatever is set in the new cluster stays; what was set for single brokers comes back where there are such. */
+/** The target cluster's configs override the backup's. Per-broker configs are restored only for existing brokers. */
 function withOwnConfigs(captured: MetadataState, own: MetadataState): StateFields['brokerConfigs'] {
   const configs = new Map(own.brokerConfigs);
   const brokers = new Set(['', ...Array.from(own.brokers.keys(), String)]);

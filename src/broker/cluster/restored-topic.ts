@@ -1,4 +1,4 @@
-/** A topic that came from a backup into a cluster that works, as the metadata remembers it for as long as there is the topic. */
+/** The metadata about a topic that was restored into a running cluster. It is kept while the topic exists. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { logIndex, term } from '../../std/brands.ts';
@@ -6,12 +6,12 @@ import { type BackupOrigin, readOrigin, writeOrigin } from './restored-from.ts';
 
 export interface TopicSource {
   readonly origin: BackupOrigin;
-  /** What the topic is in the backup. */
+  /** The topic's id and name in the backup. */
   readonly topicId: string;
   readonly name: string;
-  /** Others were added later, and began empty. */
+  /** The number of restored partitions. Any others were added later. */
   readonly partitions: number;
-  /** Between the point and the restore nothing aged. It is more if the topic had been restored before. */
+  /** Time excluded from retention: from the recovery point to the restore, summed over successive restores. */
   readonly pauseMs: number;
 }
 
@@ -20,7 +20,7 @@ export interface RestoredTopic extends TopicSource {
   readonly isComplete: boolean;
 }
 
-/** What becomes of it when the whole cluster is restored from its backup. */
+/** Updates the record when the whole cluster is restored in turn. */
 export function restoredAgain(topic: RestoredTopic, { pointMs, timeMs, seed }: BackupOrigin): RestoredTopic {
   const { origin, pauseMs } = topic;
   const above = {

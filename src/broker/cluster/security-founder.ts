@@ -1,4 +1,4 @@
-/** Gives a cluster its secret and first users, as soon as this broker leads the metadata of one that has none. */
+/** On the controller, creates the cluster's secret and bootstrap users if there is no secret yet. */
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
@@ -20,7 +20,7 @@ export interface SecurityFounderOptions {
   readonly changes: ChangeClient;
   readonly timers: Timers;
   readonly random: Random;
-  /** sasl.bootstrap.credentials; undefined: nobody logs in here. */
+  /** sasl.bootstrap.credentials. Undefined if this broker does not authenticate users. */
   readonly firstUsers: readonly BootstrapUser[] | undefined;
   fail(error: unknown): void;
 }

@@ -9,7 +9,7 @@ function withUsers(keys: Record<string, string>): SecurityState {
   return { ...NO_SECURITY, credentials: PersistentMap.from(credentials.map((each) => [credentialKey(each), each])) };
 }
 
-test('a restore names the users whom the old cluster had deleted or given another password', () => {
+test('a restore lists the users that the old cluster had deleted or given another password', () => {
   const own = withUsers({ same: 'aa', changed: 'aa', deleted: 'aa' });
   expect(ownUsers(own, withUsers({ same: 'aa', changed: 'bb', other: 'cc' }))).toEqual(['changed', 'deleted']);
 });

@@ -1,4 +1,4 @@
-/** What the metadata group knows of people and programs: who may log in, do what, and how much of it. */
+/** The users, ACLs and quotas in the cluster metadata. */
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 import { type Acl, aclKey, readAcl, writeAcl } from '../security/acl.ts';
@@ -8,7 +8,7 @@ import { readList, writeList } from './list-codec.ts';
 import { PersistentMap } from './persistent-map.ts';
 
 export interface SecurityState {
-  /** Hex. Made once, with the users that the configuration begins with; a deleted one of them does not come back. */
+  /** Hex. Created once with the bootstrap users, so a deleted bootstrap user does not come back. */
   readonly secret: string | undefined;
   readonly credentials: PersistentMap<string, ScramCredential>;
   readonly acls: PersistentMap<string, Acl>;
@@ -42,7 +42,7 @@ export function readSecurity(reader: ByteReader): SecurityState {
   };
 }
 
-/** That of a backup, and whatever was set in the cluster since it is restored into. */
+/** The target cluster's entries override the backup's. */
 export function restoredSecurity(own: SecurityState, captured: SecurityState): SecurityState {
   return {
     secret: own.secret ?? captured.secret,
@@ -60,7 +60,7 @@ export function ownUsers(own: SecurityState, captured: SecurityState): string[] 
   return [...new Set(differing.map(([, { user }]) => user))].sort();
 }
 
-/** Equal on all brokers. */
+/** Sorted by key, so that all brokers write the same bytes. */
 function sorted<Value>(map: PersistentMap<string, Value>): Value[] {
   return [...map].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, value]) => value);
 }

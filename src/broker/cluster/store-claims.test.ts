@@ -6,7 +6,7 @@ import { StoreClaims } from './store-claims.ts';
 const ID = brokerId(3);
 const REGISTRATION = { brokerId: ID, host: 'h', port: 1, raftHost: 'three', raftPort: 9192, rack: null };
 
-/** Broker 3 is registered with the store "old"; `answers` are what is found at its address, the last one for ever. */
+/** Broker 3 is registered with directory "old". Probes of its address get `answers`, and the last one repeats. */
 function fixture(...answers: (string | undefined)[]) {
   const registration = { ...REGISTRATION, storeId: 'old', metadataReplicaId: replicaId(3) };
   const world = {
@@ -27,7 +27,7 @@ function fixture(...answers: (string | undefined)[]) {
       return storeId === undefined ? Promise.reject(new Error('Nobody')) : Promise.resolve({ brokerId: id, storeId });
     },
   });
-  /** Asks as a broker does: again while the answer is not known. */
+  /** Retries until there is a verdict, as a broker does. */
   const verdict = async (storeId: string, replaces?: string) => {
     for (;;) {
       const claim = claims.judge({ brokerId: ID, storeId, ...(replaces === undefined ? {} : { replaces }) });
@@ -39,20 +39,20 @@ function fixture(...answers: (string | undefined)[]) {
 }
 
 describe('StoreClaims', () => {
-  test('lets a new store take the place of a lost one at whose address it answers', async () => {
+  test('accepts a new data directory that responds at the registered address', async () => {
     const { world, verdict } = fixture('new');
     expect(await verdict('new')).toBeUndefined();
     expect(await verdict('new')).toBeUndefined();
     expect(world.asked).toEqual(['3@three:9192']);
   });
 
-  test('refuses a second broker with the same node.id while the owner answers', async () => {
+  test('rejects a second broker with the same node.id while the owner responds', async () => {
     const { verdict } = fixture('old');
     expect(await verdict('copy')).toBe('taken');
     expect(await verdict('old')).toBeUndefined();
   });
 
-  test('keeps the id of a founder that has not registered yet', async () => {
+  test('reserves the id of an initial voter that has not registered yet', async () => {
     const { world, verdict } = fixture('old');
     world.image = world.image.with({ registrations: new Map() });
     expect(await verdict('copy')).toBe('taken');
@@ -60,13 +60,13 @@ describe('StoreClaims', () => {
     expect(world.asked).toEqual(['3@founder:9192']);
   });
 
-  test('keeps the place of an owner that does not answer, and looks again', async () => {
+  test('reserves the id of an unresponsive owner, and probes again', async () => {
     const { verdict } = fixture(undefined, undefined, undefined, 'old');
     expect(await verdict('copy')).toBe('absent');
     expect(await verdict('copy')).toBe('taken');
   });
 
-  test('believes who says that a store is lost, unless that store answers', async () => {
+  test('accepts a declared replacement directory unless the old one responds', async () => {
     expect(await fixture(undefined).verdict('new', 'old')).toBeUndefined();
     expect(await fixture(undefined).verdict('new', 'another')).toBe('absent');
     expect(await fixture('old').verdict('new', 'old')).toBe('taken');
@@ -80,7 +80,7 @@ describe('StoreClaims', () => {
     expect(await verdict('new')).toBe('taken');
   });
 
-  test('listens to members of its cluster while it has no metadata, as it knows no other way to them', () => {
+  test('accepts introductions from its own cluster while it has no metadata', () => {
     const { world, claims } = fixture();
     world.image = MetadataState.initial('cluster');
     world.isCurrent = false;
@@ -89,7 +89,7 @@ describe('StoreClaims', () => {
     expect(claims.judge(nine)?.verdict).toBe('examining');
   });
 
-  test('says nothing before it knows what the cluster decided, but for stores that are gone or have their id', async () => {
+  test('defers its verdict until its metadata is current, except for retired and registered directories', async () => {
     const { world, claims, verdict } = fixture('new');
     world.isCurrent = false;
     expect(await verdict('new')).toBe('examining');

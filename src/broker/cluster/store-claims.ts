@@ -1,8 +1,9 @@
 /**
- * Whether a store may take the broker id of another one. A broker with a new disk must be let in by itself; a second broker
- * with a copied node.id must not, above all not in the seconds in which the right one restarts. Whoever answers at the
- * address that is registered for the id decides: the new store itself (the old one cannot be there any more), the old one,
- * or nobody, and then it takes somebody's word.
+ * Decides whether a data directory may take over another's broker id. A broker with a new disk must be accepted
+ * automatically. One with a copied node.id must not, even while the real one restarts.
+ *
+ * The registered address is probed. If the new directory responds, it is accepted. If another one does, it is rejected.
+ * If none does, the operator must confirm with `replaced.directory.id`.
  */
 import type { InitialVoter, VoterAddress } from '../../raft/identity/cluster-identity.ts';
 import type { Presence } from '../../raft/identity/formation.ts';
@@ -10,18 +11,18 @@ import type { ClaimVerdict, StoreClaim } from '../../raft/identity/store-claim.t
 import type { BrokerId } from '../../std/brands.ts';
 import type { MetadataState } from './metadata-state.ts';
 
-/** Stores that were examined and have not registered; the oldest are forgotten, and examined again if they still ask. */
+/** The limit on cached probe results. The oldest is dropped, and probed again on demand. */
 const EXAMINED_MAX = 64;
-/** Questions without an answer after which nobody is there. */
+/** Failed probes before the owner counts as absent. */
 const ATTEMPTS = 3;
 
 export interface StoreClaimsOptions {
-  /** Who formed the cluster: each has its id from then on, although it registers only once there is a leader. */
+  /** These own their ids from cluster formation, although they register only once there is a controller. */
   readonly initialVoters: readonly InitialVoter[];
   image(): Pick<MetadataState, 'brokers' | 'retiredStores' | 'clusterId'>;
-  /** The image has what the cluster decided so far, but for the last moments. */
+  /** Whether the image is nearly up to date. */
   isCurrent(): boolean;
-  /** Who answers there. Rejects if nobody does, within a second or so. */
+  /** Probes an address. Rejects after about a second without a response. */
   ask(place: VoterAddress): Promise<{ readonly brokerId: BrokerId; readonly storeId: string }>;
 }
 
@@ -40,7 +41,7 @@ export class StoreClaims {
     this.#options = options;
   }
 
-  /** What to say to a broker that introduces itself or wants to be registered; undefined if nothing is in its way. */
+  /** Checks an introduction or registration. Returns undefined if it is accepted. */
   judge({ brokerId, storeId, cluster, replaces }: Claimant): StoreClaim | undefined {
     const { image, isCurrent } = this.#options;
     const { brokers, retiredStores, clusterId } = image();
@@ -71,7 +72,7 @@ export class StoreClaims {
     if (examined.result === 'running') return claim('examining');
     if (examined.result === 'nobody' && replaces === owner.storeId) examined.result = 'itself';
     if (examined.result === 'itself') return undefined;
-    // Told once: by the next time things may have changed.
+    // Do not cache a rejection, so that the next attempt probes again.
     this.#examined.delete(storeId);
     return claim(examined.result === 'other' ? 'taken' : 'absent');
   }
@@ -87,14 +88,14 @@ export class StoreClaims {
     });
   }
 
-  /** The store of the broker at this place; undefined if it is not there. */
+  /** The directory id of the expected broker at this address, or undefined if it is not there. */
   async #whoAnswers(place: VoterAddress): Promise<string | undefined> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       try {
         const found = await this.#options.ask(place);
         return found.brokerId === place.brokerId ? found.storeId : undefined;
       } catch {
-        // A broker that starts on a busy machine may need more than one question's time.
+        // Retry, because a broker that is starting on a busy machine may be slow.
       }
     }
     return undefined;

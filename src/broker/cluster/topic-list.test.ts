@@ -5,7 +5,7 @@ import { TopicList } from './topic-list.ts';
 
 const OPTIONS = { validateOnly: false, timeoutMs: 10_000 };
 
-test('TopicList leaves out what has no leaders yet, but not for ever', async () => {
+test('TopicList omits new partitions without leaders, but only for a while', async () => {
   const cluster = await FakeMetadataCluster.start();
   const { controller, machine } = cluster.broker(1);
   const leaders = new Set<GroupId>();
@@ -25,7 +25,7 @@ test('TopicList leaves out what has no leaders yet, but not for ever', async () 
   expect(listed()).toEqual({});
   leaders.add(second!.groupId);
   expect(listed()).toEqual({ a: 2 });
-  // Finished once is finished: a partition that loses its leader later is shown.
+  // A partition that loses its leader later stays listed.
   leaders.clear();
   await cluster.time.settle(controller.createPartitions([{ name: 'a', count: 5, assignments: null }], OPTIONS));
   list.follow(controller.image);
@@ -43,7 +43,7 @@ test('ClusterController lists a topic at every broker once it was created', asyn
   }
 });
 
-test('ClusterController lists a topic that lost its leaders before anybody asked', async () => {
+test('ClusterController lists a topic that lost its leaders before the first listing', async () => {
   const cluster = await FakeMetadataCluster.start();
   const topic = { name: 'new', partitionCount: 3, replicationFactor: 3, assignments: [], configs: [] };
   await cluster.time.settle(cluster.broker(1).controller.createTopics([topic], OPTIONS));

@@ -1,7 +1,7 @@
 /**
- * The topics for whoever asks for all of them. A topic is in the list once its creation is finished, and so are partitions
- * that were added to it: before, they have no leaders, which clients take for an error of the whole list. One that gets no
- * leaders for long is shown as it is, unless it waits for its records from a backup, which may take hours.
+ * The topics for a Metadata request that lists all of them. New topics and partitions are hidden until they have
+ * leaders, because clients would fail the whole list. They appear after 30 s regardless, unless they are being
+ * restored, which may take hours.
  */
 import type { GroupId } from '../../std/brands.ts';
 import type { Clock } from '../../std/environment.ts';
@@ -11,7 +11,7 @@ import type { MetadataState } from './metadata-state.ts';
 const CREATION_MS_MAX = 30_000;
 
 interface Growing {
-  /** Partitions there were before. */
+  /** The count before the change. */
   readonly partitionCount: number;
   readonly sinceMs: number;
 }
@@ -23,7 +23,7 @@ export class TopicList {
   readonly #growing = new Map<string, Growing>();
   #image: MetadataState;
 
-  /** Whatever `image` has is finished, but for what is being restored. */
+  /** The topics in `image` count as fully created, unless they are being restored. */
   constructor(image: MetadataState, clock: Clock, hasReadyLeader: (groupId: GroupId) => boolean) {
     this.#hasReadyLeader = hasReadyLeader;
     this.#clock = clock;
@@ -50,13 +50,13 @@ export class TopicList {
       const partitionCount = before?.topicId === topic.topicId ? before.partitions.length : 0;
       if (topic.partitions.length > partitionCount) {
         this.#growing.set(topic.topicId, { partitionCount, sinceMs: nowMs });
-        // A broker may hear of the leaders before it hears of the topic.
+        // Leader announcements may arrive before the topic does.
         this.#finishedPartitions(topic);
       }
     }
   }
 
-  /** A creation that is finished now stays so, also if the leaders are gone again before anybody asks. */
+  /** Records finished creations now, in case the leaders are lost before the next listing. */
   noteFinished(): void {
     for (const topicId of this.#growing.keys()) {
       const topic = this.#image.topicById(topicId);

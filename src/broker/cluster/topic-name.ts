@@ -1,14 +1,13 @@
-/** Names and ids of topics: what is allowed, as Kafka has it. */
+/** Kafka's rules for topic names and ids. */
 import type { Random } from '../../std/environment.ts';
 
 export const NAME_LENGTH_MAX = 249;
 
-/** What is wrong with a topic name; undefined if nothing. */
 export function topicNameProblem(name: string): string | undefined {
-  if (name.length === 0) return 'Topic name is illegal, it can not be empty';
-  if (name === '.' || name === '..') return `Topic name can not be "${name}"`;
+  if (name.length === 0) return 'Topic name is illegal, it cannot be empty';
+  if (name === '.' || name === '..') return `Topic name cannot be "${name}"`;
   if (name.length > NAME_LENGTH_MAX) {
-    return `Topic name is illegal, it can not be longer than ${NAME_LENGTH_MAX} characters`;
+    return `Topic name is illegal, it cannot be longer than ${NAME_LENGTH_MAX} characters`;
   }
   if (!/^[a-zA-Z0-9._-]+$/.test(name)) {
     return `Topic name "${name}" is illegal, it contains a character other than ASCII alphanumerics, '.', '_' and '-'`;
@@ -16,12 +15,12 @@ export function topicNameProblem(name: string): string | undefined {
   return undefined;
 }
 
-/** Two topics must not be equal in this form: metric names can not tell '.' from '_'. Undefined: the name can not collide. */
+/** Topics must differ in this form, because metric names conflate '.' and '_'. Undefined if the name has neither. */
 export function collisionForm(name: string): string | undefined {
   return /[._]/.test(name) ? name.replaceAll('.', '_') : undefined;
 }
 
-/** A random version 4 UUID in Kafka's base64url form, none of those that Kafka avoids (a leading '-' looks like an option on a command line). */
+/** A random UUID in base64url. As in Kafka, it never starts with '-', which would look like a command-line option. */
 export function newTopicId(random: Random): string {
   for (;;) {
     const bytes = Buffer.from(random.bytes(16));

@@ -3,15 +3,15 @@ import { majority } from '../../raft/core/quorum.ts';
 import type { Membership } from '../../raft/core/types.ts';
 import type { BrokerId } from '../../std/brands.ts';
 
-/** What helps a group that has no leader, as the end of a sentence for people. */
+/** Advice for a group without a leader, phrased as the end of a sentence. */
 export function whatElects(membership: Membership, isLive: (broker: BrokerId) => boolean): string {
   const absent = absentVoters(membership, isLive);
   const hasMajority = (voters: Membership['voters']): boolean =>
     voters.length === 0 || voters.filter((voter) => isLive(voter.brokerId)).length >= majority(voters.length);
   if (hasMajority(membership.voters) && hasMajority(membership.votersOutgoing))
-    return 'one is being elected, wait for it';
-  const which = absent.length === 1 ? `broker ${absent[0]}, which does` : `brokers ${absent.join(', ')}, which do`;
-  return `start ${which} not run or cannot be reached`;
+    return 'wait for the election to finish';
+  const which = absent.length === 1 ? `broker ${absent[0]}, which is` : `brokers ${absent.join(', ')}, which are`;
+  return `start ${which} offline or unreachable`;
 }
 
 export function absentVoters(membership: Membership, isLive: (broker: BrokerId) => boolean): BrokerId[] {

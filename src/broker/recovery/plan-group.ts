@@ -1,4 +1,4 @@
-/** What to do for one group without a leader, given what the brokers have left of it. Pure. */
+/** Plans the recovery of one leaderless group from a survey of its surviving replicas. Pure. */
 
 import type { GroupRecovery } from '../../admin-api/recovery.ts';
 import { canElect, chooseSurvivor } from '../../raft/core/choose-survivor.ts';
@@ -11,9 +11,9 @@ export interface GroupFacts {
   readonly groupId: GroupId;
   /** Every replica that may exist. */
   readonly members: readonly Member[];
-  /** Those of them that their brokers create by themselves, if they have not yet. */
+  /** The members that their brokers will create automatically if they are missing. */
   readonly expected: readonly Member[];
-  /** No lost replica can have been in a later era than this, or than the survivors'. */
+  /** No lost replica was in a later era than the maximum of this and the survivors' eras. */
   readonly era: number;
 }
 
@@ -22,9 +22,9 @@ export interface GroupPlan extends GroupRecovery {
   readonly stableOffset: number | null;
   /** Replicas that have no usable state. */
   readonly unusable: readonly Member[];
-  /** Those of them that may never act under their id again. */
+  /** The unusable replicas whose ids must never act again. */
   readonly voteForgotten: readonly Member[];
-  /** Undefined with the action `empty`: a replica has to be created first. */
+  /** With the action `empty`, undefined means that a replica must be created first. */
   readonly appointment: Omit<LeaderAppointment, 'commands'> | undefined;
 }
 
@@ -42,7 +42,7 @@ const NOTHING = {
 
 export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: string) => boolean): GroupPlan {
   const { groupId, members, expected } = facts;
-  // A replica that is not heard may have applied entries that the chosen one lacks, and would never follow it.
+  // An unreachable replica may have applied entries that the chosen one lacks, and could never follow it.
   const silent = members.filter(({ storeId }) => !isLost(storeId) && !survey.storeIds.has(storeId));
   if (silent.length > 0) {
     const waitsFor = [...new Set(silent.map(({ brokerId }) => brokerId))].sort((a, b) => a - b);
@@ -68,7 +68,7 @@ export function planGroup(facts: GroupFacts, survey: Survey, isLost: (storeId: s
   const known = Math.max(
     ...[...survivors, ...reports.filter((each) => each.kind === 'stateLost')].map((each) => each.term),
   );
-  // Clients ignore a leader whose epoch is below one that they have seen, and the lost replicas may have had later terms.
+  // The lost replicas may have had later terms, and clients ignore a leader epoch below one that they have seen.
   const next = isComplete ? known + 1 : firstTermOf(Math.max(eraOf(known), facts.era) + 1);
   const { replicaId, brokerId, lastIndex } = survivor;
   const { endOffset, stableOffset, lastWriteMs } = reports.find(

@@ -1,10 +1,10 @@
 /**
- * Puts groups that lost their majority for good back into service (docs/recovery.md). An operator's command does it in
- * steps, each planned from a new survey, so it can be interrupted and repeated at any point. Where nothing can be lost,
- * the controller does it by itself.
+ * Recovers groups that have permanently lost their majority (docs/recovery.md). The operator's command runs in steps,
+ * each planned from a new survey, so it can be interrupted and repeated. The controller recovers a partition
+ * automatically if no data can be lost.
  *
- * The lost data directories are retired before a partition gets a leader, and by the first entry of a recovered
- * metadata group: a lost replica never meets the new history.
+ * Lost data directories are retired before any partition gets a leader, or by the first entry of a recovered metadata
+ * group. So a lost replica never meets the new history.
  */
 
 import { CommandRefusal } from '../../admin-api/command-refusal.ts';
@@ -32,7 +32,7 @@ import { ReplicaSurvey, type Survey } from './replica-survey.ts';
 
 const INTERVAL_MS = 2_000;
 const TIMEOUT_MS = 10_000;
-/** Every recovery that starts a partition empty follows a new placement, and few others lie between two of those. */
+/** Bounds the eras per placement version: an empty restart needs a new placement, and other recoveries are rare. */
 const ERAS_PER_PLACEMENT = 4;
 
 export interface RecoveryOptions {
@@ -59,7 +59,7 @@ interface LostBroker {
 
 type PlannedPartition = Leaderless & { readonly plan: GroupPlan };
 
-/** The controller serves the commands of a recovery, or any broker while there is none. */
+/** Recovery commands are served by the controller, or by any broker if there is none. */
 export function recoveryRules(raft: RaftGroups): ServeRules {
   return {
     isHere: () => raft.leaderOf(METADATA_GROUP_ID) === undefined || raft.get(METADATA_GROUP_ID)?.isReady === true,
@@ -70,9 +70,9 @@ export class Recovery {
   readonly task: BackgroundTask;
   readonly #options: RecoveryOptions;
   readonly #survey: ReplicaSurvey;
-  /** Settles when the running step has ended: two at once could appoint two leaders of an empty partition. */
+  /** Serializes the steps. Two at once could appoint two leaders for an empty partition. */
   #steps: Promise<unknown> = Promise.resolve();
-  /** The groups that had no leader at the last check. Most are in an election and are not worth a survey. */
+  /** Groups are surveyed only if they were already leaderless at the last check. Most are just in an election. */
   #leaderlessBefore = new Set<number>();
 
   constructor(options: RecoveryOptions) {
@@ -113,10 +113,7 @@ export class Recovery {
     return done;
   }
 
-  /**
-   * Brokers are named for a plan and directories for a step: by then an empty directory may have taken a lost one's
-   * place, and must not be retired with it.
-   */
+  /** A plan names brokers but a step names directories, so that a replacement that joined meanwhile is not retired. */
   #lostStores({ brokers = [], directoryIds = [] }: Loss): readonly string[] {
     const registered = [...this.#options.stateMachine.image.brokers.values()];
     const unknown = brokers.find((id) => registered.every((broker) => broker.brokerId !== id));
@@ -127,7 +124,7 @@ export class Recovery {
     return this.#storeIdsOf(lost);
   }
 
-  /** Refuses if one of them is running. */
+  /** Throws if one of the brokers is running. */
   #storeIdsOf(lost: readonly LostBroker[]): readonly string[] {
     const { raft } = this.#options;
     const running = lost.find(({ brokerId, storeId }) => raft.liveStoreOf(brokerId) === storeId);
@@ -195,13 +192,16 @@ export class Recovery {
     await this.#recoverPartitions(this.#planPartitions(lasting, survey, isLost).filter(({ plan }) => plan.isComplete));
   }
 
-  /** For a broker that serves no client before its users and ACLs are current, so that no command can reach it. */
+  /** For a broker that no command can reach, because it serves no clients until its users and ACLs are confirmed. */
   async #recoverByProperty(lost: readonly LostBroker[]): Promise<void> {
     const { log } = this.#options;
     try {
       const { metadata } = await this.#recover(this.#storeIdsOf(lost), true);
       if (metadata?.action !== 'blocked') return;
-      log.warn({ waitsFor: metadata.waitsFor }, 'The metadata cannot be recovered before all other brokers run');
+      log.warn(
+        { waitsFor: metadata.waitsFor },
+        'The metadata cannot be recovered until all surviving brokers are running',
+      );
     } catch (error) {
       if (!(error instanceof CommandRefusal)) throw error;
       log.warn({ reason: error.message }, 'recovery.lost.directory.ids has no effect');
@@ -222,7 +222,7 @@ export class Recovery {
       ...broker,
       replicaId: broker.metadataReplicaId,
     }));
-    // A broker that this one's image does not have yet may have the best replica.
+    // A broker that is missing from the local image may have the best replica.
     const heard = (survey.replicas.get(METADATA_GROUP_ID) ?? []).flatMap((each) =>
       each.kind === 'survivor' && !isLost(each.survivor.storeId) ? each.survivor : [],
     );
@@ -248,7 +248,7 @@ export class Recovery {
     for (const { brokerId, storeId } of this.#options.stateMachine.image.brokers.values()) {
       if (isLost(storeId) || survey.storeIds.has(storeId)) continue;
       throw new CommandRefusal(
-        `A recovery raises the cluster to feature level ${LEVEL.recovery}, and broker ${brokerId} does not answer or does not know that level. Start it with this version, or name it in --lost`,
+        `A recovery raises the cluster to feature level ${LEVEL.recovery}, but broker ${brokerId} is not responding or does not support that level. Start it with this version, or list it in --lost`,
       );
     }
   }
@@ -263,7 +263,7 @@ export class Recovery {
   async #recoverMetadata({ action, appointment, broker }: GroupPlan, storeIds: readonly string[]): Promise<void> {
     if (action !== 'continue' || appointment === undefined) return;
     const command = encodeMetadataCommand({ kind: 'retireStores', storeIds, skipsIds: true }, LEVEL.recovery);
-    this.#options.log.warn({ broker }, 'The metadata lost its majority and continues from a surviving replica');
+    this.#options.log.warn({ broker }, 'The metadata quorum lost its majority; recovering from a surviving replica');
     await this.#survey.appoint([{ ...appointment, commands: [Buffer.concat(command).toString('base64')] }]);
   }
 
@@ -273,7 +273,7 @@ export class Recovery {
       const { appointment, action, broker, endOffset, isComplete } = plan;
       if (appointment === undefined) return [];
       const facts = { topic: topic.name, partition, action, broker, endOffset, isComplete };
-      log.warn(facts, 'A partition lost its majority and gets a leader without an election');
+      log.warn(facts, 'A partition lost its majority; appointing a leader without an election');
       const command = isComplete ? undefined : this.#options.coordinatorOf(topic.name)?.definition.afterLoss;
       const commands =
         command === undefined ? [] : [Buffer.concat([encodeExtensionHeader(-1), command]).toString('base64')];
@@ -292,7 +292,7 @@ export class Recovery {
       await changes.execute<'setReplicas'>({ kind: 'setReplicas', partitions: targets }, TIMEOUT_MS);
     }
     for (const { topic, placement, plan } of partitions) {
-      // Beside a leader, a replica without state is filled again under its own id.
+      // If there is a leader, a replica that only lost its state re-replicates under its own id.
       const replaced = plan.appointment === undefined ? plan.unusable : plan.voteForgotten;
       for (const [at, { replicaId }] of replaced.entries()) {
         const target = { topicId: topic.topicId, partition: placement.partition, version: placement.version + at };
@@ -301,7 +301,7 @@ export class Recovery {
     }
   }
 
-  /** As many as the partition has replicas. Lost brokers keep the places that no live one can take. */
+  /** One broker per replica. Lost brokers stay assigned if there are too few live ones. */
   #liveBrokersFor({ groupId, replicas }: PartitionPlacement): BrokerId[] {
     const { stateMachine, raft } = this.#options;
     const { brokers, drained } = stateMachine.image;

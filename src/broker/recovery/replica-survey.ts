@@ -1,4 +1,4 @@
-/** Asks all brokers what is left of groups without a leader, and appoints the chosen replicas. */
+/** Collects the state of leaderless groups from all brokers, and appoints the chosen leaders. */
 import type { Membership } from '../../raft/core/types.ts';
 import type { RaftGroups, RecoverableGroups, ReplicaReport, SeenSurvivor } from '../../raft/raft-group.ts';
 import type { BrokerId, GroupId, Term } from '../../std/brands.ts';
@@ -20,7 +20,7 @@ interface ReplicaExtent {
 export type SurveyedReplica = ReplicaReport & ReplicaExtent & { readonly groupId: GroupId };
 
 export interface Survey {
-  /** The stores that answered. */
+  /** The data directories that responded. */
   readonly storeIds: ReadonlySet<string>;
   readonly replicas: ReadonlyMap<GroupId, readonly SurveyedReplica[]>;
 }
@@ -55,7 +55,7 @@ export class ReplicaSurvey {
     });
   }
 
-  /** A broker of an older version does not answer. */
+  /** Brokers of older versions do not respond. */
   async take(groupIds: readonly GroupId[]): Promise<Survey> {
     const asked = await Promise.allSettled(
       this.#raft

@@ -4,13 +4,13 @@ import { shareDescriptors } from './descriptor-shares.ts';
 
 const CONFIG = { 'max.connections': 10_000, 'wal.max.bytes': 2 ** 28, 'wal.segment.bytes': 2 ** 26 };
 
-test('shareDescriptors() takes the limits that are wanted where the process may have so many', () => {
+test('shareDescriptors() grants the full limits when there are enough descriptors', () => {
   const wanted = { clientConnections: 10_000, partitionFiles: 2_048, httpConnections: 256 };
   expect(shareDescriptors(20_000, CONFIG)).toEqual(wanted);
   expect(shareDescriptors(Number.POSITIVE_INFINITY, CONFIG)).toEqual(wanted);
 });
 
-test('shareDescriptors() never gives away more than there are, and leaves something to everybody', () => {
+test('shareDescriptors() never exceeds the process limit, and gives each use a share', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 30_000 }), (descriptorsMax) => {
       const shares = shareDescriptors(descriptorsMax, CONFIG);

@@ -1,14 +1,12 @@
-/**
- * Shares the descriptors that the process may have among clients, files and everything else, so that connections are refused before a file can not be opened.
- */
+/** Divides the file descriptor limit, so that connections are rejected before opening a file can fail. */
 import type { BrokerConfig } from '../config/broker-config.ts';
 
-/** Links to other brokers, what is read and written for a moment, and what the runtime itself has open. */
+/** Reserved for links between brokers, short-lived files and the runtime. */
 const OTHERS = 128;
-/** Fewer than the partitions that are written to, and their files are opened and closed all the time. */
+/** With more active partitions than this, their files are constantly reopened. */
 const PARTITION_FILES_MAX = 2_048;
 const HTTP_CONNECTIONS_MAX = 256;
-/** With less to share there is no use in starting. */
+/** The broker does not start with fewer. */
 const SHARED_MIN = 64;
 
 export interface DescriptorShares {
@@ -22,7 +20,7 @@ export function shareDescriptors(
   descriptorsMax: number,
   config: Pick<BrokerConfig, 'max.connections' | 'wal.max.bytes' | 'wal.segment.bytes'>,
 ): DescriptorShares | undefined {
-  // It may grow to twice its size.
+  // The WAL may grow to twice `wal.max.bytes`.
   const walFiles = 2 * Math.ceil(config['wal.max.bytes'] / config['wal.segment.bytes']);
   const shared = descriptorsMax - OTHERS - walFiles;
   if (shared < SHARED_MIN) return undefined;

@@ -36,6 +36,6 @@ export interface RestoredPartition extends PartitionId {
 export interface RestoredReplica extends PartitionId {
   readonly groupId: GroupId;
   readonly machine: PartitionStateMachine;
-  /** The records that it lacks go into the bucket of this cluster instead. */
+  /** Its missing records are copied to this cluster's tiered storage instead of to disk. */
   readonly isLeftInBucket: boolean;
 }

@@ -1,7 +1,4 @@
-/**
- * The partitions of one broker as objects: makes their state machines and logs, keeps their settings up to date, and runs
- * their housekeeping.
- */
+/** Creates a broker's partition objects, keeps their settings current, and runs their housekeeping. */
 
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../raft/raft-group.ts';
@@ -38,9 +35,8 @@ import type { PartitionHooks, RestoredReplica } from './partition-hooks.ts';
 export interface PartitionsOptions {
   readonly machine: Environment & { readonly log: Log };
   readonly config: BrokerConfig;
-  /** The disk is full. */
   readonly isSpaceShort: () => boolean;
-  /** Open files at a time. */
+  /** The limit on open partition files. */
   readonly filesMax: number | undefined;
   image(): MetadataImage & { topicById(topicId: string): TopicImage | undefined };
   /** Resolves with true once the image has everything that was committed before the call. */
@@ -60,7 +56,7 @@ interface LocalPartition {
   settings: TopicSettings;
 }
 
-/** After a start others have more urgent things to do. */
+/** Delayed, so that the cleanup does not compete with startup. */
 const TIDY_AFTER_MS = 10_000;
 
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
@@ -80,7 +76,7 @@ export class Partitions {
   #tidyTimer: TimerHandle | undefined;
   /** Shared by the partitions that ask in one turn. */
   #refresh: Promise<boolean> | undefined;
-  /** By a topic's own configs, which its partitions share; they hold for these configs of all brokers. */
+  /** Settings cached by topic configs. Valid for the broker configs in `#resolvedWith`. */
   #resolved = new WeakMap<ReadonlyMap<string, string>, TopicSettings>();
   #resolvedWith: MetadataImage['brokerConfigs'] | undefined;
 
@@ -116,17 +112,17 @@ export class Partitions {
     return this.#producerBudget;
   }
 
-  /** Looks for damage in the files and sees to its repair; undefined before {@link useDriver}. */
+  /** Undefined before {@link useDriver}. */
   get scrubber(): Scrubber | undefined {
     return this.#scrubber;
   }
 
-  /** Memory of the newest records, of all partitions. */
+  /** The tail cache's memory use. */
   get tail(): { readonly usedBytes: number; readonly budgetBytes: number } {
     return this.#resources.tail;
   }
 
-  /** Set once, before the driver starts. */
+  /** Call once, before the driver starts. */
   useDriver(driver: RaftDriver, time: ClusterTime): void {
     const { machine, config, onFailure } = this.#options;
     this.#time = time;
@@ -154,7 +150,7 @@ export class Partitions {
     });
   }
 
-  /** After {@link useDriver}, as it needs the time. */
+  /** Requires `#time` to be set. */
   #createCleaner(raft: RaftDriver): LogCleaner {
     const { machine, config, isSpaceShort, onFailure } = this.#options;
     const time = this.#newDeletionTime();
@@ -180,7 +176,7 @@ export class Partitions {
     });
   }
 
-  /** Before the driver starts. */
+  /** Call before the driver starts. */
   addHooks(hooks: PartitionHooks): void {
     for (const name of Object.keys(hooks)) assert(!(name in this.#hooks), `Two modules provide the hook ${name}`);
     Object.assign(this.#hooks, hooks);
@@ -226,7 +222,6 @@ export class Partitions {
     return stateMachine;
   }
 
-  /** All replicas here. */
   *replicas(): Generator<RestoredReplica> {
     const { image } = this.#options;
     for (const { topicId, partition, groupId, machine } of this.#byStateMachine.values()) {
@@ -235,22 +230,22 @@ export class Partitions {
     }
   }
 
-  /** The restored records of such a topic are not copied to the disks. */
+  /** Whether the topic's restored records go to tiered storage instead of to disk. */
   staysInBucket({ configs }: TopicImage): boolean {
     return this.#hooks.cold !== undefined && leavesDisks(this.#resolve(configs));
   }
 
   readSeed(group: RaftGroup): AsyncIterable<Uint8Array> {
-    assert(this.#hooks.readSeed !== undefined, 'A module reads the first state of restored replicas');
+    assert(this.#hooks.readSeed !== undefined, 'No module provides the readSeed hook');
     const local = this.#byStateMachine.get(group.stateMachine);
-    assert(local !== undefined, `Group ${group.groupId} is a partition made here`);
+    assert(local !== undefined, `Group ${group.groupId} is not a local partition`);
     const { topicId, partition, coordinated } = local;
     return this.#hooks.readSeed({ topicId, partition, extension: coordinated?.extension });
   }
 
   open(group: RaftGroup, topic: TopicImage, partition: number): PartitionLog {
     const local = this.#byStateMachine.get(group.stateMachine);
-    assert(local !== undefined, `Group ${group.groupId} is a partition made here`);
+    assert(local !== undefined, `Group ${group.groupId} is not a local partition`);
     const origin = originOf(this.#options.image(), topic.topicId, { groupId: group.groupId, partition });
     const log = new Partition({
       group,
@@ -288,7 +283,6 @@ export class Partitions {
     return JSON.stringify(current) === JSON.stringify(settings);
   }
 
-  /** Resolves the topic's settings anew. */
   configure(log: PartitionLog, topic: TopicImage): void {
     const local = this.#byStateMachine.get(log.group.stateMachine);
     if (local !== undefined) local.settings = this.#settingsOf(topic.configs, local.coordinated !== undefined);
@@ -298,23 +292,21 @@ export class Partitions {
     this.#open.delete(log as Partition);
     const local = this.#byStateMachine.get(log.group.stateMachine);
     const { groupId } = log.group;
-    // A new replica of the group may have taken the place already.
+    // A new replica of the group may already have replaced this one.
     if (this.#targets.get(groupId)?.log === local?.machine.log) this.#targets.delete(groupId);
     this.#byStateMachine.delete(log.group.stateMachine);
     this.#options.coordinatorOf(log.topic)?.removeShard(log.partition);
   }
 
-  /** All replicas, as who copies their records to the bucket sees them. */
   *tierable(): Generator<TierablePartition> {
     for (const { tier } of this.#open) yield tier;
   }
 
-  /** The disk is full: what is in the bucket can leave it. */
+  /** Releases the local copies of tiered records when the disk is full. */
   makeRoom(): void {
     for (const { tier } of this.#open) tier.makeRoom();
   }
 
-  /** Retention and the expiry of producers, at intervals, and the search for damage. */
   start(): void {
     this.#maintain(this.#newDeletionTime());
     this.#scrubber?.start();
@@ -342,14 +334,14 @@ export class Partitions {
     });
   }
 
-  /** A partition also tidies before its first write. On a full disk that write may wait for the leftovers of another partition, so none waits for its turn. */
+  /** Runs in parallel on a full disk, where one partition's write may be waiting for another's leftovers to go. */
   async #tidy(): Promise<void> {
     const logs = Array.from(this.#byStateMachine.values(), ({ machine }) => machine.log);
     if (this.#options.isSpaceShort()) await Promise.all(logs.map((log) => log.tidy()));
     else for (const log of logs) await log.tidy();
   }
 
-  /** Files of a replica whose removal was cut short by a crash. */
+  /** Finishes a replica removal that a crash interrupted. */
   async destroyRemains(removed: ReplicaId): Promise<void> {
     const { disk } = this.#options.machine;
     for (const name of await disk.list(PARTITIONS_DIRECTORY)) {
@@ -363,7 +355,7 @@ export class Partitions {
   }
 
   #requireTime(): ClusterTime {
-    assert(this.#time !== undefined, 'Nothing is written before there is a driver');
+    assert(this.#time !== undefined, 'useDriver() must be called first');
     return this.#time;
   }
 

@@ -16,7 +16,7 @@ beforeEach(() => {
 });
 
 describe('PatientDisk', () => {
-  test('writes when there is room, also over what is there already', async () => {
+  test('retries a write until there is space, including an overwrite', async () => {
     const file = await time.settle(disk.openFile('a', { create: true }));
     await time.settle(file.write(0, [Buffer.from('before')]));
     platter.onOperation = ({ kind }) => (kind === 'write' ? { error: 'ENOSPC' } : undefined);
@@ -32,7 +32,7 @@ describe('PatientDisk', () => {
     expect(Buffer.from(platter.readBytes('a')).toString()).toBe('after!');
   });
 
-  test('does not wait where that is not wanted, when the broker stops, or on a disk that fails', async () => {
+  test('does not wait with failsWithoutSpace, during shutdown, or on an I/O error', async () => {
     const file = await time.settle(disk.openFile('a', { create: true }));
     const other = await time.settle(disk.openFile('b', { create: true, failsWithoutSpace: true }));
     platter.capacityBytes = 0;
@@ -45,13 +45,13 @@ describe('PatientDisk', () => {
     await expect(time.settle(file.write(0, [Buffer.from('x')]))).rejects.toThrow('EIO');
   });
 
-  test('never repeats a sync', async () => {
+  test('never retries a sync', async () => {
     const file = await time.settle(disk.openFile('a', { create: true }));
     platter.onOperation = ({ kind }) => (kind === 'sync' ? { error: 'ENOSPC' } : undefined);
     await expect(time.settle(file.sync())).rejects.toThrow('ENOSPC');
   });
 
-  test('waits for a descriptor as for room', async () => {
+  test('waits for a free file descriptor', async () => {
     platter.onOperation = () => ({ error: 'EMFILE' });
     const opened = disk.openFile('a', { create: true });
     const listed = disk.list('.');

@@ -1,10 +1,9 @@
 /**
- * {@link Disk} that waits while there is no room for what has to be written, or no descriptor for what has to be opened,
- * instead of failing: neither is a broken disk, and the next attempt replaces whatever a refused write left. Meanwhile
- * flushes stand still, so the broker counts as one with a stalled disk. An fsync that fails is final, here as everywhere.
+ * A {@link Disk} that retries when it runs out of space or file descriptors. Neither means a broken disk, and the retry
+ * overwrites any partial write. Meanwhile the broker counts as having a stalled disk. A failed fsync is never retried.
  *
- * Copy-on-write file systems may refuse to overwrite what was set aside, and a disk can fill up faster than anybody looks
- * at its free space.
+ * Watching free space is not enough: a disk can fill up between checks, and on copy-on-write file systems even
+ * preallocated space can run out.
  */
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../std/disk.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
@@ -13,7 +12,6 @@ import type { Log } from '../../std/log.ts';
 const RETRY_MS = 200;
 
 const NO_SPACE: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
-/** Of the process or the machine. */
 const NO_DESCRIPTOR: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 const NO_ROOM: ReadonlySet<string> = new Set([...NO_SPACE, ...NO_DESCRIPTOR]);
 
@@ -21,7 +19,7 @@ export class PatientDisk implements Disk {
   readonly #disk: Disk;
   readonly #timers: Timers;
   readonly #log: Log;
-  /** Ends the pause of each operation that waits. */
+  /** Wake-up callbacks of the waiting operations. */
   readonly #waiting = new Set<() => void>();
   #isPatient = true;
 
@@ -31,12 +29,12 @@ export class PatientDisk implements Disk {
     this.#log = log;
   }
 
-  /** Something waits to be written, whatever the file system says about its free space. */
+  /** An operation is blocked, whatever free space the file system reports. */
   get isWaiting(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** The broker stops: what finds no room from now on fails. */
+  /** Stops retrying, for shutdown. */
   giveUp(): void {
     this.#isPatient = false;
     for (const wake of this.#waiting) wake();
@@ -71,7 +69,7 @@ export class PatientDisk implements Disk {
   }
 
   syncDirectory(path: string): Promise<void> {
-    // Without a descriptor nothing was synced yet.
+    // Safe to retry, because the open failed before any fsync.
     return this.#retry(NO_DESCRIPTOR, () => this.#disk.syncDirectory(path));
   }
 
@@ -115,8 +113,8 @@ export class PatientDisk implements Disk {
 
 function sentenceOf(code: string): string {
   return NO_SPACE.has(code)
-    ? 'The disk has no room: writing waits for it'
-    : 'Too many files and connections are open: opening another file waits';
+    ? 'The disk is full: writes are waiting for space'
+    : 'Too many files and connections are open: waiting for a free file descriptor';
 }
 
 class PatientFile implements DiskFile {

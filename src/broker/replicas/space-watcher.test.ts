@@ -63,7 +63,7 @@ async function looks(freeBytes: number): Promise<void> {
 }
 
 describe('SpaceWatcher', () => {
-  test('refuses produce below the mark and lets it go on some way above', async () => {
+  test('rejects Produce below the threshold, and resumes a margin above it', async () => {
     await watcher.start();
     await looks(MARK);
     expect(changes).toEqual([]);
@@ -76,7 +76,7 @@ describe('SpaceWatcher', () => {
     expect([watcher.freeBytes, watcher.totalBytes]).toEqual([MARK + 100, 20_000]);
   });
 
-  test('believes a write that finds no room more than the file system', async () => {
+  test('treats a blocked write as a full disk, whatever the file system reports', async () => {
     await watcher.start();
     isWriteWaiting = true;
     await looks(10_000);
@@ -86,7 +86,7 @@ describe('SpaceWatcher', () => {
     expect(changes).toEqual([true, false]);
   });
 
-  test('makes a reserve while there is space, gives it up when there is none, and makes it again', async () => {
+  test('creates the reserve, releases it when the disk is full, and recreates it', async () => {
     await watcher.start();
     expect(space.hasReserve).toBe(false);
     await looks(10_000);
@@ -99,14 +99,14 @@ describe('SpaceWatcher', () => {
     expect(space.hasReserve).toBe(true);
   });
 
-  test('gives the reserve up before anything else when it starts on a full disk', async () => {
+  test('releases the reserve first when it starts on a full disk', async () => {
     space.hasReserve = true;
     space.freeBytes = 0;
     await watcher.start();
     expect([space.hasReserve, changes]).toEqual([false, [true]]);
   });
 
-  test('does without a reserve that finds no room, but reports a disk that fails', async () => {
+  test('tolerates ENOSPC while creating the reserve, but reports other errors', async () => {
     await watcher.start();
     space.failsWith = 'ENOSPC';
     await looks(10_000);

@@ -1,9 +1,10 @@
 /**
- * Watches the free space of the data directory. Below the mark the broker gives its leaderships to others and takes no records while a quorum has space; where none has, produce is refused before
- * append, with a retriable error, while deletes, retention, configs, votes and heartbeats go on. Above it (with some distance, so that it does not flap) all goes on.
+ * Watches the data directory's free space. Below the threshold, the broker hands over its leaderships and stores no
+ * records. If no quorum has space, Produce gets a retriable error, while deletions, retention, config changes and
+ * elections continue. Normal operation resumes a margin above the threshold, to avoid flapping.
  *
- * A preallocated file is the reserve: it is given up when hardly anything is free, so that checkpoints, which let go of WAL and segments, and recovery still find room. It is made again when
- * there is space.
+ * A preallocated reserve file is deleted when almost no space is left, so that WAL recovery and the checkpoints that
+ * free space can still write. It is recreated later.
  */
 import { assert } from '../../std/assert.ts';
 import { type Disk, DiskError } from '../../std/disk.ts';
@@ -17,13 +18,12 @@ export interface SpaceWatcherOptions {
   readonly disk: Disk;
   readonly timers: Timers;
   readonly log: Log;
-  /** First mark. */
+  /** disk.free.min.bytes */
   readonly freeMinBytes: number;
   readonly reserveBytes: number;
-  /** Something finds no room to be written, whatever the file system says. */
+  /** A write is blocked, whatever free space the file system reports. */
   readonly isWriteWaiting: () => boolean;
   readonly intervalMs: number;
-  /** Called on every change. */
   readonly onChange: (refusesProduce: boolean) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -41,7 +41,7 @@ export class SpaceWatcher {
     this.#options = options;
   }
 
-  /** Gives the reserve up if the disk is full, so that recovery finds room; call it before anything else writes. A reserve that is missing is made later. */
+  /** Call before any other write: it releases the reserve on a full disk. A missing reserve is created later. */
   async start(): Promise<void> {
     this.#hasReserve = (await this.#options.disk.sizeOf(RESERVE_PATH)) !== undefined;
     await this.check({ makesReserve: false });
@@ -65,8 +65,8 @@ export class SpaceWatcher {
       log.warn(
         { event: refuses ? 'disk-full' : 'disk-has-space', freeBytes, freeMinBytes },
         refuses
-          ? 'The disk is full: this broker leads nothing that another one can lead, and takes no records until there is space'
-          : 'There is space again: this broker leads and takes records',
+          ? 'The disk is full: this broker is handing over its leaderships and accepts no records until there is space'
+          : 'The disk has space again: this broker can lead and accept records',
       );
       onChange(refuses);
     }
@@ -79,7 +79,7 @@ export class SpaceWatcher {
   async #giveUpReserve(): Promise<void> {
     this.#options.log.warn(
       { event: 'disk-reserve-released', reserveBytes: this.#options.reserveBytes },
-      'Hardly any space is left: giving up the reserve',
+      'The disk is almost out of space: releasing the reserve file',
     );
     this.#hasReserve = false;
     await this.#options.disk.removeFile(RESERVE_PATH);
@@ -96,7 +96,7 @@ export class SpaceWatcher {
       }
       await file.sync();
     } catch (error) {
-      // Others were faster: the reserve is what can be done without, and nothing was promised about it.
+      // Other writes took the space first. The reserve is optional.
       if (!(error instanceof DiskError) || error.code !== 'ENOSPC') throw error;
       await this.#giveUpReserve();
     } finally {
@@ -105,7 +105,7 @@ export class SpaceWatcher {
   }
 
   #schedule(): void {
-    assert(this.#timer === undefined, 'Space is watched by one timer');
+    assert(this.#timer === undefined, 'The space check is already scheduled');
     if (this.#stopped) return;
     this.#timer = this.#options.timers.after(this.#options.intervalMs, () => {
       this.#timer = undefined;

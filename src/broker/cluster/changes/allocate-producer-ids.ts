@@ -2,8 +2,8 @@ import { assert } from '../../../std/assert.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
 /**
- * A cluster's ids start at a random place above this. A producer can get its id before a backup is restored into the
- * cluster, and its batches would be taken for retries if the backup knew that id.
+ * A cluster's producer ids start at a random value above this. A producer can get its id before a backup is restored
+ * into the cluster, and its batches would be mistaken for retries if the backup had the same id.
  */
 const FIRST_ID_MIN = 2 ** 28;
 /** Below 2^31, V8 keeps a number without allocating. */
@@ -14,7 +14,6 @@ export interface AllocateProducerIds {
   readonly count: number;
 }
 
-/** first … first + count − 1 were never given before. */
 export interface ProducerIdBlock {
   readonly first: number;
   readonly count: number;
@@ -31,7 +30,7 @@ export const allocateProducerIds: CommandDefinition<AllocateProducerIds> &
     return {
       command: { kind, count: skipped + count },
       finish(applied) {
-        assert(applied?.kind === 'producerIds', 'Producer ids were allocated');
+        assert(applied?.kind === 'producerIds', 'allocateProducerIds must return producer ids');
         return { first: applied.first + skipped, count };
       },
     };

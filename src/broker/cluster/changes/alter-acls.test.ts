@@ -47,7 +47,7 @@ const namesAt = (cluster: FakeMetadataCluster) =>
   cluster.brokers.map(({ controller }) => [...controller.image.security.acls.values()].map(({ name }) => name).sort());
 
 describe('ACLs', () => {
-  test('are answered when every live broker has them, and stored once', async () => {
+  test('are acknowledged once every live broker has them, and stored once', async () => {
     const cluster = await FakeMetadataCluster.start();
     const outcomes = await create(cluster, [acl(), acl({ name: 'a', host: 'host.name' }), acl(), acl({ name: 'b' })]);
     expect(outcomes).toMatchObject([{ errorCode: 0 }, { errorCode: 42 }, { errorCode: 0 }, { errorCode: 0 }]);
@@ -57,7 +57,7 @@ describe('ACLs', () => {
     expect(cluster.broker(1).controller.image.appliedIndex).toBe(appliedIndex);
   });
 
-  test('are removed by filters, which name what they found', async () => {
+  test('are deleted by filters, which return their matches', async () => {
     const cluster = await FakeMetadataCluster.start();
     await create(cluster, [acl(), acl({ name: 'ord', patternType: 4 }), acl({ name: '*' }), acl({ name: 'x' })]);
     expect(await remove(cluster, [{ name: 'orders', patternType: 2 }, acl({ name: 'x' }), acl({ name: 'y' })])).toEqual(
@@ -71,11 +71,11 @@ describe('ACLs', () => {
     ['Pattern', { patternType: 2 }],
     ['Operation', { operation: 1 }],
     ['Permission', { permission: 1 }],
-    ['name of the resource is empty', { name: '' }],
+    ['resource name is empty', { name: '' }],
     ['kafka-cluster', { resourceType: 4, name: 'mine' }],
     ['User:alice', { principal: 'alice' }],
     ['Host', { host: '10.0.0.0/33' }],
-  ])('that could never apply are refused: %s', async (sentence, changes) => {
+  ])('are rejected if they could never apply: %s', async (sentence, changes) => {
     const cluster = await FakeMetadataCluster.start({ brokers: 1 });
     expect(await create(cluster, [acl(changes)], 1)).toMatchObject([
       { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: expect.stringContaining(sentence) },
@@ -83,8 +83,8 @@ describe('ACLs', () => {
   });
 });
 
-describe('the broker that leads the metadata', () => {
-  test('judges the clients of other brokers by the newest ACLs', async () => {
+describe('the controller', () => {
+  test('authorizes forwarded requests against the newest ACLs', async () => {
     const cluster = await FakeMetadataCluster.start({ authorizes: true });
     const { controller } = cluster.broker(2);
     const topic = { name: 'orders', partitionCount: 1, replicationFactor: 3, assignments: [], configs: [] };

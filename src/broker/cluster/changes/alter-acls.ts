@@ -1,4 +1,4 @@
-/** Who may do what. The command has the ACLs themselves, so that every broker ends with the same ones. */
+/** Creates and deletes ACLs. The command lists ACLs rather than filters, so that every broker gets the same result. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type Acl, aclKey, readAcl, writeAcl } from '../../security/acl.ts';
 import { type AclFilter, findAcls, isExact } from '../../security/acl-filter.ts';
@@ -12,9 +12,9 @@ import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import type { PlanContext } from './plan.ts';
 
-/** In one request, as in Kafka. */
+/** As in Kafka. */
 export const ACLS_PER_REQUEST_MAX = 10_000;
-/** A filter that does not name one ACL looks at all of them, in one turn of the event loop. */
+/** Limited because an inexact filter scans all ACLs in one event loop turn. */
 const ACLS_MAX = 100_000;
 const BROAD_FILTERS_MAX = 100;
 
@@ -58,7 +58,7 @@ export const alterAcls: CommandDefinition<AlterAcls> = {
   },
 };
 
-/** An outcome for each ACL. One that exists is a success and not stored again. */
+/** Creating an existing ACL succeeds and stores nothing. */
 export const createAcls: ChangeDefinition<CreateAcls, readonly Outcome[], AlterAcls> = {
   kind: 'createAcls',
   plan(context, { acls }) {
@@ -72,7 +72,7 @@ export const createAcls: ChangeDefinition<CreateAcls, readonly Outcome[], AlterA
       const key = aclKey(acl);
       if (known.has(key) || added.has(key)) return OK;
       if (known.size + added.size >= ACLS_MAX) {
-        return refuse(ErrorCode.POLICY_VIOLATION, `There are ${ACLS_MAX} ACLs, which is the most there can be`);
+        return refuse(ErrorCode.POLICY_VIOLATION, `The cluster has reached its limit of ${ACLS_MAX} ACLs`);
       }
       added.set(key, acl);
       return OK;
@@ -82,7 +82,7 @@ export const createAcls: ChangeDefinition<CreateAcls, readonly Outcome[], AlterA
   },
 };
 
-/** What each filter found is gone, or nothing is. */
+/** Deletes the matches of all filters atomically. */
 export const deleteAcls: ChangeDefinition<DeleteAcls, readonly DeletedAcls[], AlterAcls> = {
   kind: 'deleteAcls',
   plan(context, { filters }) {
@@ -93,7 +93,12 @@ export const deleteAcls: ChangeDefinition<DeleteAcls, readonly DeletedAcls[], Al
     const refusal = refusalOf(context, filters.length);
     if (refusal !== undefined) return none(refusal);
     if (filters.filter((filter) => !isExact(filter)).length > BROAD_FILTERS_MAX) {
-      return none(refuse(ErrorCode.INVALID_REQUEST, `More than ${BROAD_FILTERS_MAX} filters do not name an ACL`));
+      return none(
+        refuse(
+          ErrorCode.INVALID_REQUEST,
+          `A request may have at most ${BROAD_FILTERS_MAX} filters that can match several ACLs`,
+        ),
+      );
     }
     const found = filters.map((filter) => findAcls(context.state.security.acls, filter));
     const removed = [...new Set(found.flat())];
@@ -111,5 +116,5 @@ function refusalOf({ state, isAllowed }: PlanContext, count: number): Outcome | 
 }
 
 function tooMany(count: number): Outcome {
-  return refuse(ErrorCode.INVALID_REQUEST, `${count} ACLs are too many for one request: ${ACLS_PER_REQUEST_MAX}`);
+  return refuse(ErrorCode.INVALID_REQUEST, `The request affects ${count} ACLs; the limit is ${ACLS_PER_REQUEST_MAX}`);
 }

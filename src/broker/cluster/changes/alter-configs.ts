@@ -26,7 +26,7 @@ interface ResourceConfigs {
   readonly resource: 'topic' | 'broker';
   /** Topic id; broker id as text, '' for the cluster default. */
   readonly name: string;
-  /** All that are set afterwards. */
+  /** The complete new set, not a delta. */
   readonly configs: ConfigEntries;
 }
 
@@ -113,12 +113,12 @@ function readResource(reader: ByteReader): 'topic' | 'broker' {
   return code === RESOURCE.topic ? 'topic' : 'broker';
 }
 
-/** Operations on what is set become the configs that are set afterwards. */
+/** Applies the operations and validates the resulting configs. */
 function nextConfigs(context: PlanContext, change: ConfigChange): ResourceConfigs | Outcome {
   const { state } = context;
   if (change.resource === 'topic') {
     const topic = state.topics.get(change.resourceName);
-    if (topic === undefined) return refuse(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This topic is not known.');
+    if (topic === undefined) return refuse(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The topic does not exist.');
     const next = changeTopicConfigs(topic.configs, change.operations);
     if (next.kind === 'refused') return refuse(next.errorCode, next.message);
     const unserved = unservedConfig(context, topic, next.configs);

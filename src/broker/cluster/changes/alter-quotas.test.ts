@@ -45,7 +45,7 @@ describe('quotas', () => {
   });
 
   test.each<[QuotaChange, string]>([
-    [{ entity: [], limits: [] }, 'for whom'],
+    [{ entity: [], limits: [] }, 'entity is empty'],
     [{ entity: [['planet', 'x']], limits: [] }, 'planet'],
     [
       {
@@ -65,14 +65,14 @@ describe('quotas', () => {
         ],
         limits: [],
       },
-      'for nothing else',
+      'cannot be combined',
     ],
-    [{ entity: [['ip', 'localhost']], limits: [] }, 'not an address'],
+    [{ entity: [['ip', 'localhost']], limits: [] }, 'not an IP address'],
     [{ entity: [['user', 'a']], limits: [['connection_creation_rate', 1]] }, 'producer_byte_rate'],
     [{ entity: [['ip', null]], limits: [['producer_byte_rate', 1]] }, 'connection_creation_rate'],
     [{ entity: [['user', 'a']], limits: [['producer_byte_rate', 0]] }, 'greater than 0'],
     [{ entity: [['user', 'a']], limits: [['producer_byte_rate', 1.5]] }, 'whole number'],
-  ])('that mean nothing are refused: %j', async (change, sentence) => {
+  ])('are rejected if invalid: %j', async (change, sentence) => {
     const cluster = await FakeMetadataCluster.start({ brokers: 1 });
     expect(await alter(cluster, [change])).toMatchObject([
       { errorCode: 42, errorMessage: expect.stringContaining(sentence) },
@@ -81,7 +81,7 @@ describe('quotas', () => {
 });
 
 describe('controller_mutation_rate', () => {
-  test('refuses clients that know it, and has others wait, whichever broker they ask', async () => {
+  test('rejects new clients and throttles old ones, through any broker', async () => {
     const cluster = await FakeMetadataCluster.start();
     await alter(cluster, [{ entity: [['user', 'alice']], limits: [['controller_mutation_rate', 1]] }]);
     const payer = { principal: 'User:alice', clientId: 'c', isStrict: true } as const;

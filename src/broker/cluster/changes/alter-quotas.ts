@@ -1,4 +1,4 @@
-/** How much of a broker users, programs and addresses may take. */
+/** Sets quotas for users, client ids and IP addresses. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { type ClientQuota, type QuotaEntity, quotaKey, readQuota, writeQuota } from '../../security/client-quota.ts';
 import { entityProblem, limitProblem } from '../../security/quota-rules.ts';
@@ -14,7 +14,7 @@ const QUOTAS_MAX = 100_000;
 
 export interface AlterQuotas {
   readonly kind: 'alterQuotas';
-  /** All limits that each entity has afterwards; none: its quota is removed. */
+  /** Each entity's complete new limits. An empty list removes its quota. */
   readonly quotas: readonly ClientQuota[];
 }
 
@@ -65,7 +65,7 @@ export const alterClientQuotas: ChangeDefinition<AlterClientQuotas, readonly Out
         else after.set(name, limit);
       }
       if (!known.has(key) && known.size + next.size >= QUOTAS_MAX) {
-        return refuse(ErrorCode.POLICY_VIOLATION, `There are ${QUOTAS_MAX} quotas, which is the most there can be`);
+        return refuse(ErrorCode.POLICY_VIOLATION, `The cluster has reached its limit of ${QUOTAS_MAX} quotas`);
       }
       next.set(key, { entity, limits: [...after].sort(([one], [other]) => (one < other ? -1 : 1)) });
       return OK;

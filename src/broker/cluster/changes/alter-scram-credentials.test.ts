@@ -26,7 +26,7 @@ const usersAt = (cluster: FakeMetadataCluster, id: number): string[] =>
     .sort();
 
 describe('users', () => {
-  test('are answered when every live broker knows them; all of what is asked for one is done, or nothing', async () => {
+  test('are acknowledged once every live broker has them, and changed atomically per user', async () => {
     const cluster = await FakeMetadataCluster.start();
     const upsertions = [
       credential('alice'),
@@ -49,7 +49,7 @@ describe('users', () => {
     expect(usersAt(cluster, 3)).toEqual(['alice 2']);
   });
 
-  test('stay the same with another password, and are others after a deletion', async () => {
+  test('keep their id after a password change, and get a new one after deletion', async () => {
     const cluster = await FakeMetadataCluster.start();
     const idOf = () => cluster.broker(3).controller.image.security.credentials.get('1 alice')!.id;
     await alter(cluster, { upsertions: [credential('alice')] });
@@ -61,7 +61,7 @@ describe('users', () => {
     expect(idOf()).not.toBe(first);
   });
 
-  test('are changed by nobody without the right, and only once all brokers know them', async () => {
+  test('can be changed only with permission and at the required feature level', async () => {
     const guarded = await FakeMetadataCluster.start({ authorizes: true });
     const upsertions = [credential('alice')];
     expect(await alter(guarded, { upsertions }, ASKER)).toEqual({ alice: ErrorCode.CLUSTER_AUTHORIZATION_FAILED });
@@ -69,7 +69,7 @@ describe('users', () => {
     expect(await alter(mixed, { upsertions })).toEqual({ alice: ErrorCode.UNSUPPORTED_VERSION });
   });
 
-  test('of the configuration are there from the beginning, and do not come back', async () => {
+  test('are bootstrapped from the configuration once, and stay deleted', async () => {
     const firstUsers = parseBootstrapUsers(
       'SCRAM-SHA-256=[name=admin,password="a,]"],SCRAM-SHA-512=[name=b,password=b]',
     );

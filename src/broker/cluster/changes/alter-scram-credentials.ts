@@ -1,4 +1,4 @@
-/** Creates, changes and deletes users that log in with SCRAM (Kafka: `ScramControlManager`). All of what is asked for a user is done, or nothing. */
+/** Creates, changes and deletes SCRAM credentials, atomically per user (Kafka: `ScramControlManager`). */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { toHex } from '../../../std/hex.ts';
 import { CLUSTER } from '../../security/rights.ts';

@@ -8,12 +8,11 @@ export type ApplyResult =
   /** One per item of the command, in its order. */
   | { readonly kind: 'items'; readonly outcomes: readonly ItemOutcome[] }
   | { readonly kind: 'registered'; readonly metadataReplicaId: ReplicaId }
-  /** The store was replaced by another one before. */
+  /** The data directory has been retired. */
   | { readonly kind: 'storeRetired' }
-  /** first … first + count − 1 were never given before. */
   | { readonly kind: 'producerIds'; readonly first: number; readonly count: number };
 
-/** What a command made of the state, without the new applied index. */
+/** `state` does not have the new applied index yet. */
 export interface Applied {
   readonly state: MetadataState;
   readonly result: ApplyResult;

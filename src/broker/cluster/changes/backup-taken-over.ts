@@ -6,7 +6,7 @@ import { readTakenOver, type TakenOverBackup, writeTakenOver } from '../ownershi
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
-/** What is known of a backup that this cluster took over, or another one: in the place of what was known before. */
+/** Adds or replaces the record of a backup that this or another cluster took over. */
 export interface BackupTakenOver {
   readonly kind: 'backupTakenOver';
   readonly backup: TakenOverBackup;

@@ -76,7 +76,7 @@ describe('new partitions while brokers are offline', () => {
     ['abcde', [4, 5], 6, 'only 5 broker(s) are registered'],
     ['abcde', [3, 4, 5], 4, 'a majority needs 3 live brokers, and only 2 are live (offline: 3, 4, 5)'],
     ['ab', [2], 2, 'a majority needs 2 live brokers'],
-  ])('are refused with racks %s, brokers %j offline and %i replicas', (racks, offline, factor, reason) => {
+  ])('are rejected with racks %s, brokers %j offline and %i replicas', (racks, offline, factor, reason) => {
     expect(choose({ racks, offline }, factor)).toEqual({
       errorCode: ErrorCode.INVALID_REPLICATION_FACTOR,
       errorMessage: expect.stringContaining(reason),

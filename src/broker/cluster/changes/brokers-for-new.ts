@@ -5,8 +5,8 @@ import type { PlacementBroker } from '../placement.ts';
 import type { PlanContext } from './plan.ts';
 
 /**
- * The brokers that may get new partitions of `factor` replicas, or why there are too few. Offline brokers fill up only
- * when the live ones do not suffice. Every partition then has all live brokers, and these must be its majority.
+ * The candidate brokers for new partitions, or an error. Offline brokers are used only if there are too few live ones.
+ * Every partition then uses all live brokers, which must form its majority.
  */
 export function brokersForNew(
   { liveBrokers, state }: Pick<PlanContext, 'liveBrokers' | 'state'>,

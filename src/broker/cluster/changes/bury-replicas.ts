@@ -8,10 +8,7 @@ import type { ChangeDefinition, CommandDefinition } from './change-definition.ts
 import { planAsAsked } from './plan-as-asked.ts';
 import { withTombstones } from './tombstones.ts';
 
-/**
- * Their stores still have these replicas, but lost what was in their logs, perhaps their removal: a tombstone for each
- * that was given out and is not placed any more.
- */
+/** Adds deletion markers for unassigned replicas whose corrupt WAL may have lost the record of their removal. */
 export interface BuryReplicas {
   readonly kind: 'buryReplicas';
   readonly replicas: readonly Tombstone[];
@@ -25,10 +22,7 @@ export const buryReplicas: CommandDefinition<BuryReplicas> & ChangeDefinition<Bu
   },
   read: (reader) => ({ replicas: readList(reader, () => readTombstone(reader)) }),
   plan: planAsAsked,
-  /**
-   * A replica id means one replica for ever, so one that was given out and is placed nowhere has been removed: the
-   * store that has it still did not hear, or forgot.
-   */
+  /** Replica ids are never reused, so an allocated id that is assigned nowhere belongs to a removed replica. */
   apply(state, { replicas }) {
     const placed = new Set<ReplicaId>();
     for (const { metadataReplicaId } of state.registrations.values()) placed.add(metadataReplicaId);

@@ -27,8 +27,8 @@ import { topicRestored } from './topic-restored.ts';
 import { unregisterBroker } from './unregister-broker.ts';
 
 /**
- * All kinds, by code. A new one is a file like these and a row in here: types, bytes, planning and apply follow.
- * Brokers of older versions stop at its command, so its plan refuses until the feature level has it.
+ * All kinds of change. To add one, write a definition and list it here. Older brokers stop at an unknown command, so
+ * its plan must reject the change below its feature level.
  */
 export const CHANGES = [
   registerBroker,

@@ -14,7 +14,7 @@ export const clusterTime: CommandDefinition<ClusterTimeCommand> & ChangeDefiniti
   write: (writer, { timeMs }) => writer.int64(timeMs),
   read: (reader) => ({ timeMs: reader.int64() }),
   plan: (_, change) => ({ command: change, finish: () => OK }),
-  // Never backward: what was deleted by time was deleted for good.
+  // Never moves back, because time-based deletions cannot be undone.
   apply: (state, { timeMs }) => ({
     state: state.with({ clusterTimeMs: Math.max(state.clusterTimeMs ?? 0, timeMs) }),
     result: DONE,

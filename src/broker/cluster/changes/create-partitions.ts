@@ -27,7 +27,7 @@ export interface CreatePartitions {
 
 export interface NewPartitions {
   readonly name: string;
-  /** Partitions that the topic is to have then. */
+  /** The new total. */
   readonly count: number;
   readonly assignments: readonly (readonly number[])[] | null;
 }
@@ -105,15 +105,18 @@ function placeMorePartitions(
   budget: { partitionsLeft: number },
 ): PlacedPartitions | Outcome {
   const topic = context.state.topics.get(request.name);
-  if (topic === undefined) return refuse(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This topic is not known.');
+  if (topic === undefined) return refuse(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The topic does not exist.');
   if (topic.isInternal) {
-    return refuse(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic ${topic.name} is internal: its keys would move`);
+    return refuse(
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      `Topic ${topic.name} is internal: adding partitions would remap its keys`,
+    );
   }
   const current = topic.partitions.length;
   if (context.isRepeat && request.count === current) return OK;
   if (request.count <= current) {
     const relation = request.count === current ? `already has ${current}` : `currently has ${current}`;
-    const message = `Topic ${relation} partition(s), the number can only grow; ${request.count} was asked for.`;
+    const message = `Topic ${relation} partition(s); the count can only increase, but ${request.count} was requested.`;
     return refuse(ErrorCode.INVALID_PARTITIONS, message);
   }
   const count = request.count - current;

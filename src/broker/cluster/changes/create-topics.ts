@@ -26,7 +26,7 @@ export interface CreateTopicsChange {
   readonly kind: 'createTopics';
   readonly topics: readonly NamedTopic[];
   readonly validateOnly: boolean;
-  /** Asked for by a broker itself: may create internal topics. */
+  /** Requested by a broker, which may create internal topics. */
   readonly isInternal: boolean;
 }
 
@@ -66,7 +66,7 @@ export const createTopics: CommandDefinition<CreateTopics> &
         continue;
       }
       if (context.isRepeat && context.state.deletedTopicIds.includes(topic.topicId)) {
-        // Created by the earlier attempt, and deleted by somebody since: it must not come back.
+        // An earlier attempt created the topic and it was deleted since. Do not recreate it.
         const { name, topicId, partitionCount, replicationFactor } = topic;
         answers.push({ kind: 'final', outcome: { ...OK, name, topicId, partitionCount, replicationFactor } });
         continue;
@@ -167,10 +167,10 @@ function refusedTopic(topic: NewTopic, outcome: Outcome): NewTopicOutcome {
   return { ...outcome, name: topic.name, topicId: ZERO_UUID, partitionCount: -1, replicationFactor: -1 };
 }
 
-/** A topic that a client made would be in the way of the backup. */
+/** A topic created by a client would block the expected restore. */
 function restoreRefusal({ isRestoreExpected, state }: PlanContext): Outcome | undefined {
   const isAwaited = isRestoreExpected && state.restored === undefined;
   if (!isAwaited || [...state.topics.values()].some(({ isInternal }) => !isInternal)) return undefined;
-  const message = 'This cluster waits for its backup (restore.expected): flotilla restore';
+  const message = 'This cluster is waiting for a restore (restore.expected): run flotilla restore';
   return refuse(ErrorCode.POLICY_VIOLATION, message);
 }

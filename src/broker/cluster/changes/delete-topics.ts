@@ -28,7 +28,7 @@ export const deleteTopics: CommandDefinition<DeleteTopics> & ChangeDefinition<De
         return refuse(ErrorCode.INVALID_REQUEST, `Topic ${topic?.name ?? topicId} is in the request more than once`);
       }
       if (topic === undefined)
-        return context.isRepeat ? OK : refuse(ErrorCode.UNKNOWN_TOPIC_ID, 'This topic id is not known.');
+        return context.isRepeat ? OK : refuse(ErrorCode.UNKNOWN_TOPIC_ID, 'The topic id does not exist.');
       if (!context.isAllowed(TOPIC.delete, topic.name) && !context.isAllowed(CLUSTER.delete))
         return notAllowed(TOPIC.delete);
       if (!context.allowsTopicDeletion)
@@ -46,7 +46,7 @@ export const deleteTopics: CommandDefinition<DeleteTopics> & ChangeDefinition<De
         const outcomes = [...itemOutcomes(applied)];
         return refusals.map((refusal) => {
           if (refusal !== undefined) return refusal;
-          return outcomes.shift() === 'done' ? OK : refuse(ErrorCode.UNKNOWN_TOPIC_ID, 'This topic id is not known.');
+          return outcomes.shift() === 'done' ? OK : refuse(ErrorCode.UNKNOWN_TOPIC_ID, 'The topic id does not exist.');
         });
       },
     };
@@ -76,7 +76,7 @@ export const deleteTopics: CommandDefinition<DeleteTopics> & ChangeDefinition<De
   },
 };
 
-/** What is held for a topic that is not whole yet has to be let go first. */
+/** An incomplete restore stays on record until its hold on the backup is released. */
 function isForgotten({ restoredTopics }: MetadataState): (topicId: string) => boolean {
   return (topicId) => restoredTopics.get(topicId)?.isComplete === true;
 }

@@ -6,7 +6,7 @@ import { movesLevelRefusal } from '../level-refusals.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
-/** A broker shall hold no partition any more, or may do so again. */
+/** A drained broker gives up all its replicas. */
 export interface DrainBroker {
   readonly kind: 'drainBroker';
   readonly brokerId: BrokerId;

@@ -23,7 +23,7 @@ function levels(cluster: FakeMetadataCluster): number[] {
   return cluster.brokers.map(({ controller }) => controller.image.featureLevel);
 }
 
-/** Brokers that came up with the first release, of which some were upgraded since. */
+/** A cluster formed by the first release, with some brokers upgraded since. */
 async function upgradedCluster(options: { brokers?: number; tasks?: boolean; upgraded: readonly number[] }) {
   const { upgraded, ...rest } = options;
   const cluster = await FakeMetadataCluster.start({ ...rest, levels: new Array(options.brokers ?? 3).fill(1) });
@@ -31,7 +31,7 @@ async function upgradedCluster(options: { brokers?: number; tasks?: boolean; upg
   return cluster;
 }
 
-/** What all brokers of the first release read: their decoders stop at the first byte that is not 1. */
+/** The first release can decode only data whose first byte is 1. */
 function expectReleasedForm(cluster: FakeMetadataCluster): void {
   for (const { payload } of cluster.network.sharedGroup(METADATA_GROUP_ID).entries) {
     if (payload !== undefined) decodeMetadataCommand(payload, 1);
@@ -40,12 +40,12 @@ function expectReleasedForm(cluster: FakeMetadataCluster): void {
 }
 
 describe('The feature level', () => {
-  test('of a new cluster is the highest that its voters know', async () => {
+  test('of a new cluster is the highest that its voters support', async () => {
     expect(levels(await FakeMetadataCluster.start())).toEqual(new Array(3).fill(HIGHEST_FEATURE_LEVEL));
     expect(levels(await FakeMetadataCluster.start({ levels: [2, 2, 1] }))).toEqual([1, 1, 1]);
   });
 
-  test('of an older cluster stays until somebody raises it, and all that is stored has the released form', async () => {
+  test('of an upgraded cluster stays until it is raised, and so does the stored format', async () => {
     const cluster = await upgradedCluster({ upgraded: [1, 2, 3], tasks: true });
     cluster.join(4);
     await cluster.time.runFor(30_000);
@@ -59,12 +59,12 @@ describe('The feature level', () => {
     expect(() => decodeMetadataCommand(raised, 1)).toThrow('start a newer version');
   });
 
-  test('is not raised while a registered broker does not know the next one or is away, and the refusal names it', async () => {
+  test('is not raised while a registered broker is too old or offline, and the error names that broker', async () => {
     const cluster = await upgradedCluster({ upgraded: [1, 2] });
     const refusal = { errorCode: ErrorCode.INVALID_UPDATE_VERSION };
     expect(await raise(cluster, 2)).toMatchObject({
       ...refusal,
-      errorMessage: expect.stringContaining('Broker 3 knows'),
+      errorMessage: expect.stringContaining('Broker 3 supports'),
     });
     cluster.upgrade(3);
     cluster.network.setLive(brokerId(3), false);
@@ -77,24 +77,24 @@ describe('The feature level', () => {
     expect(await raise(cluster, 2)).toMatchObject({ errorCode: ErrorCode.NONE });
     expect(await raise(cluster, 1)).toMatchObject({
       ...refusal,
-      errorMessage: expect.stringContaining('never goes down'),
+      errorMessage: expect.stringContaining('cannot be lowered'),
     });
     expect(levels(cluster)).toEqual([2, 2, 2]);
   });
 
-  test('is not asked of a leader of the first release, which would not look', async () => {
+  test('is not raised through a first-release controller, which would not validate it', async () => {
     const cluster = await upgradedCluster({ upgraded: [2, 3] });
     const written = cluster.network.sharedGroup(METADATA_GROUP_ID).entries.length;
     const refusal = {
       errorCode: ErrorCode.UNSUPPORTED_VERSION,
-      errorMessage: expect.stringContaining('Broker 1, which'),
+      errorMessage: expect.stringContaining('The controller (broker 1)'),
     };
     expect(await raise(cluster, 2)).toMatchObject(refusal);
     expect(await unregister(cluster, 3)).toMatchObject(refusal);
     expect(cluster.network.sharedGroup(METADATA_GROUP_ID).entries).toHaveLength(written);
   });
 
-  test('keeps brokers out that do not know it', async () => {
+  test('keeps out brokers that do not support it', async () => {
     const { image } = (await FakeMetadataCluster.start()).broker(1).controller;
     const peer = { brokerId: brokerId(4), storeId: 'store-4', featureLevel: 1 };
     expect(refuseStore(image, peer, () => undefined)).toContain('needs a newer version');
@@ -125,7 +125,7 @@ describe('Unregistering a broker', () => {
     expect(cluster.network.sharedGroup(METADATA_GROUP_ID).membership.learners).toEqual([]);
     expect(await raise(cluster, 2)).toEqual(DONE);
 
-    // Its store never counts again; an empty one is a new broker.
+    // The old data directory stays retired. An empty one joins as a new broker.
     cluster.network.setLive(brokerId(4), true);
     await cluster.time.runFor(5_000);
     expect(cluster.broker(4).failures[0]).toBeInstanceOf(StoreReplacedError);
@@ -137,7 +137,7 @@ describe('Unregistering a broker', () => {
     expect(await unregister(cluster, 4)).toEqual(DONE);
   });
 
-  test('is refused while it lives, votes on metadata or holds replicas', async () => {
+  test('is rejected while it is running, is a metadata voter or holds replicas', async () => {
     const cluster = await FakeMetadataCluster.start({ tasks: true });
     cluster.join(4);
     await cluster.time.runFor(5_000);
@@ -145,7 +145,7 @@ describe('Unregistering a broker', () => {
     const topic = { name: 'orders', partitionCount: -1, replicationFactor: -1, configs: [] };
     const assignments = [{ partition: 0, brokerIds }];
     await cluster.time.settle(cluster.broker(1).controller.createTopics([{ ...topic, assignments }], OPTIONS));
-    expect(await unregister(cluster, 4)).toMatchObject(refused('is alive'));
+    expect(await unregister(cluster, 4)).toMatchObject(refused('is running'));
     expect(await unregister(cluster, 9)).toMatchObject({ errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED });
     cluster.network.setLive(brokerId(4), false);
     expect(await unregister(cluster, 4)).toMatchObject(refused('holds replicas of 1 partitions, such as orders-0'));

@@ -1,4 +1,4 @@
-/** Which forms and commands the cluster may use: those that all of its brokers know. */
+/** The feature level limits the cluster to formats and commands that all its brokers support. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { CLUSTER } from '../../security/rights.ts';
 import type { Outcome } from '../change-outcomes.ts';
@@ -12,7 +12,7 @@ export interface FeatureLevelCommand {
   readonly level: number;
 }
 
-/** Not named as its command is: leaders of the first release would commit that without a question. */
+/** Named differently from its command, which a first-release controller would commit without validation. */
 export interface RaiseFeatureLevel {
   readonly kind: 'raiseFeatureLevel';
   readonly level: number;
@@ -39,10 +39,7 @@ export const raiseFeatureLevel: ChangeDefinition<RaiseFeatureLevel, Outcome, Fea
   },
 };
 
-/**
- * The level at which a cluster begins that has no broker yet: the highest that all voters know who are there. Undefined
- * if it is there already, or the cluster is not new.
- */
+/** A new cluster's level: the highest that all connected voters support. Undefined if no raise is due. */
 export function foundingLevel({ state, membership, highestLevelOf }: PlanContext): number | undefined {
   if (state.registrations.size > 0) return undefined;
   const known = membership.voters.map(({ brokerId }) => highestLevelOf(brokerId) ?? Number.POSITIVE_INFINITY);
@@ -54,18 +51,18 @@ function raiseRefusal({ state, highestLevelOf, isAllowed }: PlanContext, level: 
   if (!isAllowed(CLUSTER.alter)) return notAllowed(CLUSTER.alter);
   const no = (reason: string): Outcome => refuse(ErrorCode.INVALID_UPDATE_VERSION, reason);
   if (level < state.featureLevel) {
-    return no(`The cluster is at feature level ${state.featureLevel}, which never goes down`);
+    return no(`The cluster is at feature level ${state.featureLevel}, which cannot be lowered`);
   }
   const ids = [...state.brokers.keys()].sort((a, b) => a - b);
   for (const id of ids) {
     const highest = highestLevelOf(id);
     if (highest === undefined) {
       return no(
-        `Broker ${id} is not connected, so nobody knows whether it knows feature level ${level}. Start it, or unregister it if it is gone for good`,
+        `Broker ${id} is not connected, so its support for feature level ${level} is unknown. Start it, or unregister it if it is gone for good`,
       );
     }
     if (highest < level) {
-      return no(`Broker ${id} knows feature levels up to ${highest}, not ${level}. Start it with a newer version`);
+      return no(`Broker ${id} supports feature levels up to ${highest}, not ${level}. Start it with a newer version`);
     }
   }
   return undefined;

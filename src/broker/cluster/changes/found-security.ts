@@ -1,4 +1,4 @@
-/** Once in the life of a cluster: its secret, and the users that it begins with. */
+/** Sets the cluster's secret and bootstrap users, once. */
 import {
   credentialKey,
   readCredential,
@@ -34,7 +34,7 @@ export const foundSecurity: CommandDefinition<FoundSecurity> & ChangeDefinition<
   },
   apply(state, { secret, credentials: first }) {
     if (state.security.secret !== undefined) return { state, result: DONE };
-    // Somebody may have created users before: theirs stay as they are.
+    // Existing users keep their credentials.
     const { credentials } = state.security;
     const missing = first.filter((credential) => !credentials.has(credentialKey(credential)));
     const security = {

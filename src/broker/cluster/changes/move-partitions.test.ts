@@ -38,8 +38,8 @@ const placementAt = (broker: FakeBroker, partition = 0) =>
 const brokersOf = (cluster: FakeMetadataCluster, partition = 0): number[] =>
   placementAt(cluster.broker(3), partition).replicas.map(({ brokerId }) => brokerId);
 
-describe('moving partitions', () => {
-  test('gives them other brokers, also more or fewer', async () => {
+describe('partition reassignment', () => {
+  test('changes the brokers and the replication factor', async () => {
     const cluster = await start();
     const outcomes = await move(cluster, [
       { partition: 0, brokerIds: [4, 2] },
@@ -58,7 +58,7 @@ describe('moving partitions', () => {
     }
   });
 
-  test('is cancelled to where it began, whatever was asked for since', async () => {
+  test('reverts to the original replicas when cancelled, even after several changes', async () => {
     const cluster = await start();
     const replicas = placementAt(cluster.broker(1)).replicas;
     cluster.network.isMembershipStuck = true;
@@ -87,7 +87,7 @@ describe('moving partitions', () => {
       { partition: 0, brokerIds: [1, 2] },
       ErrorCode.INVALID_REPLICATION_FACTOR,
     ],
-  ])('refuses %s, and does the rest', async (_, wrong, errorCode) => {
+  ])('rejects %s, and applies the rest', async (_, wrong, errorCode) => {
     const cluster = await start();
     const outcomes = await move(cluster, [wrong, { partition: 1, brokerIds: [3, 4, 1] }], false);
     expect(outcomes.map((outcome) => outcome.errorCode)).toEqual([errorCode, ErrorCode.NONE]);
@@ -98,7 +98,7 @@ describe('moving partitions', () => {
     ]);
   });
 
-  test('needs a feature level that knows where partitions come from', async () => {
+  test('requires feature level 7', async () => {
     const cluster = await start({ levels: [6, 6, 6, 6] });
     const [outcome] = await move(cluster, [{ partition: 0, brokerIds: [4, 2, 3] }]);
     expect(outcome).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });

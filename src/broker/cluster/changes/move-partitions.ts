@@ -14,11 +14,11 @@ import type { SetReplicas } from './set-replicas.ts';
 export interface PartitionMove {
   readonly topic: string;
   readonly partition: number;
-  /** Preferred leader first. null: back to where it was before the move that is under way. */
+  /** Preferred leader first. null cancels the running reassignment. */
   readonly brokerIds: readonly number[] | null;
 }
 
-/** Other brokers for partitions, as a client asks for them. */
+/** A reassignment requested by a client. */
 export interface MovePartitions {
   readonly kind: 'movePartitions';
   readonly moves: readonly PartitionMove[];
@@ -58,7 +58,7 @@ function nameOf({ topic, partition }: PartitionMove): string {
   return `${topic}-${partition}`;
 }
 
-/** The target, or why there is none: also if there is nothing to do. */
+/** The new target, or an outcome if the move is invalid or changes nothing. */
 function targetOf(
   { state, isRepeat }: PlanContext,
   move: PartitionMove,
@@ -71,14 +71,14 @@ function targetOf(
   }
   const brokerIds = move.brokerIds?.map(brokerId) ?? placement.movedFrom;
   if (brokerIds === undefined) {
-    return isRepeat ? OK : refuse(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, 'The partition is not on its way to others.');
+    return isRepeat ? OK : refuse(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, 'The partition is not being reassigned.');
   }
   const refusal = brokersRefusal(state, [brokerIds], brokerIds.length);
   if (refusal !== undefined) return refusal;
   const present = placement.replicas.map((replica) => replica.brokerId);
   const factor = placement.movedFrom?.length ?? present.length;
   if (!allowsFactorChange && brokerIds.length !== factor) {
-    const message = `The partition has ${factor} replicas, and ${brokerIds.length} were given, although the number may not change.`;
+    const message = `The partition has ${factor} replicas and ${brokerIds.length} were given, but the request does not allow changing the replication factor.`;
     return refuse(ErrorCode.INVALID_REPLICATION_FACTOR, message);
   }
   if (isAt(placement, brokerIds)) return OK;

@@ -6,12 +6,11 @@ import type { PartitionBrokers } from './partition-brokers.ts';
 
 export interface NewPlacements {
   readonly placements: readonly PartitionPlacement[];
-  /** The counters of the state afterwards. */
   readonly nextGroupId: number;
   readonly nextReplicaId: number;
 }
 
-/** Gives new partitions their groups and replicas; undefined if a broker is not registered. */
+/** Allocates group and replica ids. Returns undefined if a broker is not registered. */
 export function newPlacements(
   state: MetadataState,
   firstPartition: number,
@@ -26,7 +25,7 @@ export function newPlacements(
       if (broker === undefined) return undefined;
       replicas.push({ replicaId: replicaId(nextReplicaId++), brokerId: id, storeId: broker.storeId });
     }
-    assert(replicas.length > 0, 'A partition is placed on no broker');
+    assert(replicas.length > 0, 'A partition has no replicas');
     assert(new Set(brokers).size === brokers.length, 'A partition is placed twice on one broker');
     placements.push({
       partition: firstPartition + index,

@@ -6,7 +6,7 @@ import { type BackupOwner, readOwner, writeOwner } from '../ownership-state.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
-/** Whose the backup of this cluster is, as its place says: known from then on although that may be away. */
+/** Records the owner of this cluster's backup, so that it stays known while the object store is unavailable. */
 export interface OwnerFound {
   readonly kind: 'ownerFound';
   readonly owner: BackupOwner;
@@ -17,7 +17,7 @@ export const ownerFound: CommandDefinition<OwnerFound> & ChangeDefinition<OwnerF
   code: 30,
   write: (writer, { owner }) => writeOwner(writer, owner),
   read: (reader) => ({ owner: readOwner(reader) }),
-  // Below that level each broker knows it by itself, as long as it runs.
+  // Below the required feature level, each broker keeps the owner in memory only.
   plan: ({ state }, change) => ({
     command: isNews(state, change) ? change : undefined,
     finish: () => OK,

@@ -1,7 +1,7 @@
 import type { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
 
-/** A partition as somebody saw it: a command about it is refused if its version is another one by then. */
+/** For optimistic concurrency: a command is rejected if the partition's version has changed. */
 export interface PartitionVersion {
   readonly topicId: string;
   readonly partition: number;

@@ -24,7 +24,7 @@ export interface PlacedTopic {
   readonly configs: ConfigEntries;
 }
 
-/** A new topic with what was not said: how many partitions, and the brokers of each. */
+/** Resolves a new topic's defaults, validates its configs and assigns its replicas. */
 export function placeTopic(
   context: PlanContext,
   topic: NamedTopic,
@@ -70,7 +70,7 @@ export function placeTopic(
   };
 }
 
-/** What is wrong with a manual assignment; undefined if nothing or if there is none. */
+/** Validates the manual assignment, if any. */
 export function assignmentRefusal(state: MetadataState, topic: NewTopic): Outcome | undefined {
   if (topic.assignments.length === 0) return undefined;
   if (topic.partitionCount !== -1 || topic.replicationFactor !== -1) {

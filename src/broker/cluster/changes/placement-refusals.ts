@@ -1,4 +1,4 @@
-/** Why partitions that a client asks for are not placed, for new topics, new partitions and new targets. */
+/** Validation shared by new topics, new partitions and reassignments. */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../../std/brands.ts';
 import type { Outcome } from '../change-outcomes.ts';
@@ -6,10 +6,10 @@ import { refuse } from '../change-outcomes.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import type { PlacementBroker } from '../placement.ts';
 
-/** As many as Kafka takes in one request; a larger command would hold up everything behind it. */
+/** Kafka's limit. A larger command would delay all other changes. */
 export const PARTITIONS_PER_REQUEST_MAX = 10_000;
 
-/** What is wrong with the brokers that partitions were assigned to by hand; undefined if nothing. */
+/** Validates a manual replica assignment. */
 export function brokersRefusal(
   state: MetadataState,
   partitions: readonly (readonly number[])[],
@@ -28,7 +28,7 @@ export function brokersRefusal(
   return undefined;
 }
 
-/** Of a topic that comes from a backup, with as many replicas as it had. */
+/** A restored topic needs a live broker for each replica. */
 export function restoredFactorRefusal(
   liveBrokers: readonly PlacementBroker[],
   topic: string,
@@ -38,7 +38,7 @@ export function restoredFactorRefusal(
   if (factor <= live) return undefined;
   return refuse(
     ErrorCode.INVALID_REPLICATION_FACTOR,
-    `Topic ${topic} has ${factor} replicas, and ${live} brokers are there: start more, or use --replication-factor ${live}`,
+    `Topic ${topic} has ${factor} replicas, but only ${live} brokers are live: start more, or use --replication-factor ${live}`,
   );
 }
 

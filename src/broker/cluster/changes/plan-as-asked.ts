@@ -2,7 +2,7 @@ import type { Outcome } from '../change-outcomes.ts';
 import { itemOutcomes, toOutcome } from '../change-outcomes.ts';
 import type { Plan, PlanContext } from './plan.ts';
 
-/** For what brokers know better than the leader: the change is the command, and apply judges each item. */
+/** For changes that brokers report: the change becomes the command, and apply validates each item. */
 export function planAsAsked<Command>(_: PlanContext, change: Command): Plan<Command, readonly Outcome[]> {
   return { command: change, finish: (applied) => itemOutcomes(applied).map(toOutcome) };
 }

@@ -7,16 +7,16 @@ import type { MetadataState } from '../metadata-state.ts';
 import type { PlacementBroker } from '../placement.ts';
 import type { ApplyResult } from './applied.ts';
 
-/** All that the leader of the metadata group knows when it turns a change into a command. */
+/** The controller's input for turning a change into a command. */
 export interface PlanContext {
-  /** The newest: changes go through one at a time. */
+  /** Always current, because changes run one at a time. */
   readonly state: MetadataState;
   /** Registered brokers with a live session. */
   readonly liveBrokers: readonly PlacementBroker[];
-  /** The metadata group's own members, to recognize its first voters when they register. */
+  /** The metadata group's members, used to recognize initial voters when they register. */
   readonly membership: Membership;
   readonly random: Random;
-  /** Undefined: that broker has no link with this one. */
+  /** The highest feature level that the broker supports. Undefined if it is not connected. */
   highestLevelOf(broker: BrokerId): number | undefined;
   readonly defaults: {
     readonly partitionCount: number;
@@ -25,21 +25,21 @@ export interface PlanContext {
   };
   /** delete.topic.enable */
   readonly allowsTopicDeletion: boolean;
-  /** The brokers know where the tables of exported topics belong. */
+  /** The Iceberg export is configured. */
   readonly hasLake: boolean;
-  /** The brokers know where the records of tiered topics belong. */
+  /** remote.storage.url is set. */
   readonly hasBucket: boolean;
-  /** Whether the client for which a broker asks may do this, by the newest ACLs. What a broker wants itself is always allowed. */
+  /** Checks the client's permission against the newest ACLs. A broker's own changes are always allowed. */
   isAllowed(right: Right, name?: string): boolean;
-  /** Topics come with a restore, or not at all. */
+  /** restore.expected */
   readonly isRestoreExpected: boolean;
-  /** An earlier attempt of the same change may have taken effect: then that is success. */
+  /** An earlier attempt may have taken effect, which then counts as success. */
   readonly isRepeat: boolean;
 }
 
 export interface Plan<Command, Result> {
   /** Undefined: nothing to write. */
   readonly command: Command | undefined;
-  /** The answer, given what apply said; `applied` is undefined if there was no command. */
+  /** Builds the response. `applied` is undefined if there was no command. */
   finish(applied: ApplyResult | undefined): Result;
 }

@@ -5,22 +5,22 @@ import type { ReplicaPlacement, TopicImage } from '../metadata-image.ts';
 import type { MetadataState } from '../metadata-state.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
-/** A known broker with another store id replaces its store. */
+/** Registering a known broker with a different `storeId` retires its old data directory. */
 export interface RegisterBroker {
   readonly kind: 'registerBroker';
   readonly broker: BrokerEndpoints;
-  /** 0: give out a new one. */
+  /** 0 allocates a new id. */
   readonly metadataReplicaId: ReplicaId | 0;
 }
 
 export interface RegisterBrokerChange {
   readonly kind: 'registerBroker';
   readonly broker: BrokerEndpoints;
-  /** A lost store whose place this one takes, because somebody said so. */
+  /** The lost data directory that the operator says this one replaces. */
   readonly replaces?: string;
 }
 
-/** Without a replica: the store must not take part; without a claim: because it was replaced by another one. */
+/** No `metadataReplicaId` means rejection: for the reason in `claim`, or else because the directory is retired. */
 export interface RegisterBrokerResult {
   readonly metadataReplicaId?: ReplicaId;
   readonly claim?: StoreClaim;
@@ -57,7 +57,7 @@ export const registerBroker: CommandDefinition<RegisterBroker> &
     let next = state.with({
       registrations: new Map(state.registrations).set(broker.brokerId, registration),
       nextReplicaId,
-      // Unregistered: whoever comes under that id is another broker.
+      // Unregistering (an empty host) ends a drain, since the id may be reused by a new broker.
       drained: broker.host === '' ? new Set([...state.drained].filter((id) => id !== broker.brokerId)) : state.drained,
     });
     if (known !== undefined && known.storeId !== broker.storeId) {
@@ -67,11 +67,11 @@ export const registerBroker: CommandDefinition<RegisterBroker> &
   },
 };
 
-/** Every replica on the lost store gets a successor on the new one, as a target; who votes stays with the groups. */
+/** Assigns a successor on the new directory for every replica on the old one. Each group changes its own voters. */
 function replaceStore(state: MetadataState, broker: BrokerId, oldStoreId: string, newStoreId: string): MetadataState {
   let nextReplicaId = state.nextReplicaId;
   const changed: [string, TopicImage][] = [];
-  // Sorted: replica ids are given out in this order, which must be the same on all brokers.
+  // Sorted, so that all brokers allocate the same replica ids.
   for (const name of [...state.topics.keys()].sort()) {
     const topic = state.topics.get(name) as TopicImage;
     let isChanged = false;
@@ -93,7 +93,7 @@ function replaceStore(state: MetadataState, broker: BrokerId, oldStoreId: string
     });
     if (isChanged) changed.push([name, { ...topic, partitions }]);
   }
-  // Nobody is left who could acknowledge the removal of what the old store held.
+  // The old directory can never confirm these deletions.
   const orphaned = [...state.tombstones.values()].filter((tombstone) => tombstone.storeId === oldStoreId);
   return state.with({
     nextReplicaId,

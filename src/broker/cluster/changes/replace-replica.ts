@@ -7,7 +7,7 @@ import type { ChangeDefinition, CommandDefinition } from './change-definition.ts
 import { type PartitionVersion, readPartitionVersion, writePartitionVersion } from './partition-version.ts';
 import { tombstonesOf, withTombstones } from './tombstones.ts';
 
-/** A replica that may have forgotten a vote gets a successor in the same store, and a tombstone. */
+/** Replaces a replica that may have forgotten a vote with a new one in the same data directory. */
 export interface ReplaceReplica extends PartitionVersion {
   readonly kind: 'replaceReplica';
   readonly replicaId: ReplicaId;
@@ -22,10 +22,7 @@ export const replaceReplica: CommandDefinition<ReplaceReplica> & ChangeDefinitio
   },
   read: (reader) => ({ ...readPartitionVersion(reader), replicaId: replicaId(reader.int64()) }),
   plan: (_, change) => ({ command: change, finish: (applied) => toOutcome(itemOutcomes(applied)[0]!) }),
-  /**
-   * The successor is a target like any other; the lost one takes no part in its group, so that its files need not wait
-   * for a new configuration.
-   */
+  /** The old replica takes no part in its group, so it is marked for deletion before the configuration changes. */
   apply(state, { topicId, partition, version, replicaId: lostId }) {
     const refused = (outcome: ItemOutcome): Applied => ({ state, result: { kind: 'items', outcomes: [outcome] } });
     const topic = state.topicById(topicId);
@@ -33,7 +30,7 @@ export const replaceReplica: CommandDefinition<ReplaceReplica> & ChangeDefinitio
     if (topic === undefined || placement === undefined) return refused('unknownTopic');
     const lost = placement.replicas.find((replica) => replica.replicaId === lostId);
     if (placement.version !== version || lost === undefined) return refused('conflict');
-    // With another store of that broker it was replaced by then.
+    // If the broker has a new data directory, the replica was already replaced.
     if (state.registrations.get(lost.brokerId)?.storeId !== lost.storeId) return refused('unknownBroker');
     const successor: ReplicaPlacement = { ...lost, replicaId: replicaId(state.nextReplicaId) };
     const replicas = placement.replicas.map((replica) => (replica === lost ? successor : replica));

@@ -6,7 +6,7 @@ import { type PartitionVersion, readPartitionVersion, writePartitionVersion } fr
 import { planAsAsked } from './plan-as-asked.ts';
 import { tombstonesOf, withTombstones } from './tombstones.ts';
 
-/** The groups' own configurations equal the targets of these versions. */
+/** Reports that these partitions' Raft configurations have reached their targets. */
 export interface ReplicasFinal {
   readonly kind: 'replicasFinal';
   readonly partitions: readonly PartitionVersion[];

@@ -4,7 +4,7 @@ import { readList, writeList } from '../list-codec.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 import { planAsAsked } from './plan-as-asked.ts';
 
-/** Their store deleted these replicas. */
+/** Confirms that these replicas were deleted from disk. */
 export interface ReplicasRemoved {
   readonly kind: 'replicasRemoved';
   readonly replicaIds: readonly ReplicaId[];

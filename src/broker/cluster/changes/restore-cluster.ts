@@ -14,18 +14,18 @@ import { restoredFactorRefusal } from './placement-refusals.ts';
 import type { PlanContext } from './plan.ts';
 
 /**
- * Each restore gives out producer ids from a random place in this range. A producer may outlive one restored cluster and
- * write to the next, which would take its batches for retries of another producer with the same id.
+ * Each restore advances the producer ids by a random amount up to this. A producer may outlive one restored cluster and
+ * write to the next, which must not mistake it for another producer with the same id.
  */
 const PRODUCER_ID_SPREAD = 2 ** 44;
 
-/** An empty cluster takes over all that a backup has, in one step. */
+/** Restores a backup's metadata into an empty cluster, atomically. */
 export interface RestoreCluster {
   readonly kind: 'restoreCluster';
   readonly origin: BackupOrigin;
   /** The state in the backup, see `metadata-state-codec.ts`. */
   readonly metadata: Uint8Array;
-  /** Of all its topics, in the order of {@link topicsToRestore}. */
+  /** All partitions, in the order of {@link topicsToRestore}. */
   readonly partitions: PartitionBrokers;
 }
 
@@ -34,7 +34,7 @@ export interface RestoreClusterChange {
   readonly origin: BackupOrigin;
   /** Base64. */
   readonly metadata: string;
-  /** Undefined: each topic has as many replicas as it had. */
+  /** Defaults to each topic's original replication factor. */
   readonly replicationFactor?: number | undefined;
   readonly validateOnly: boolean;
 }
@@ -79,14 +79,13 @@ export const restoreCluster: CommandDefinition<RestoreCluster> &
   },
 };
 
-/** Why a cluster takes over no backup; undefined if it may. */
 function restoreRefusal({ featureLevel, restored, topics }: MetadataState): Outcome | undefined {
   const no = (message: string): Outcome => refuse(ErrorCode.INVALID_REQUEST, message);
   if (featureLevel < LEVEL.restore) {
     return no(needsLevel('Restoring', LEVEL.restore, featureLevel));
   }
   if (restored !== undefined) {
-    return no(`This cluster was restored from point ${restored.point} of cluster ${restored.clusterId} before`);
+    return no(`This cluster was already restored from point ${restored.point} of cluster ${restored.clusterId}`);
   }
   const names = [...topics.values()].filter(({ isInternal }) => !isInternal).map(({ name }) => name);
   if (names.length === 0) return undefined;

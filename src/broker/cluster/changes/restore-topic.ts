@@ -11,7 +11,7 @@ import { type NamedTopic, type PlacedTopic, placeTopic } from './place-topic.ts'
 import { PARTITIONS_PER_REQUEST_MAX, restoredFactorRefusal } from './placement-refusals.ts';
 import { CollisionCheck, topicNameRefusal } from './topic-name-refusal.ts';
 
-/** A topic of a backup is created beside those of this cluster, with all that it had. */
+/** Restores one topic from a backup into a running cluster. */
 export interface RestoreTopic {
   readonly kind: 'restoreTopic';
   readonly topic: PlacedTopic;
@@ -20,7 +20,7 @@ export interface RestoreTopic {
 
 export interface RestoreTopicChange {
   readonly kind: 'restoreTopic';
-  /** With an id of its own: who still has something of the old one must not take this for it. */
+  /** Has a new topic id, so that leftover state of the original topic does not apply to it. */
   readonly topic: NamedTopic;
   readonly source: TopicSource;
   readonly validateOnly: boolean;
@@ -36,7 +36,7 @@ export const restoreTopic: CommandDefinition<RestoreTopic> &
   },
   read(reader) {
     const [topic] = createTopics.read(reader).topics;
-    assert(topic !== undefined, 'The restore of a topic has none');
+    assert(topic !== undefined, 'A restoreTopic command has no topic');
     return { topic, source: readTopicSource(reader) };
   },
   plan(context, { topic, source, validateOnly }) {

@@ -5,19 +5,19 @@ import { readList, writeList } from '../list-codec.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
-/** Far more than the entries that a metadata replica can lack would have given out. */
+/** Far more ids than the lost metadata entries can have allocated. */
 const IDS_SKIPPED = 1_000_000;
 const PRODUCER_IDS_SKIPPED = 1_000_000_000;
 
 /**
- * Data directories that an operator declared lost. Their brokers stay registered, so that an empty directory can take
- * each one's place. The command raises the cluster to its own feature level, because the usual way needs every
- * registered broker to answer; the caller has checked that all others know the level.
+ * Retires data directories that an operator declared lost. Their brokers stay registered, so that they can return with
+ * empty directories. The command raises the feature level itself, because the normal way needs every registered broker.
+ * The caller has checked that the survivors support the level.
  */
 export interface RetireStores {
   readonly kind: 'retireStores';
   readonly storeIds: readonly string[];
-  /** The end of the metadata log may be lost, and with it the knowledge of which ids are in use. */
+  /** Set if the end of the metadata log, and with it some id allocations, may be lost. */
   readonly skipsIds: boolean;
 }
 

@@ -14,7 +14,7 @@ interface PartitionTarget extends PartitionVersion {
   readonly brokerIds: readonly BrokerId[];
 }
 
-/** New targets. */
+/** Sets reassignment targets. */
 export interface SetReplicas {
   readonly kind: 'setReplicas';
   readonly partitions: readonly PartitionTarget[];
@@ -42,7 +42,7 @@ export const setReplicas: CommandDefinition<SetReplicas> & ChangeDefinition<SetR
       if (placement.version !== version) return 'conflict';
       if (brokerIds.length === 0 || new Set(brokerIds).size < brokerIds.length) return 'conflict';
       let nextReplicaId = next.nextReplicaId;
-      // A replica that was on its way out still exists: it keeps its id when its broker is asked for again.
+      // An outgoing replica still exists, and is reused if its broker is assigned again.
       const existing = [...placement.replicas, ...placement.removing];
       const replicas: ReplicaPlacement[] = [];
       for (const id of brokerIds) {

@@ -1,10 +1,8 @@
-/** How replicas that are no longer part of anything get to their tombstones, the only licence to delete data. */
+/** Deletion markers. A broker deletes a replica only if it has one. */
 import type { PartitionPlacement, ReplicaPlacement, Tombstone } from '../metadata-image.ts';
 import type { MetadataState } from '../metadata-state.ts';
 
-/**
- * Of replicas that leave a partition. A store that was replaced gets none: nobody is left who could report the removal.
- */
+/** Skips retired data directories, which could never confirm the deletion. */
 export function tombstonesOf(
   state: MetadataState,
   partition: PartitionPlacement,
@@ -15,7 +13,6 @@ export function tombstonesOf(
     .map((replica) => ({ ...replica, groupId: partition.groupId }));
 }
 
-/** The state's tombstones with these. */
 export function withTombstones(state: MetadataState, tombstones: readonly Tombstone[]): MetadataState['tombstones'] {
   return state.tombstones.withChanges(tombstones.map((tombstone) => [tombstone.replicaId, tombstone]));
 }

@@ -7,7 +7,7 @@ import type { MetadataState } from '../metadata-state.ts';
 import { collisionForm, topicNameProblem } from '../topic-name.ts';
 import type { PlanContext } from './plan.ts';
 
-/** Finds a topic whose name differs only by '.' and '_'; looks at all names once, and only if it has to. */
+/** Finds topics whose names differ only in '.' versus '_'. Builds its index lazily. */
 export class CollisionCheck {
   readonly #state: MetadataState;
   #forms: Map<string, string> | undefined;
@@ -16,7 +16,7 @@ export class CollisionCheck {
     this.#state = state;
   }
 
-  /** The other topic's name; remembers `name` for the topics that follow. */
+  /** Returns the colliding topic's name, or records `name` for later checks. */
   find(name: string): string | undefined {
     const form = collisionForm(name);
     if (form === undefined) return undefined;
@@ -33,7 +33,6 @@ export class CollisionCheck {
   }
 }
 
-/** Why a topic may not be created under this name; undefined if it may. */
 export function topicNameRefusal(
   { state, isAllowed }: Pick<PlanContext, 'state' | 'isAllowed'>,
   name: string,
@@ -48,6 +47,6 @@ export function topicNameRefusal(
   }
   const other = collisions.find(name);
   if (other === undefined) return undefined;
-  const shown = isAllowed(TOPIC.describe, other) ? other : 'one that you may not see';
+  const shown = isAllowed(TOPIC.describe, other) ? other : 'one that you are not authorized to describe';
   return refuse(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${shown}`);
 }

@@ -3,7 +3,7 @@ import { OK } from '../change-outcomes.ts';
 import { DONE } from './applied.ts';
 import type { ChangeDefinition, CommandDefinition } from './change-definition.ts';
 
-/** All replicas of a topic have their state from the backup, or the topic was deleted: nothing there is held any more. */
+/** The topic is fully restored or deleted, so it no longer holds data in the backup. */
 export interface TopicRestored {
   readonly kind: 'topicRestored';
   readonly topicId: string;

@@ -16,10 +16,7 @@ export interface UnregisterBroker {
   readonly brokerId: BrokerId;
 }
 
-/**
- * The broker's store is replaced by one that nobody has, so it never counts again, and the broker can only come back
- * empty.
- */
+/** Registers a random directory id for the broker. That retires the real one, so the broker can only return empty. */
 export const unregisterBroker: ChangeDefinition<UnregisterBroker, Outcome, RegisterBroker> = {
   kind: 'unregisterBroker',
   plan(context, { brokerId }) {
@@ -40,9 +37,9 @@ export const unregisterBroker: ChangeDefinition<UnregisterBroker, Outcome, Regis
 };
 
 function unregisterRefusal({ state, liveBrokers, membership }: PlanContext, brokerId: BrokerId): string | undefined {
-  if (liveBrokers.some((live) => live.brokerId === brokerId)) return `Broker ${brokerId} is alive. Stop it first`;
+  if (liveBrokers.some((live) => live.brokerId === brokerId)) return `Broker ${brokerId} is running. Stop it first`;
   if ([...membership.voters, ...membership.votersOutgoing].some((voter) => voter.brokerId === brokerId)) {
-    return `Broker ${brokerId} votes on the cluster's metadata. Drain it first (flotilla drain ${brokerId}), while another broker can take its vote over`;
+    return `Broker ${brokerId} is a voter in the metadata quorum. Drain it first (flotilla drain ${brokerId}), which needs another broker to take its place`;
   }
   const held = partitionsOn(state, brokerId);
   if (held.length === 0) return undefined;

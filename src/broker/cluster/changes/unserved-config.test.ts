@@ -11,7 +11,7 @@ interface Given {
 
 const map = (configs: Record<string, string>) => new Map(Object.entries(configs));
 
-/** Why a topic can not go over from `before` to `after`; '' if it can. */
+/** The error for changing a topic's configs from `before` to `after`, or ''. */
 function refusal(after: Record<string, string>, before?: Record<string, string>, given: Given = {}): string {
   const { featureLevel = 5, hasBucket = true, file = {}, topic = 'orders' } = given;
   const context = {
@@ -27,16 +27,16 @@ function refusal(after: Record<string, string>, before?: Record<string, string>,
 const TIERED = { 'remote.storage.enable': 'true' };
 
 describe('a tiered topic', () => {
-  test('needs a bucket, brokers that know what that is, and records of its own', () => {
+  test('needs a bucket and the feature level, and must not be internal', () => {
     expect(refusal(TIERED)).toBe('');
     expect(refusal(TIERED, {}, { hasBucket: false })).toContain('set remote.storage.url in the properties of all');
     expect(refusal(TIERED, {}, { featureLevel: 4 })).toContain('remote.storage.enable needs feature level 5');
-    expect(refusal(TIERED, undefined, { topic: '__consumer_offsets' })).toContain('not for internal topics');
-    // Others of its configs can be changed, whatever became of the bucket.
+    expect(refusal(TIERED, undefined, { topic: '__consumer_offsets' })).toContain('not supported for internal topics');
+    // Other configs can still be changed without a bucket.
     expect(refusal({ ...TIERED, 'segment.ms': '9' }, TIERED, { hasBucket: false })).toBe('');
   });
 
-  test('keeps no more on the disks than there is, by its own configs or those of the brokers', () => {
+  test('cannot have a local retention above its total retention, including broker defaults', () => {
     const retention = { ...TIERED, 'retention.ms': '1000', 'retention.bytes': '500' };
     for (const [configs, message] of [
       [{ 'local.retention.ms': '1001' }, 'local.retention.ms: Value must not be more than retention.ms property value'],
@@ -54,7 +54,7 @@ describe('a tiered topic', () => {
     expect(refusal({ 'retention.ms': '1000' }, {}, { file })).toBe('');
   });
 
-  test('is given up with what is only in the bucket, or stays readable', () => {
+  test('can be disabled only by deleting its remote data, or made read-only', () => {
     const readOnly = { ...TIERED, 'remote.log.copy.disable': 'true' };
     const message = 'It is invalid to disable remote storage without deleting remote data';
     expect(refusal({ 'remote.storage.enable': 'false' }, TIERED)).toContain(message);
@@ -77,7 +77,7 @@ test.each([
   expect(refusal({ [name]: value }, {}, { featureLevel: 10 })).toBe('');
 });
 
-test('what every version took needs no feature level', () => {
+test('configs that every version supports need no feature level', () => {
   const configs = { 'compression.type': 'producer', preallocate: 'false', 'flush.ms': '5', 'retention.bytes': '-1' };
   expect(refusal(configs, {}, { featureLevel: 1 })).toBe('');
 });

@@ -12,11 +12,11 @@ type Context = Pick<PlanContext, 'state' | 'hasLake' | 'hasBucket' | 'defaults'>
 
 interface ChangedTopic {
   readonly name: string;
-  /** Undefined: it is new. */
+  /** Undefined for a new topic. */
   readonly configs?: ReadonlyMap<string, string>;
 }
 
-/** Why the cluster, as it is now, can not do what a topic's configs shall say; undefined if it can. */
+/** Returns an error if the cluster's setup or feature level does not support these topic configs. */
 export function unservedConfig(
   context: Context,
   topic: ChangedTopic,
@@ -33,11 +33,11 @@ export function unservedConfig(
   if (!isExported || hasLake) return undefined;
   return refuse(
     ErrorCode.INVALID_CONFIG,
-    'Config iceberg.enable needs to know where tables belong: set iceberg.warehouse or iceberg.catalog.uri in the properties of all brokers',
+    'Config iceberg.enable requires a table location: set iceberg.warehouse or iceberg.catalog.uri in the properties of all brokers',
   );
 }
 
-/** The records of a tiered topic are in the bucket as they were written. */
+/** Tiered objects are never rewritten, so tiering and compaction exclude each other. */
 function unservedCompaction(
   { state, defaults }: Context,
   topic: ChangedTopic,
@@ -65,9 +65,9 @@ function unservedRemoteStorage(
   const settings = settingsOf(configs);
   const before = topic.configs === undefined ? undefined : settingsOf(topic.configs);
   if (settings.remoteStorage.isEnabled && before?.remoteStorage.isEnabled !== true) {
-    if (isInternalTopic(topic.name)) return 'Config remote.storage.enable is not for internal topics';
+    if (isInternalTopic(topic.name)) return 'Config remote.storage.enable is not supported for internal topics';
     if (!hasBucket) {
-      return 'Config remote.storage.enable needs to know where records belong: set remote.storage.url in the properties of all brokers';
+      return 'Config remote.storage.enable requires an object store: set remote.storage.url in the properties of all brokers';
     }
   }
   return remoteStorageFlaw(settings, before);
