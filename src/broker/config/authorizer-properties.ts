@@ -1,4 +1,3 @@
-/** Whether clients need rights, and who needs none. */
 import { AclAuthorizer, type AclMap, type Authorizer, NO_AUTHORIZER } from '../security/authorizer.ts';
 import { boolean, long, type ParsedConfig, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -19,13 +18,15 @@ const STALE_MAX = long({
 export const AUTHORIZER_PROPERTIES = {
   'authorizer.class.name': text({
     default: '',
-    allowed: `${AUTHORIZERS.join(' or ')}, which are the same here`,
+    allowed: `${AUTHORIZERS.join(' or ')} (equivalent)`,
     documentation:
       'Enables ACLs (flotilla acls, kafka-acls.sh). If not set, any client that can connect may do anything.',
     parse: (value) => {
       const name = value.trim();
       if (name === '' || AUTHORIZERS.includes(name)) return name;
-      throw new RefusedConfigError('Classes of others do not run here, and without it everybody may do everything');
+      throw new RefusedConfigError(
+        'Custom authorizers are not supported, and ignoring this one would give every client full access',
+      );
     },
   }),
   'super.users': text({
@@ -41,18 +42,18 @@ export const AUTHORIZER_PROPERTIES = {
   }),
   'super.users.listeners': text({
     default: '',
-    allowed: 'names of listeners, separated by commas',
+    allowed: 'comma-separated listener names',
     documentation:
       'Listeners on which super.users applies; empty: all. Use it if an identity provider lets users choose their names.',
     parse: (value): ReadonlySet<string> => new Set(wordsOf(value, ',')),
   }),
   'authorizer.stale.max.ms': {
     ...STALE_MAX,
-    allowed: `-1, or an integer from ${STALE_MS_MIN} on`,
+    allowed: `-1, or an integer of at least ${STALE_MS_MIN}`,
     parse: (value: string): number => {
       const ms = STALE_MAX.parse(value);
       if (ms === -1 || ms >= STALE_MS_MIN) return ms;
-      throw new RefusedConfigError('Brokers do not hear from each other so often');
+      throw new RefusedConfigError('It is too short for brokers to confirm that their metadata is current');
     },
   },
   'allow.everyone.if.no.acl.found': boolean({
@@ -61,7 +62,7 @@ export const AUTHORIZER_PROPERTIES = {
   }),
 };
 
-/** `acls`: the newest that the metadata have. */
+/** `acls` returns the current ACLs from the metadata. */
 export function createAuthorizer(config: ParsedConfig<typeof AUTHORIZER_PROPERTIES>, acls: () => AclMap): Authorizer {
   if (config['authorizer.class.name'] === '') return NO_AUTHORIZER;
   const listeners = config['super.users.listeners'];

@@ -1,4 +1,3 @@
-/** Where the backup of the cluster belongs, and how much of it is kept. */
 import { unservedStore } from '../../std/unserved-store.ts';
 import { boolean, long, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -7,13 +6,13 @@ const HOUR_MS = 3_600_000;
 
 export const BACKUP_PROPERTIES = {
   'remote.storage.url': text({
-    allowed: 's3://BUCKET or s3://BUCKET/FOLDER, or file:///FOLDER that all brokers share',
+    allowed: 's3://BUCKET[/FOLDER], or a file:///FOLDER shared by all brokers',
     documentation:
       'Location of the backup of records, configs and committed offsets, and of tiered topics. Must be the same on all brokers. Endpoint and credentials come from remote.storage.s3.*, or else s3.*.',
     parse: (value) => {
       const trimmed = value.trim().replace(/\/+$/, '');
       if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(\/.*)?$/.test(trimmed) || /^file:\/\/\/./.test(trimmed)) return trimmed;
-      throw new RefusedConfigError(unservedStore(trimmed) ?? 'It is not the address of a bucket or folder');
+      throw new RefusedConfigError(unservedStore(trimmed) ?? 'It is not an s3:// or file:// URL');
     },
   }),
   'backup.interval.ms': long({

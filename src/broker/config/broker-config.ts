@@ -3,13 +3,13 @@ import type { Endpoint } from './endpoint.ts';
 import type { NamedEndpoint } from './listener.ts';
 
 export interface BrokerConfig extends BrokerProperties {
-  /** What the file sets, as text; for DescribeConfigs. */
+  /** The unparsed values that the file sets, for DescribeConfigs. */
   readonly fileValues: ReadonlyMap<string, string>;
-  /** What single listeners have instead, for `listenerProperty()`. */
+  /** Per-listener overrides. Read them with `listenerProperty()`. */
   readonly listenerValues: ReadonlyMap<string, unknown>;
-  /** What the file has where a value stands elsewhere: `${directory:/run/secrets:tls.key}`. */
+  /** The unresolved text of values that are references, such as `${directory:/run/secrets:tls.key}`. */
   readonly references: ReadonlyMap<string, string>;
-  /** Addresses given to clients, one for each listener and in their order; what knows of one only takes the first. */
+  /** Addresses given to clients, in the order of `listeners`. Code that supports only one uses the first. */
   readonly advertised: readonly NamedEndpoint[];
   /** Address given to other brokers. */
   readonly raftAdvertised: Endpoint;

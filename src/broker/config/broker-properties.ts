@@ -1,6 +1,6 @@
 /**
- * Every property of a broker: Kafka's name, type and default where Kafka has one, and ours where the architecture differs (raft.*, wal.*, http.*, disk.*).
- * A property that is not in this table does nothing, and the broker says so at start.
+ * All broker properties. They use Kafka's names, types and defaults, except where the architecture differs (raft.*,
+ * wal.*, http.*, disk.*). For names missing from this table, see `unserved-properties.ts`.
  */
 
 import { LEVEL } from '../../std/feature-level.ts';
@@ -48,28 +48,28 @@ export const BROKER_PROPERTIES = {
     documentation: 'Broker id. Must be unique in the cluster and never change.',
   }),
   'broker.rack': text({
-    allowed: 'a name of the failure domain',
+    allowed: 'the name of a failure domain',
     documentation: 'Rack of this broker. Replicas of a partition are spread across racks where possible.',
     parse: nonEmpty,
   }),
   listeners: text({
     default: 'PLAINTEXT://127.0.0.1:9092',
     type: CONFIG_TYPE.list,
-    allowed: 'PLAINTEXT://host:port, or several NAME://host:port with commas between them',
+    allowed: 'comma-separated NAME://host:port, such as PLAINTEXT://host:9092',
     documentation:
       "Addresses that serve Kafka clients. A client receives each broker's advertised address for the listener name it connected to.",
     parse: parseListeners,
   }),
   'advertised.listeners': text({
     type: CONFIG_TYPE.list,
-    allowed: 'NAME://host:port, reachable by clients, for each of the listeners',
+    allowed: 'NAME://host:port for each listener, reachable by clients',
     documentation: 'Addresses given to clients. Defaults to listeners.',
     parse: parseAdvertisedListeners,
   }),
   'listener.security.protocol.map': text({
     default: 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL',
     type: CONFIG_TYPE.list,
-    allowed: 'NAME:PROTOCOL with commas between them; protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL',
+    allowed: 'comma-separated NAME:PROTOCOL, where PROTOCOL is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL',
     documentation: 'Security protocol of each listener. A listener named after a protocol needs no entry.',
     parse: parseProtocolMap,
   }),
@@ -108,16 +108,16 @@ export const BROKER_PROPERTIES = {
     words: ['PLAINTEXT', 'SSL'],
     default: 'PLAINTEXT',
     documentation:
-      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If it requests client certificates, clients without one get only /healthz and /readyz.',
+      'SSL enables TLS on http.listener, configured by listener.name.http.ssl.* or ssl.*. If it requests client certificates, clients with neither one nor http.token get only /healthz and /readyz.',
   }),
   'http.token': secret(
     'Token (`Authorization: Bearer …`) required for all routes except /healthz and /readyz. Never shown.',
-    { allowed: 'at least 16 letters without a blank', parse: parseToken },
+    { allowed: 'at least 16 printable ASCII characters, without spaces', parse: parseToken },
   ),
   'http.allowed.hosts': text({
     default: '',
     type: CONFIG_TYPE.list,
-    allowed: 'host names, separated by commas',
+    allowed: 'comma-separated host names',
     documentation:
       "Extra Host names that http.listener accepts from this machine, such as a proxy's. IP addresses, unqualified names and advertised names are always accepted.",
     parse: (value) => value.split(',').map((name) => name.trim().toLowerCase()),
@@ -125,7 +125,7 @@ export const BROKER_PROPERTIES = {
   'controller.quorum.voters': text({
     required: true,
     type: CONFIG_TYPE.list,
-    allowed: '1, 3 or 5 times id@host:port (raft.listener of each), separated by commas',
+    allowed: '1, 3 or 5 comma-separated id@host:port (the raft.listener of each voter)',
     documentation:
       'Initial voters of the metadata quorum. Must be the same on all brokers. Once the cluster has formed, these addresses are tried as well as the registered ones.',
     parse: parseVoters,
@@ -136,19 +136,18 @@ export const BROKER_PROPERTIES = {
     allowed: 'one directory',
     documentation: 'Data directory, locked while the broker runs. Brokers cannot share one.',
     parse: (value) => {
-      if (value.includes(','))
-        throw new RefusedConfigError('Several directories are given, but a broker has one WAL and one directory');
+      if (value.includes(',')) throw new RefusedConfigError('A broker supports only one data directory');
       return nonEmpty(value);
     },
   }),
   'replaced.directory.id': text({
-    allowed: 'a directory.id of meta.properties',
+    allowed: 'a directory.id from meta.properties',
     documentation:
       'Permanently lost data directory of this node.id that this broker replaces. Needed only if the Raft address has also changed. Safe to leave set.',
     parse: parseDirectoryId,
   }),
   'recovery.lost.directory.ids': text({
-    allowed: 'directory.ids, separated by commas',
+    allowed: 'comma-separated directory.id values',
     documentation:
       'Permanently lost data directories. If the metadata quorum has no leader, this broker recovers it without them. Needed only if authentication or ACLs prevent flotilla recover. Safe to leave set.',
     parse: (value) => value.split(',').map(parseDirectoryId),
@@ -172,7 +171,7 @@ export const BROKER_PROPERTIES = {
     default: 1,
     min: 1,
     documentation:
-      'Replicas that must flush a record before it is acknowledged. A majority is always required, even if this is lower.',
+      'Replicas that must flush a record before acks=all is acknowledged. A majority is always required, even if this is lower.',
   }),
   'auto.create.topics.enable': boolean({
     default: true,
@@ -286,7 +285,7 @@ export const BROKER_PROPERTIES = {
     default: 256 * MIB,
     min: MIB,
     documentation:
-      'Maximum unsent Fetch response bytes across all connections. Above this, a fetch returns at most one batch per partition.',
+      'Maximum unsent Fetch response bytes across all connections. Above this, a fetch returns at most one batch.',
   }),
 
   // Groups
@@ -368,12 +367,14 @@ export const BROKER_PROPERTIES = {
   'raft.group.max.uncommitted.bytes': long({
     default: 16 * MIB,
     min: MIB,
-    documentation: 'Maximum uncommitted bytes per partition. Above this, produce requests fail with a retriable error.',
+    documentation:
+      'Maximum uncommitted bytes per partition. Above this, produce requests wait; a large backlog gets a retriable error.',
   }),
   'raft.max.uncommitted.bytes': long({
     default: 128 * MIB,
     min: MIB,
-    documentation: 'Like raft.group.max.uncommitted.bytes, for all partitions of the broker together.',
+    documentation:
+      'Like raft.group.max.uncommitted.bytes, for all partitions of the broker together. Capped at a quarter of wal.max.bytes.',
   }),
 
   // Disk
@@ -471,7 +472,7 @@ export type BrokerProperties = ParsedConfig<typeof BROKER_PROPERTIES>;
 function parseToken(value: string): string {
   const trimmed = value.trim();
   if (/^[\x21-\x7e]{16,}$/.test(trimmed)) return trimmed;
-  throw new RefusedConfigError('It can be guessed, or not be sent');
+  throw new RefusedConfigError('It is too short or contains invalid characters');
 }
 
 function nonEmpty(value: string): string {
@@ -480,7 +481,7 @@ function nonEmpty(value: string): string {
   return trimmed;
 }
 
-/** In hex. */
+/** Converts base64url to hex. */
 function parseDirectoryId(value: string): string {
   const bytes = Buffer.from(value.trim(), 'base64url');
   if (bytes.length !== 16) throw new RefusedConfigError(`"${value}" is not a directory.id`);

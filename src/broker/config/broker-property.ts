@@ -1,14 +1,13 @@
-/** A single property of a broker's file: what it is, and the sentence that refuses it. */
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
 import type { ConfigDefinition } from './config-definition.ts';
 import { parseListenerPropertyName } from './listener-properties.ts';
 
-/** A property that the broker can not start with. The message is the line to print. */
+/** A configuration error that prevents startup. The message is printed as is. */
 export class BrokerConfigError extends Error {
   override name = 'BrokerConfigError';
 }
 
-/** Of a property as it may stand in a file, those of single listeners included; undefined if there is none. */
+/** Also resolves per-listener names. Returns undefined for an unknown property. */
 export function definitionOf(name: string): ConfigDefinition<unknown> | undefined {
   const property = parseListenerPropertyName(name)?.property ?? name;
   if (!Object.hasOwn(BROKER_PROPERTIES, property)) return undefined;
@@ -22,7 +21,7 @@ export function refusal(name: string, value: string, why: string, allowed: strin
   );
 }
 
-/** The value behind `sign`; nothing for a secret, and for an unknown property, which may be a secret's misspelt name. */
+/** Returns `sign` and the value, or '' for a secret or an unknown property (it may be a misspelled secret). */
 export function shown(name: string, sign: string, value: string): string {
   const definition = definitionOf(name);
   if (definition === undefined || definition.isSecret === true) return '';

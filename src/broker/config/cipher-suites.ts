@@ -1,4 +1,4 @@
-/** TLS cipher suites by the names that Java's users write, and OpenSSL's for them. Only those with forward secrecy and authenticated encryption are served. */
+/** Maps Java's cipher suite names to OpenSSL's. Only AEAD suites with forward secrecy can be configured. */
 import { RefusedConfigError } from './refused-config-error.ts';
 
 const SERVED: Readonly<Record<string, string>> = {
@@ -13,14 +13,14 @@ const SERVED: Readonly<Record<string, string>> = {
   TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-RSA-CHACHA20-POLY1305',
 };
 
-/** Names with commas between them → OpenSSL's names. */
+/** Converts a comma-separated list to OpenSSL's names. */
 export function parseCipherSuites(text: string): readonly string[] {
   const names = text.split(',').map((name) => name.trim());
   return names
     .filter((name) => name !== '')
     .map((name) => {
       const suite = Object.hasOwn(SERVED, name) ? SERVED[name] : Object.values(SERVED).find((each) => each === name);
-      if (suite === undefined) throw new RefusedConfigError(`${name} is not served`);
+      if (suite === undefined) throw new RefusedConfigError(`${name} is not supported`);
       return suite;
     });
 }

@@ -1,4 +1,3 @@
-/** Compaction of topics with `cleanup.policy=compact`, by Kafka's names. */
 import { long, ratio } from './config-definition.ts';
 
 const MIB = 2 ** 20;
@@ -45,7 +44,7 @@ export const CLEANER_PROPERTIES = {
 
 const RATE = 'log.cleaner.io.max.bytes.per.second';
 
-/** What was set for all brokers while they run goes before the file of this one. */
+/** A dynamic cluster-wide value overrides the broker's file. */
 export function cleanerRate(
   ofAll: ReadonlyMap<string, string> | undefined,
   config: { readonly [RATE]: number },

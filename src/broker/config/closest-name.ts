@@ -1,6 +1,4 @@
-/** Finds the known name that an unknown one was probably meant to be. */
-
-/** The name with the smallest edit distance to `name`, undefined if none is closer than a third of its length. */
+/** The known name with the smallest edit distance to `name`, if that is at most a third of its length. */
 export function closestName(name: string, known: Iterable<string>): string | undefined {
   let best: string | undefined;
   let bestDistance = Math.floor(name.length / 3) + 1;
@@ -14,7 +12,7 @@ export function closestName(name: string, known: Iterable<string>): string | und
   return best;
 }
 
-/** Levenshtein's distance, or `limit` if it is at least that. */
+/** The Levenshtein distance, capped at `limit`. */
 function editDistance(left: string, right: string, limit: number): number {
   if (Math.abs(left.length - right.length) >= limit) return limit;
   let previous = Array.from({ length: right.length + 1 }, (_, index) => index);

@@ -1,4 +1,4 @@
-/** Validation of configs that clients set: on CreateTopics, AlterConfigs and IncrementalAlterConfigs. Pure; errors are sentences for people. */
+/** Validates the configs in CreateTopics, AlterConfigs and IncrementalAlterConfigs. */
 import { STRING_BYTES_MAX } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from './broker-properties.ts';
@@ -14,12 +14,12 @@ export interface ConfigOperation {
   readonly value: string | null;
 }
 
-/** `configs`: what is set after the change. `refused`: nothing changes. */
+/** `configs` is the complete set after the change. */
 export type ConfigChangeOutcome =
   | { readonly kind: 'configs'; readonly configs: ReadonlyMap<string, string> }
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
 
-/** Applies operations to the configs set on a topic (`current` is empty for a new one). All or nothing. */
+/** Applies all operations or none. `current` is empty for a new topic. */
 export function changeTopicConfigs(
   current: ReadonlyMap<string, string>,
   operations: readonly ConfigOperation[],
@@ -35,7 +35,7 @@ export function changeBrokerConfigs(
   return change(current, operations, brokerDefinition);
 }
 
-/** The same for the configs of a single broker. What is not set there can be deleted whatever it is: tools clear what they may have set. */
+/** Applies operations to one broker's configs. Deleting any unset name succeeds, as tools clean up blindly. */
 export function changeOwnConfigs(
   current: ReadonlyMap<string, string>,
   operations: readonly ConfigOperation[],
@@ -47,7 +47,7 @@ export function changeOwnConfigs(
   }
   return refused(
     ErrorCode.INVALID_REQUEST,
-    `Config ${stranger.name} of a single broker is in its properties file. At run time a broker has ${Object.keys(OWN_CONFIGS).join(' and ')} of its own; others hold for all brokers (empty name)`,
+    `Config ${stranger.name} cannot be set for a single broker at run time; only ${Object.keys(OWN_CONFIGS).join(' and ')} can. Use the properties file, or set it for all brokers (empty resource name)`,
   );
 }
 
@@ -59,14 +59,14 @@ function change(
   const configs = new Map(current);
   const seen = new Set<string>();
   for (const { name, operation, value } of operations) {
-    if (seen.has(name)) return refused(ErrorCode.INVALID_REQUEST, `Config ${name} is named twice`);
+    if (seen.has(name)) return refused(ErrorCode.INVALID_REQUEST, `Config ${name} is listed twice`);
     seen.add(name);
     if (value === null && operation !== 'delete') {
-      return refused(ErrorCode.INVALID_REQUEST, `Config ${name} has no value; to go back to its default, delete it`);
+      return refused(ErrorCode.INVALID_REQUEST, `Config ${name} has no value; delete it to restore the default`);
     }
   }
   for (const { name, operation, value } of operations) {
-    // Whatever its name: tools such as MirrorMaker delete every config that should have its default.
+    // The name is not checked: tools such as MirrorMaker delete every config that should have its default.
     if (operation === 'delete' || value === null) {
       configs.delete(name);
       continue;
@@ -98,7 +98,6 @@ function refused(errorCode: ErrorCode, message: string): ConfigChangeOutcome {
   return { kind: 'refused', errorCode, message };
 }
 
-/** Append to or subtract from a list. */
 function edited(
   name: string,
   definition: ConfigDefinition<unknown>,
@@ -129,7 +128,7 @@ function brokerDefinition(name: string): ConfigDefinition<unknown> {
   if (DYNAMIC_BROKER_PROPERTIES.has(name as BrokerPropertyName)) return BROKER_PROPERTIES[name as BrokerPropertyName];
   if (Object.hasOwn(BROKER_PROPERTIES, name)) {
     throw new RefusedConfigError(
-      `Property ${name} can not be changed at run time, only in the properties file of each broker`,
+      `Property ${name} cannot be changed at run time, only in the properties file of each broker`,
     );
   }
   throw unknownConfig('broker', name, DYNAMIC_BROKER_PROPERTIES);
@@ -137,6 +136,6 @@ function brokerDefinition(name: string): ConfigDefinition<unknown> {
 
 function unknownConfig(kind: string, name: string, known: Iterable<string>): RefusedConfigError {
   const closest = closestName(name, known);
-  const hint = closest === undefined ? '' : `; the closest known one is ${closest}`;
+  const hint = closest === undefined ? '' : `; did you mean ${closest}?`;
   return new RefusedConfigError(`Unknown ${kind} config name: ${name}${hint}`);
 }

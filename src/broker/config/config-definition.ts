@@ -1,8 +1,8 @@
 /**
- * What a configuration property is: its type, its default, what it allows and what it means. Broker properties and topic configs are tables of these, so that parsing, validation,
- * DescribeConfigs and the documentation can not drift apart.
+ * Broker properties and topic configs are tables of these definitions, which drive parsing, validation, DescribeConfigs
+ * and the documentation.
  *
- * A value travels as text (properties file, CreateTopics, the metadata log) and is parsed at the edge; `undefined` stands for "not set and no default".
+ * Values are stored and sent as text, and parsed where they are used. `undefined` means unset with no default.
  */
 import { Secret } from '../../std/secret.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -13,23 +13,23 @@ export type ConfigType = (typeof CONFIG_TYPE)[keyof typeof CONFIG_TYPE];
 
 export interface ConfigDefinition<Value> {
   readonly type: ConfigType;
-  /** As text; null if there is none: then the parsed value is undefined, unless the property is required. */
+  /** Null if there is no default. An optional property that is unset then parses to undefined. */
   readonly defaultText: string | null;
   readonly required: boolean;
-  /** For people: completes the sentence "Allowed: …". */
+  /** Completes the sentence "Allowed: …". */
   readonly allowed: string;
   readonly documentation: string;
-  /** Most that counts. More is taken with a warning, as an earlier version took it. */
+  /** The effective maximum. Larger values only cause a warning, because an earlier release accepted them. */
   readonly settableMax?: number | undefined;
-  /** Its value is shown to nobody. */
+  /** The value is never shown. */
   readonly isSecret?: true;
   /** A listener may have its own value (`listener-properties.ts`). */
   readonly perListener?: true;
   /** Throws {@link RefusedConfigError} saying what is wrong with the text. */
   parse(text: string): Value;
-  /** The feature level from which this value may be stored: older brokers would stop at it, or not do what it says. */
+  /** The feature level needed to store this value. Older brokers would fail on it or ignore it. */
   levelOf?(value: Value): number;
-  /** Why this value does not do here what it does in Kafka; undefined if it does. */
+  /** Why this value does not have the effect that it has in Kafka; undefined if it does. */
   whyNoEffect?(value: Value): string | undefined;
 }
 
@@ -46,7 +46,7 @@ interface NumberOptions<Default extends number | bigint | undefined> {
   readonly documentation: string;
 }
 
-/** `Value` with undefined added when there is neither a default nor a duty to set it. */
+/** Adds undefined to `Value` if the property is optional and has no default. */
 type Optional<Value, Options> = Options extends { default: NonNullable<unknown> } | { required: true }
   ? Value
   : Value | undefined;
@@ -58,7 +58,7 @@ export function int<const Options extends NumberOptions<number | undefined>>(
   return integer(CONFIG_TYPE.int, BigInt(options.min ?? -INT_MAX - 1), BigInt(options.max ?? INT_MAX), options);
 }
 
-/** A 64-bit integer within [min, max]; beyond 2^53 it is cut to that, which means "no limit" wherever such values are used. */
+/** A 64-bit integer within [min, max]. Values are clamped to 2^53 - 1, which in practice means "no limit". */
 export function long<const Options extends NumberOptions<number | bigint | undefined>>(
   options: Options,
 ): ConfigDefinition<Optional<number, Options>> {
@@ -104,7 +104,7 @@ export function ratio(options: { default: number; documentation: string }): Conf
     parse(text) {
       const value = text.trim() === '' ? Number.NaN : Number(text);
       if (value >= 0 && value <= 1) return value;
-      throw new RefusedConfigError(`"${text}" is not one`);
+      throw new RefusedConfigError(`"${text}" is not a valid ratio`);
     },
   };
 }
@@ -120,18 +120,17 @@ export function boolean(options: { default: boolean; documentation: string }): C
       const lower = text.trim().toLowerCase();
       if (lower === 'true') return true;
       if (lower === 'false') return false;
-      throw new RefusedConfigError('There is no such value');
+      throw new RefusedConfigError('The value is not recognized');
     },
   };
 }
 
-/** One of a few words. */
 export function oneOf<const Word extends string>(options: {
   words: readonly Word[];
   default: Word;
   documentation: string;
   type?: ConfigType;
-  /** Capitals are taken for small letters. Not for what is stored: older brokers would refuse it. */
+  /** Ignores case. Do not use it for stored configs: older brokers would reject the value. */
   anyCase?: boolean;
 }): ConfigDefinition<Word> {
   const allowed = options.words.join(' or ');
@@ -145,7 +144,7 @@ export function oneOf<const Word extends string>(options: {
       const given = options.anyCase === true ? text.trim().toLowerCase() : text.trim();
       const word = options.words.find((candidate) => candidate === given);
       if (word !== undefined) return word;
-      throw new RefusedConfigError('There is no such value');
+      throw new RefusedConfigError('The value is not recognized');
     },
   };
 }
@@ -159,7 +158,7 @@ interface TextOptions<Value> {
   parse(text: string): Value;
 }
 
-/** Text with a grammar of its own; `parse` throws {@link RefusedConfigError}. */
+/** A value with its own syntax. `parse` throws {@link RefusedConfigError}. */
 export function text<Value, const Options extends TextOptions<Value>>(
   options: Options & { parse(text: string): Value },
 ): ConfigDefinition<Optional<Value, Options>> {
@@ -173,7 +172,7 @@ export function text<Value, const Options extends TextOptions<Value>>(
   };
 }
 
-/** `parse` must not repeat the text in what it throws. */
+/** Errors from `parse` must not quote the value. */
 export function secret(
   documentation: string,
   { allowed = 'text', parse = (value: string) => value.trim() } = {},
@@ -189,12 +188,11 @@ export function secret(
   };
 }
 
-/** Table of definitions → object of parsed values. */
 export type ParsedConfig<Table> = {
   readonly [Name in keyof Table]: Table[Name] extends ConfigDefinition<infer Value> ? Value : never;
 };
 
-/** A table of properties that a listener may have its own value of. */
+/** Marks every property in `table` as overridable per listener. */
 export function perListener<Table extends Readonly<Record<string, ConfigDefinition<unknown>>>>(table: Table): Table {
   const entries = Object.entries(table).map(([name, definition]) => [name, { ...definition, perListener: true }]);
   return Object.fromEntries(entries) as Table;

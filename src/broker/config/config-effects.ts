@@ -1,11 +1,10 @@
-/** What follows from configs that are set: the feature level that they need, and those that have no effect. */
 import type { ConfigDefinition } from './config-definition.ts';
 
 type Definitions = Readonly<Record<string, ConfigDefinition<unknown>>>;
-/** Their values have been checked. Unknown names were set by another version. */
+/** Validated configs. An unknown name was set by another version. */
 type Configs = Iterable<readonly [name: string, value: string]>;
 
-/** "NAME=VALUE has no effect. WHY" for each that has none. */
+/** Returns a warning for each config that has no effect. */
 export function withoutEffect(definitions: Definitions, configs: Configs): string[] {
   return [...configs].flatMap(([name, value]) => {
     const why = whyNoEffect(definitions[name], value);
@@ -23,7 +22,7 @@ export function levelRefusal(definitions: Definitions, configs: Configs, feature
     const definition = definitions[name];
     const level = definition?.levelOf?.(definition.parse(value)) ?? 1;
     if (featureLevel >= level) continue;
-    return `Config ${name} needs feature level ${level} to be "${value}", the cluster is at ${featureLevel}: flotilla cluster raise`;
+    return `Config ${name} needs feature level ${level} to be "${value}", but the cluster is at ${featureLevel}. Run flotilla cluster raise`;
   }
   return undefined;
 }

@@ -1,4 +1,3 @@
-/** How many clients may come, and how fast: what one of them uses up is taken from all others. */
 import { boolean, CONFIG_TYPE, int, perListener, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -31,7 +30,7 @@ export const CONNECTION_PROPERTIES = {
   'max.connections.per.ip.overrides': text({
     default: '',
     type: CONFIG_TYPE.list,
-    allowed: 'ADDRESS:NUMBER with commas between several',
+    allowed: 'comma-separated ADDRESS:NUMBER',
     documentation: 'Per-address overrides of max.connections.per.ip. Host names are ignored.',
     parse: parseOverrides,
   }),

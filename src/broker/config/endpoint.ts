@@ -1,4 +1,3 @@
-/** Addresses in properties: endpoints (`host:port`) and quorum voters (`id@host:port`). */
 import { RefusedConfigError } from './refused-config-error.ts';
 
 export interface Endpoint {
@@ -17,7 +16,7 @@ const HOST_PORT = /^(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]*):(\d{1,5})$/;
 /** `host:port`, IPv6 in brackets. */
 export function parseEndpoint(text: string): Endpoint {
   const match = HOST_PORT.exec(text.trim());
-  if (match === null) throw new RefusedConfigError(`"${text}" is not an address`);
+  if (match === null) throw new RefusedConfigError(`"${text}" is not host:port`);
   const bracketed = match[1]!.startsWith('[');
   const host = bracketed ? match[1]!.slice(1, -1) : match[1]!;
   if (bracketed && !host.includes(':')) throw new RefusedConfigError(`"${match[1]}" is not an IPv6 address`);
@@ -33,11 +32,11 @@ export function parseVoters(text: string): readonly Voter[] {
   const addresses = new Set<string>();
   for (const part of text.split(',')) {
     const match = /^\s*(\d{1,9})@(.+)$/.exec(part);
-    if (match === null) throw new RefusedConfigError(`"${part.trim()}" is not a voter`);
+    if (match === null) throw new RefusedConfigError(`"${part.trim()}" is not id@host:port`);
     const brokerId = Number(match[1]);
     const endpoint = parseEndpoint(match[2]!);
     if (endpoint.host === '' || endpoint.port === 0) {
-      throw new RefusedConfigError(`"${part.trim()}" needs a host and a port that others can connect to`);
+      throw new RefusedConfigError(`"${part.trim()}" needs a host and a port that other brokers can connect to`);
     }
     if (ids.has(brokerId)) throw new RefusedConfigError(`Voter ${brokerId} is listed twice`);
     const address = `${endpoint.host}:${endpoint.port}`;
@@ -47,12 +46,12 @@ export function parseVoters(text: string): readonly Voter[] {
     voters.push({ brokerId, ...endpoint });
   }
   if (voters.length !== 1 && voters.length !== 3 && voters.length !== 5) {
-    throw new RefusedConfigError(`${voters.length} voters are given, but a metadata quorum has 1, 3 or 5`);
+    throw new RefusedConfigError(`${voters.length} voters are listed, but a metadata quorum needs 1, 3 or 5`);
   }
   return voters.sort((left, right) => left.brokerId - right.brokerId);
 }
 
-/** True where a listener stands for every interface: nobody can connect to such an address from elsewhere. */
+/** Whether `host` means all interfaces. Such an address cannot be advertised. */
 export function isWildcard(host: string): boolean {
   return host === '' || host === '0.0.0.0' || /^[0:]*:[0:]*$/.test(host);
 }

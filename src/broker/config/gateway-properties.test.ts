@@ -15,7 +15,7 @@ test('a star stands for any characters, and nothing else is special', () => {
   );
 });
 
-test('a value set at run time replaces that of the file, even if it is empty', () => {
+test('a dynamic value overrides the file, even if it is empty', () => {
   const atRunTime = (value: string) => new Map([[EXEMPT_CLIENT_IDS, value]]);
   expect(isExemptClient('ui', atRunTime('tools-*, ui'), inFile())).toBe(true);
   expect(isExemptClient('', atRunTime(''), inFile('*'))).toBe(false);

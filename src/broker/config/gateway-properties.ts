@@ -6,7 +6,7 @@ export const GATEWAY_PROPERTIES = {
   [EXEMPT_CLIENT_IDS]: text({
     default: '',
     type: CONFIG_TYPE.list,
-    allowed: 'client ids with commas between them; * stands for any characters',
+    allowed: 'comma-separated client ids; * matches any characters',
     documentation:
       'kafkajs clients that see the real partition leaders instead of a gateway. Meant for admin tools: an exempt producer can lose records when leaders change.',
     parse: (value): readonly string[] =>

@@ -1,4 +1,4 @@
-/** Kafka's topic configs that change nothing here. Programs send them, so they are checked as Kafka does and stored. */
+/** Kafka topic configs that have no effect here. Applications send them, so they are validated and stored. */
 
 import { LEVEL } from '../../std/feature-level.ts';
 import { boolean, type ConfigDefinition, int, long, text } from './config-definition.ts';
@@ -6,7 +6,7 @@ import { RefusedConfigError } from './refused-config-error.ts';
 import { NOT_RECOMPRESSED } from './storage-configs.ts';
 
 const ALWAYS_FLUSHED = 'Every record is flushed on a quorum before it is acknowledged';
-const REMOVED = 'Kafka 4 has removed it, and it is accepted for copies of older topics';
+const REMOVED = 'Kafka 4 removed it; it is accepted so that older topics can be copied';
 const GZIP_LEVEL = int({ default: -1, min: -1, max: 9, documentation: '' });
 
 export const INERT_TOPIC_CONFIGS = {
@@ -15,7 +15,7 @@ export const INERT_TOPIC_CONFIGS = {
     documentation,
     allowed: '-1, or an integer from 1 to 9',
     parse(value: string): number {
-      if (GZIP_LEVEL.parse(value) === 0) throw new RefusedConfigError('There is no such level');
+      if (GZIP_LEVEL.parse(value) === 0) throw new RefusedConfigError('Level 0 is not valid');
       return GZIP_LEVEL.parse(value);
     },
   })),
@@ -30,21 +30,21 @@ export const INERT_TOPIC_CONFIGS = {
   ),
   'flush.messages': released(inert(ALWAYS_FLUSHED, (documentation) => long({ default: 1, min: 1, documentation }))),
   'flush.ms': released(inert(ALWAYS_FLUSHED, (documentation) => long({ default: 0, min: 0, documentation }))),
-  'internal.segment.bytes': inert('Use segment.bytes, which may be as small', (documentation) =>
+  'internal.segment.bytes': inert('Use segment.bytes, which accepts equally small values', (documentation) =>
     int({ documentation }),
   ),
   'message.downconversion.enable': inert(REMOVED, anyText),
   'message.format.version': inert(REMOVED, anyText),
   'message.timestamp.difference.max.ms': inert(REMOVED, (documentation) => long({ min: 0, documentation })),
-  preallocate: onlyFalse('Segment files are written in large pieces and never preallocated'),
-  'segment.index.bytes': inert('Indexes grow as needed and never end a segment', (documentation) =>
+  preallocate: onlyFalse('Segment files are never preallocated'),
+  'segment.index.bytes': inert('Indexes grow as needed and never cause a segment to roll', (documentation) =>
     int({ default: 10_485_760, min: 4, documentation }),
   ),
-  'segment.jitter.ms': inert('Segments end at segment.ms, without jitter', (documentation) =>
+  'segment.jitter.ms': inert('Segments roll at segment.ms, without jitter', (documentation) =>
     long({ default: 0, min: 0, documentation }),
   ),
   'unclean.leader.election.enable': onlyFalse(
-    'A leader always has every acknowledged record. After a majority is lost for good, use flotilla recover',
+    'A leader always has every acknowledged record. If a majority is permanently lost, use flotilla recover',
   ),
 };
 
@@ -59,7 +59,7 @@ function inert(why: string, define: (documentation: string) => ConfigDefinition<
   };
 }
 
-/** Every version has accepted it. */
+/** For configs that every release has accepted. */
 function released(definition: Inert): Inert {
   return { ...definition, levelOf: () => 1 };
 }

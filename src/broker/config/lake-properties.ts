@@ -1,4 +1,4 @@
-/** Where the tables of exported topics belong, and how to get there. Names are those of Iceberg's own clients. */
+/** Properties of the Iceberg export, named as in Iceberg's own clients. */
 import { unservedStore } from '../../std/unserved-store.ts';
 import { boolean, long, type ParsedConfig, secret, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -7,7 +7,7 @@ const GIB = 2 ** 30;
 
 export const LAKE_PROPERTIES = {
   'iceberg.warehouse': text({
-    allowed: 's3://BUCKET or s3://BUCKET/FOLDER, or the path of a folder that all brokers share',
+    allowed: 's3://BUCKET[/FOLDER], or the path of a directory shared by all brokers',
     documentation:
       'Location of the Apache Iceberg tables of topics with iceberg.enable=true, each under NAMESPACE/TOPIC. With iceberg.catalog.uri, the catalog chooses locations and this is only the default of iceberg.catalog.warehouse.',
     parse: (value) => {
@@ -16,17 +16,17 @@ export const LAKE_PROPERTIES = {
       if (/^(file:\/\/)?\/./.test(trimmed)) return trimmed;
       throw new RefusedConfigError(
         unservedStore(trimmed) ??
-          (/^\w+:\/\//.test(trimmed) ? `${trimmed} is of another kind of store` : 'It is not an absolute path'),
+          (/^\w+:\/\//.test(trimmed) ? `${trimmed} is not a supported object store URL` : 'It is not an absolute path'),
       );
     },
   }),
   'iceberg.catalog.uri': text({
-    allowed: 'http(s)://HOST:PORT/PATH, up to where /v1 follows',
+    allowed: 'http(s)://HOST:PORT/PATH, without the trailing /v1',
     documentation: 'REST catalog that manages the exported tables, instead of iceberg.warehouse.',
     parse: (value) => parseAddress(value),
   }),
   'iceberg.catalog.warehouse': text({
-    allowed: 'what the catalog calls it: a name, an address or an ARN',
+    allowed: 'a name, URL or ARN, depending on the catalog',
     documentation:
       "Warehouse to request from the catalog. Defaults to iceberg.warehouse, then to the catalog's default.",
     parse: (value) => value.trim(),
@@ -36,12 +36,12 @@ export const LAKE_PROPERTIES = {
     allowed: 'CLIENT_ID:CLIENT_SECRET',
     parse: (value) => {
       if (/^[^:]+:./.test(value.trim())) return value.trim();
-      throw new RefusedConfigError('It has no colon between two parts');
+      throw new RefusedConfigError('It needs a client id and a secret, separated by a colon');
     },
   }),
   'iceberg.catalog.scope': text({
     default: 'catalog',
-    allowed: 'a scope, or several with spaces between them',
+    allowed: 'space-separated scopes',
     documentation: 'OAuth2 scope requested with iceberg.catalog.credential.',
     parse: (value) => value.trim(),
   }),
@@ -57,7 +57,7 @@ export const LAKE_PROPERTIES = {
   }),
   'iceberg.catalog.rest.signing-name': text({
     default: 'execute-api',
-    allowed: 'a service of AWS: glue, s3tables',
+    allowed: 'an AWS service name, such as glue or s3tables',
     documentation: 'Service name for SigV4 signing.',
     parse: (value) => value.trim(),
   }),
@@ -68,12 +68,12 @@ export const LAKE_PROPERTIES = {
   }),
   'iceberg.namespace': text({
     default: 'kafka',
-    allowed: 'letters, digits, - and _; with a catalog also dots between the levels',
+    allowed: 'letters, digits, - and _; with a catalog, dots separate levels',
     documentation: 'Namespace of the tables.',
     parse: (value) => {
       const trimmed = value.trim();
       if (/^[\w-]+(\.[\w-]+)*$/.test(trimmed)) return trimmed;
-      throw new RefusedConfigError('It has other characters');
+      throw new RefusedConfigError('It contains invalid characters');
     },
   }),
   'iceberg.retention.hold.bytes': long({
@@ -86,7 +86,6 @@ export const LAKE_PROPERTIES = {
 
 type LakeProperties = ParsedConfig<typeof LAKE_PROPERTIES>;
 
-/** Whether tables have a place, so that topics can be exported. */
 export function hasLake(config: Pick<LakeProperties, 'iceberg.warehouse' | 'iceberg.catalog.uri'>): boolean {
   return config['iceberg.warehouse'] !== undefined || config['iceberg.catalog.uri'] !== undefined;
 }
@@ -97,7 +96,7 @@ export interface PropertyProblem {
   readonly allowed: string;
 }
 
-/** What can not be meant together: a broker that guessed would write tables to another place, or ask for them as somebody else. */
+/** Finds conflicting properties. Guessing could write tables to the wrong place or with the wrong identity. */
 export function lakeProblem(
   config: LakeProperties,
   isSet: (name: keyof typeof LAKE_PROPERTIES) => boolean,
@@ -105,13 +104,13 @@ export function lakeProblem(
   const names = Object.keys(LAKE_PROPERTIES) as (keyof typeof LAKE_PROPERTIES)[];
   const stray = names.find((name) => name.startsWith('iceberg.catalog.') && isSet(name));
   if (stray !== undefined && config['iceberg.catalog.uri'] === undefined) {
-    return { name: stray, why: 'There is no catalog', allowed: 'only together with iceberg.catalog.uri' };
+    return { name: stray, why: 'No catalog is configured', allowed: 'only together with iceberg.catalog.uri' };
   }
   const proofs = (['iceberg.catalog.token', 'iceberg.catalog.credential'] as const).filter(isSet);
   if (proofs.length + Number(config['iceberg.catalog.rest.sigv4-enabled']) < 2) return undefined;
   return {
     name: proofs[0]!,
-    why: 'There is another way to prove who asks the catalog',
+    why: 'Another way to authenticate to the catalog is also configured',
     allowed: 'one of iceberg.catalog.token, iceberg.catalog.credential and iceberg.catalog.rest.sigv4-enabled',
   };
 }
@@ -120,6 +119,6 @@ function parseAddress(value: string): string {
   const trimmed = value.trim().replace(/\/+$/, '');
   if (/^https?:\/\/[^/\s@?#]+(\/[^\s?#]*)?$/.test(trimmed) && URL.canParse(trimmed)) return trimmed;
   throw new RefusedConfigError(
-    trimmed.includes('@') ? 'It has a user or a password' : 'It is not the address of a server',
+    trimmed.includes('@') ? 'It must not contain a user name or password' : 'It is not a valid server URL',
   );
 }

@@ -6,6 +6,6 @@ test.each([
   ['listener.name.in-1.plain.sasl.jaas.config', { listener: 'IN-1', mechanism: 'plain', property: 'sasl.jaas.config' }],
   ['listener.name.x', undefined],
   ['ssl.client.auth', undefined],
-])('parseListenerPropertyName() takes %s apart', (name, parts) => {
+])('parseListenerPropertyName() parses %s', (name, parts) => {
   expect(parseListenerPropertyName(name)).toEqual(parts);
 });

@@ -1,20 +1,20 @@
 /**
- * Properties that each listener may have its own value of, in Kafka's syntax: `listener.name.<name in lower case>.<property>` goes before the plain property, and for SASL
- * `listener.name.<name>.<mechanism in lower case>.<property>` before both.
+ * Per-listener overrides, in Kafka's syntax. `listener.name.<listener>.<property>` overrides the plain property, and
+ * `listener.name.<listener>.<mechanism>.<property>` overrides both. Listener and mechanism are lowercase.
  */
 import type { BrokerProperties, BrokerPropertyName } from './broker-properties.ts';
 
 const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer', 'gssapi'];
 
 export interface ListenerPropertyName {
-  /** In capitals, as in `listeners`. */
+  /** Uppercase, as in `listeners`. */
   readonly listener: string;
-  /** In small letters; undefined: for all mechanisms, or not about SASL. */
+  /** Lowercase. Undefined if the property is not specific to a SASL mechanism. */
   readonly mechanism: string | undefined;
   readonly property: string;
 }
 
-/** Takes a property's name apart; undefined if it is not about one listener. */
+/** Returns undefined if `name` is not a per-listener property. */
 export function parseListenerPropertyName(name: string): ListenerPropertyName | undefined {
   const match = /^listener\.name\.([A-Za-z0-9_-]+)\.(.+)$/.exec(name);
   if (match === null) return undefined;
@@ -25,24 +25,21 @@ export function parseListenerPropertyName(name: string): ListenerPropertyName | 
 }
 
 export interface ListenerScope {
-  /** As `listeners` names it. */
   readonly listener: string;
-  /** As clients write it. */
   readonly mechanism?: string;
 }
 
-/** Values of single listeners, under the name that the file has for them. */
+/** Per-listener overrides, by their full property name. */
 export interface ListenerValues {
   readonly listenerValues: ReadonlyMap<string, unknown>;
 }
 
-/** The name under which a file has the value of one listener. */
 export function nameInFile(property: string, { listener, mechanism }: ListenerScope): string {
   const scope = mechanism === undefined ? listener : `${listener}.${mechanism}`;
   return `listener.name.${scope.toLowerCase()}.${property}`;
 }
 
-/** What holds for a listener, and for logins with a mechanism. */
+/** The effective value for a listener and, optionally, a SASL mechanism. */
 export function listenerProperty<Name extends BrokerPropertyName>(
   config: BrokerProperties & ListenerValues,
   name: Name,

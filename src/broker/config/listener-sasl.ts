@@ -11,14 +11,17 @@ import { listenerProperty } from './listener-properties.ts';
 import { OAUTH_PROPERTIES } from './oauth-properties.ts';
 import { SASL_PROPERTIES } from './sasl-properties.ts';
 
-/** What is missing for logins on the listeners; undefined if nothing is. */
 export function saslProblem(config: BrokerProperties & ListenerValues): ConfigProblem | undefined {
   for (const { name: listener } of config.listeners) {
     if (!securityOf(config, listener).isSasl) continue;
     const mechanisms = listenerProperty(config, 'sasl.enabled.mechanisms', { listener });
     if (mechanisms === undefined) {
       const { allowed } = SASL_PROPERTIES['sasl.enabled.mechanisms'];
-      return { name: 'sasl.enabled.mechanisms', why: `Nobody could log in on listener ${listener}`, allowed };
+      return {
+        name: 'sasl.enabled.mechanisms',
+        why: `Listener ${listener} uses SASL, but no mechanism is enabled`,
+        allowed,
+      };
     }
     if (mechanisms.includes('OAUTHBEARER')) {
       const problem = oauthProblem(config, listener);
@@ -34,7 +37,7 @@ export function saslProblem(config: BrokerProperties & ListenerValues): ConfigPr
 
 function plainUsersFlaw(config: BrokerProperties & ListenerValues, listener: string): string | undefined {
   const users = listenerProperty(config, 'sasl.jaas.config', { listener, mechanism: 'PLAIN' });
-  if (users === undefined) return 'PLAIN has no users without it';
+  if (users === undefined) return 'PLAIN is enabled, but has no users';
   try {
     parsePlainUsers(users.reveal());
     return undefined;
@@ -43,7 +46,6 @@ function plainUsersFlaw(config: BrokerProperties & ListenerValues, listener: str
   }
 }
 
-/** What is missing for OAUTHBEARER on a listener; undefined if nothing is. */
 function oauthProblem(config: BrokerProperties & ListenerValues, listener: string) {
   const needed = [
     'sasl.oauthbearer.jwks.endpoint.url',
@@ -54,10 +56,14 @@ function oauthProblem(config: BrokerProperties & ListenerValues, listener: strin
     (each) => listenerProperty(config, each, { listener, mechanism: 'OAUTHBEARER' }) === undefined,
   );
   if (name === undefined) return jaasProblem(config, listener);
-  return { name, why: `Listener ${listener} takes tokens (OAUTHBEARER)`, allowed: OAUTH_PROPERTIES[name].allowed };
+  return {
+    name,
+    why: `It is required because listener ${listener} enables OAUTHBEARER`,
+    allowed: OAUTH_PROPERTIES[name].allowed,
+  };
 }
 
-/** Of a listener that {@link oauthProblem} finds nothing wrong with. */
+/** The listener must have passed {@link oauthProblem}. */
 export function tokenRulesOf(config: BrokerProperties & ListenerValues, listener: string): TokenRules {
   const scope = { listener, mechanism: 'OAUTHBEARER' };
   return {
@@ -69,7 +75,7 @@ export function tokenRulesOf(config: BrokerProperties & ListenerValues, listener
   };
 }
 
-/** The `ssl.*` options of the listener's login module, which are for the connection to the identity provider. */
+/** The `ssl.*` options of the listener's login module. They configure the connection to the identity provider. */
 export function providerSslOptions(
   config: BrokerProperties & ListenerValues,
   listener: string,

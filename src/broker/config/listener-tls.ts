@@ -1,4 +1,4 @@
-/** The properties `ssl.*` of a listener → how it speaks TLS. */
+/** Reads and checks a listener's `ssl.*` properties. */
 
 import { Secret } from '../../std/secret.ts';
 import type { ClientAuth, KeyStoreSource, PemPiece, TlsSettings } from '../../std/tls-settings.ts';
@@ -9,7 +9,7 @@ import { referencedFile } from './references.ts';
 
 type ListenerConfig = Omit<BrokerConfig, 'advertised' | 'raftAdvertised'>;
 
-/** Of a listener that {@link tlsProblem} finds nothing wrong with. */
+/** The listener must have passed {@link tlsProblem}. */
 export function tlsSettingsOf(config: ListenerConfig, listener: string): TlsSettings {
   const own = { listener };
   return {
@@ -28,14 +28,13 @@ export function tlsSettingsOf(config: ListenerConfig, listener: string): TlsSett
   };
 }
 
-/** What is missing for a listener that speaks TLS. */
 export function tlsProblem(config: ListenerConfig, listener: string): ConfigProblem | undefined {
   const own = { listener };
   if (keyStoreOf(config, listener) === undefined) {
     const isHalf = listenerProperty(config, 'ssl.keystore.key', own) !== undefined;
     return {
       name: isHalf ? 'ssl.keystore.certificate.chain' : 'ssl.keystore.location',
-      why: `Listener ${listener} speaks TLS, so it needs a private key and a certificate`,
+      why: `Listener ${listener} uses TLS, so it needs a private key and a certificate`,
       allowed: 'a PEM, PKCS12 or JKS file in ssl.keystore.location, or ssl.keystore.key and .certificate.chain',
     };
   }
@@ -46,19 +45,19 @@ export function tlsProblem(config: ListenerConfig, listener: string): ConfigProb
   for (const [location, text] of stores) {
     if (listenerProperty(config, location, own) === undefined || listenerProperty(config, text, own) === undefined)
       continue;
-    return { name: text, why: `Listener ${listener} has ${location}, too`, allowed: 'one of both' };
+    return { name: text, why: `Listener ${listener} also has ${location}`, allowed: 'only one of the two' };
   }
   if (clientAuthOf(config, listener) !== 'none' && trustStoreOf(config, listener) === undefined) {
     return {
       name: 'ssl.client.auth',
-      why: `Listener ${listener} asks for certificates, but nobody is known who vouches for them`,
-      allowed: 'none, or ssl.truststore.location set',
+      why: `Listener ${listener} requests client certificates, but has no trust store to verify them`,
+      allowed: 'none, unless ssl.truststore.location is set',
     };
   }
   return undefined;
 }
 
-/** As in Kafka, a login is proof enough, unless this listener by its name wants a certificate, too. */
+/** As in Kafka, a SASL listener ignores `ssl.client.auth` unless it is set for that listener. */
 export function clientAuthOf(config: ListenerConfig, listener: string): ClientAuth {
   const isOwn = config.listenerValues.has(nameInFile('ssl.client.auth', { listener }));
   const isForClients = config.listeners.some(({ name }) => name === listener);
@@ -104,7 +103,7 @@ export function raftTlsProblem(config: BrokerConfig): ConfigProblem | undefined 
   if (problem !== undefined || tlsSettingsOf(config, RAFT_LISTENER).trustStore !== undefined) return problem;
   return {
     name: 'raft.tls.mode',
-    why: 'Brokers show each other certificates, but nobody is known who vouches for them',
-    allowed: 'off, or listener.name.raft.ssl.truststore.location set',
+    why: "Brokers need a trust store to verify each other's certificates",
+    allowed: 'off, unless listener.name.raft.ssl.truststore.location is set',
   };
 }

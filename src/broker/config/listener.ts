@@ -1,15 +1,14 @@
-/** The listeners of a broker for clients: `NAME://host:port`, several with commas between them, each with a security protocol. */
+/** Parses client listeners (`NAME://host:port,…`) and their security protocols. */
 import { assert } from '../../std/assert.ts';
 import { type Endpoint, isWildcard, parseEndpoint } from './endpoint.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
-/** Where clients are served, or told to go, by the name that both sides of a broker's addresses have in common. */
+/** A bind address or an advertised address. The listener name pairs the two. */
 export interface NamedEndpoint extends Endpoint {
-  /** In capitals. */
+  /** Uppercase. */
   readonly name: string;
 }
 
-/** What a connection has to do before its first request. */
 export const SECURITY_PROTOCOLS = {
   PLAINTEXT: { isTls: false, isSasl: false },
   SSL: { isTls: true, isSasl: false },
@@ -25,7 +24,7 @@ export interface ListenerSecurity {
   readonly isSasl: boolean;
 }
 
-/** A property that does not fit to the others. */
+/** A property that conflicts with others, or that others require. */
 export interface ConfigProblem {
   readonly name: string;
   readonly why: string;
@@ -33,11 +32,11 @@ export interface ConfigProblem {
   readonly allowed: string;
 }
 
-/** What `listener.name.http.…` is about: `http.listener`. */
+/** The listener name of `http.listener`, as in `listener.name.http.*`. */
 export const HTTP_LISTENER = 'HTTP';
-/** The same for `raft.listener`. */
+/** The listener name of `raft.listener`. */
 export const RAFT_LISTENER = 'RAFT';
-/** As many as peers are told of. */
+/** The most that a broker announces to its peers. */
 export const LISTENERS_MAX = 16;
 
 export function parseListeners(text: string): readonly NamedEndpoint[] {
@@ -45,10 +44,10 @@ export function parseListeners(text: string): readonly NamedEndpoint[] {
   for (const part of text.split(',').map((each) => each.trim())) {
     if (part === '') continue;
     const match = /^([A-Za-z0-9_-]{1,64}):\/\/(.*)$/.exec(part);
-    if (match === null) throw new RefusedConfigError(`"${part}" is not a listener`);
+    if (match === null) throw new RefusedConfigError(`"${part}" is not NAME://host:port`);
     const name = match[1]!.toUpperCase();
     if (listeners.some((listener) => listener.name === name)) {
-      throw new RefusedConfigError(`Listener ${name} is listed twice: each needs a name of its own`);
+      throw new RefusedConfigError(`Listener ${name} is listed twice: names must be unique`);
     }
     listeners.push({ name, ...parseEndpoint(match[2]!) });
   }
@@ -77,7 +76,7 @@ export function parseProtocolMap(text: string): ReadonlyMap<string, string> {
   return protocols;
 }
 
-/** How clients of a listener are protected. Its name must be in the map, or be a protocol's. */
+/** The listener must be in the protocol map, or be named after a protocol. */
 export function securityOf(
   config: { readonly 'listener.security.protocol.map': ReadonlyMap<string, string> },
   listener: string,
@@ -87,12 +86,12 @@ export function securityOf(
   return { protocol, ...SECURITY_PROTOCOLS[protocol] };
 }
 
-/** Why a listener can not be served with the protocol that its name stands for; undefined if it can. */
+/** Why a listener has no valid security protocol; undefined if it has one. */
 export function refuseProtocol(name: string, protocols: ReadonlyMap<string, string>): string | undefined {
-  // One that is named after a protocol needs no entry.
+  // A listener that is named after a protocol needs no entry.
   const protocol = protocols.get(name) ?? name;
   if (!isProtocol(protocol)) {
-    if (protocols.has(name)) return `There is no security protocol ${protocol}`;
+    if (protocols.has(name)) return `Unknown security protocol ${protocol}`;
     return `Listener ${name} has no security protocol: listener.security.protocol.map needs ${name}:PLAINTEXT, or another protocol`;
   }
   return undefined;

@@ -1,5 +1,3 @@
-/** Logins with tokens of an identity provider, by Kafka's names. */
-
 import { isLoopback } from '../../std/is-loopback.ts';
 import { CONFIG_TYPE, int, long, perListener, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -19,21 +17,21 @@ export const OAUTH_PROPERTIES = perListener({
     documentation: 'Interval between reloads of the key set. A token with an unknown key also triggers a reload.',
   }),
   'sasl.oauthbearer.expected.issuer': text({
-    allowed: 'the claim iss of tokens',
+    allowed: 'the value of the iss claim',
     documentation:
       'Issuer that a token must name. Required for OAUTHBEARER, unlike in Kafka, which accepts any issuer by default.',
     parse: (value) => value.trim(),
   }),
   'sasl.oauthbearer.expected.audience': text({
     type: CONFIG_TYPE.list,
-    allowed: 'one of the claim aud of tokens, or several with commas between them',
+    allowed: 'comma-separated values of the aud claim',
     documentation:
       'Audience that a token must name. Required for OAUTHBEARER, so that tokens issued for other services are rejected.',
     parse: (value) => value.split(',').map((audience) => audience.trim()),
   }),
   'sasl.oauthbearer.sub.claim.name': text({
     default: 'sub',
-    allowed: 'a claim of tokens',
+    allowed: 'a claim name',
     documentation: 'The claim that names the user.',
     parse: (value) => value.trim(),
   }),
@@ -47,8 +45,8 @@ export const OAUTH_PROPERTIES = perListener({
 
 function parseSource(value: string): string {
   const url = URL.parse?.(value.trim()) ?? (URL.canParse(value.trim()) ? new URL(value.trim()) : null);
-  if (url === null) throw new RefusedConfigError('It is no address');
+  if (url === null) throw new RefusedConfigError('It is not a URL');
   const isPlain = url.protocol === 'http:' && isLoopback(url.hostname);
   if (url.protocol === 'https:' || url.protocol === 'file:' || isPlain) return url.href;
-  throw new RefusedConfigError('Whoever is on the way could put keys of their own there');
+  throw new RefusedConfigError('Without HTTPS, an attacker on the network could replace the keys');
 }

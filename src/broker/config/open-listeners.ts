@@ -1,4 +1,7 @@
-/** Listeners that other machines can reach and that protect less than one may think. They are served all the same, as a configuration that starts today starts tomorrow; but nobody shall not know. */
+/**
+ * Finds insecure listeners that other machines can reach. They cause warnings rather than errors, so that an upgrade
+ * never rejects a configuration that used to start.
+ */
 
 import { isLoopback } from '../../std/is-loopback.ts';
 import type { BrokerConfig } from './broker-config.ts';
@@ -8,9 +11,9 @@ import { clientAuthOf } from './listener-tls.ts';
 
 export interface OpenListener {
   readonly name: string;
-  /** Nobody is asked who he is. */
+  /** Clients are not authenticated. */
   readonly isAnonymous: boolean;
-  /** A whole sentence, with the ways out. */
+  /** A complete sentence, including the fixes. */
   readonly warning: string;
 }
 
@@ -23,8 +26,8 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
     const problem = problemOf({ isTls: protocol.endsWith('SSL'), isProven, hasAcls });
     if (problem === undefined) return [];
     const [what, wayOut] = problem;
-    const trusted = `listener.name.${name.toLowerCase()}.network.trusted=true if that is meant`;
-    const warning = `Listener ${name} on ${host}:${port} (${protocol}) ${what}. Ways out: ${wayOut}, or ${trusted}`;
+    const trusted = `set listener.name.${name.toLowerCase()}.network.trusted=true if this is intended`;
+    const warning = `Listener ${name} on ${host}:${port} (${protocol}) ${what}. Use ${wayOut}, or ${trusted}`;
     return [{ name, isAnonymous: !isProven, warning }];
   });
   return [...open, ...openHttp(config)];
@@ -33,12 +36,12 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
 function problemOf(has: { isTls: boolean; isProven: boolean; hasAcls: boolean }): [string, string] | undefined {
   const login = 'SASL_SSL, or SSL with ssl.client.auth=required';
   if (!has.isTls && !has.isProven) {
-    return ['is open: whoever reaches it may read and change all data', `a loopback address, ${login}`];
+    return ['is open: anyone who can reach it can read and change all data', `a loopback address, ${login}`];
   }
-  if (!has.isTls) return ['can be read on the way, passwords included', 'SASL_SSL'];
+  if (!has.isTls) return ['is not encrypted, so data and passwords can be intercepted', 'SASL_SSL'];
   if (has.hasAcls) return undefined;
-  if (!has.isProven) return ['is encrypted, but lets everybody do everything', login];
-  return ['lets everybody who logs in do everything', 'ACLs (authorizer.class.name)'];
+  if (!has.isProven) return ['is encrypted, but gives unauthenticated clients full access', login];
+  return ['gives every authenticated user full access', 'ACLs (authorizer.class.name)'];
 }
 
 function openHttp(config: BrokerConfig): OpenListener[] {
@@ -46,11 +49,10 @@ function openHttp(config: BrokerConfig): OpenListener[] {
   const isProtected = config['http.token'] !== undefined || httpClientAuth(config) !== 'none';
   if (isLoopback(host) || isProtected || listenerProperty(config, 'network.trusted', { listener: HTTP_LISTENER }))
     return [];
-  const warning = `http.listener on ${host}:${port} shows names of topics and groups to whoever reaches it. Ways out: a loopback address, http.token, or listener.name.http.network.trusted=true if that is meant`;
+  const warning = `http.listener on ${host}:${port} exposes topic and group names to anyone who can reach it. Use a loopback address or http.token, or set listener.name.http.network.trusted=true if this is intended`;
   return [{ name: HTTP_LISTENER, isAnonymous: true, warning }];
 }
 
-/** Whether the HTTP port asks for certificates. */
 export function httpClientAuth(config: BrokerConfig): ReturnType<typeof clientAuthOf> {
   return config['http.security.protocol'] === 'SSL' ? clientAuthOf(config, HTTP_LISTENER) : 'none';
 }

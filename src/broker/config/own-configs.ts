@@ -1,7 +1,7 @@
-/** Configs that single brokers have while they run. All others are in their files, or hold for the whole cluster. */
+/** The only dynamic configs that can be set for a single broker. */
 import { CONFIG_TYPE, long, text } from './config-definition.ts';
 
-/** A replica that is filled gets a megabyte at least every few seconds, or its leader takes it for stuck. */
+/** A snapshot transfer must send a megabyte every few seconds, or the leader considers it stuck. */
 const RATE_MIN = 262_144;
 
 export const OWN_CONFIGS = {
@@ -16,17 +16,16 @@ export const OWN_CONFIGS = {
   }),
 };
 
-/** Tools name the replicas that they move; here the rate is that of all replicas which are filled. */
 export const throttledReplicas = text({
   default: '',
   type: CONFIG_TYPE.list,
-  allowed: 'PARTITION:BROKER with commas between them, or *',
+  allowed: 'comma-separated PARTITION:BROKER, or *',
   documentation:
     "Accepted for reassignment tools, but has no effect. A broker's throttle covers all replicas that it re-replicates.",
   parse: (value) => value.trim(),
 });
 
-/** At which a broker with these configs of its own fills replicas. */
+/** The broker's limit for snapshot transfers, in bytes per second. */
 export function throttledRate(own: ReadonlyMap<string, string> | undefined): number {
   const rate = own?.get('leader.replication.throttled.rate');
   return rate === undefined ? Number.POSITIVE_INFINITY : OWN_CONFIGS['leader.replication.throttled.rate'].parse(rate)!;

@@ -20,7 +20,7 @@ function refusal(lines: string): string {
 }
 
 describe('parseBrokerConfig()', () => {
-  test('takes a listener for clients inside of a network and one for those outside', () => {
+  test('accepts an internal and an external listener', () => {
     const { config } = parseBrokerConfig(
       `${MINIMAL}listeners=INTERNAL://0.0.0.0:9092,external://0.0.0.0:9094
 advertised.listeners=EXTERNAL://localhost:9094,INTERNAL://broker-1:9092
@@ -34,7 +34,7 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
     ]);
   });
 
-  test('fills in defaults behind what must be set', () => {
+  test('fills in defaults for optional properties', () => {
     const { config, warnings } = parseBrokerConfig(MINIMAL);
     expect(warnings).toEqual([]);
     expect(config['node.id']).toBe(1);
@@ -45,7 +45,7 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
     expect(Object.isFrozen(config)).toBe(true);
   });
 
-  test('reads what Java would read: escapes, continuations, the last of duplicates', () => {
+  test('handles escapes, continuations and duplicates as Java does', () => {
     const { config } = parseBrokerConfig(
       `\uFEFFnode.id : 7\ncontroller.quorum.voters=1@a\\:1:9192,\\\n   2@b:9192, 3@c:9192\nlog.dirs=/a\nlog.dirs=/b\n`.replace(
         'a\\:1:',
@@ -59,7 +59,7 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
 
   test('says which property is missing', () => {
     expect(() => parseBrokerConfig('node.id=1')).toThrow(
-      /Property controller.quorum.voters is not set. Allowed: 1, 3 or 5 times/,
+      /Property controller.quorum.voters is not set. Allowed: 1, 3 or 5 comma-separated/,
     );
   });
 
@@ -67,67 +67,73 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
     ['node.id=one', /Property node.id=one is not allowed: "one" is not an integer. Allowed: an integer from 0/],
     ['num.partitions=0', /num.partitions=0 is not allowed: It is too small. Allowed: an integer from 1 to 10000$/],
     ['log.retention.ms=99999999999999999999', /log.retention.ms=9{20} is not allowed/],
-    ['delete.topic.enable=yes', /enable=yes is not allowed: There is no such value. Allowed: true or false$/],
+    ['delete.topic.enable=yes', /enable=yes is not allowed: The value is not recognized. Allowed: true or false$/],
     [
       'listeners=127.0.0.1:9092',
-      /listeners=127.0.0.1:9092 is not allowed: "127.0.0.1:9092" is not a listener. Allowed: PLAINTEXT/,
+      /listeners=127.0.0.1:9092 is not allowed: "127.0.0.1:9092" is not NAME:\/\/host:port. Allowed: comma-separated NAME/,
     ],
-    ['listeners=SSL://127.0.0.1:9092', /ssl.keystore.location does not fit: Listener SSL speaks TLS, so it needs/],
+    ['listeners=SSL://127.0.0.1:9092', /ssl.keystore.location is misconfigured: Listener SSL uses TLS, so it needs/],
     [
       'listeners=SSL://a:1\nssl.keystore.key=-----BEGIN PRIVATE KEY-----',
-      /ssl.keystore.certificate.chain does not fit/,
+      /ssl.keystore.certificate.chain is misconfigured/,
     ],
     [
       'listeners=SSL://a:1\nssl.keystore.location=/k\nssl.client.auth=required',
-      /ssl.client.auth does not fit: .* nobody is known who vouches/,
+      /ssl.client.auth is misconfigured: .* has no trust store/,
     ],
     ['listeners=PLAINTEXT://a:1,PLAINTEXT://a:1', /Listener PLAINTEXT is listed twice/],
     ['listeners=INTERNAL://a:1', /listener\.security\.protocol\.map needs INTERNAL:PLAINTEXT/],
-    ['listeners=A://a:1\nlistener.security.protocol.map=A:TLS', /There is no security protocol TLS/],
+    ['listeners=A://a:1\nlistener.security.protocol.map=A:TLS', /Unknown security protocol TLS/],
     ['listeners=PLAINTEXT://a:1\nadvertised.listeners=PLAINTEXT://a:1,B://b:2', /There is no listener B/],
     ['listeners=PLAINTEXT://a:70000', /Port 70000 is above 65535/],
     ['listeners=PLAINTEXT://127.0.0.1:9192', /raft.listener.* is not allowed: listeners has the same address/],
-    ['listeners=PLAINTEXT://0.0.0.0:9092', /advertised.listeners must say/],
+    ['listeners=PLAINTEXT://0.0.0.0:9092', /advertised.listeners must give the address/],
     ['advertised.listeners=PLAINTEXT://:9092', /An advertised address needs a host/],
     ['raft.advertised.listener=0.0.0.0:9192', /An advertised address needs a host that other brokers can connect to/],
-    ['node.id=2\nraft.network.trusted=true\nraft.listener=0.0.0.0:9192', /raft.advertised.listener must say which/],
-    ['node.id=2\nraft.network.trusted=true\nraft.listener=[::]:9192', /raft.advertised.listener must say which/],
+    [
+      'node.id=2\nraft.network.trusted=true\nraft.listener=0.0.0.0:9192',
+      /raft.advertised.listener must give the address/,
+    ],
+    ['node.id=2\nraft.network.trusted=true\nraft.listener=[::]:9192', /raft.advertised.listener must give the address/],
     ['raft.listener=10.0.0.1:9192', /Brokers do not authenticate each other/],
-    ['raft.listener=127.0.0.1:9193', /controller.quorum.voters.*It has port 9192 for this broker/],
+    ['raft.listener=127.0.0.1:9193', /controller.quorum.voters.*It lists port 9192 for this broker/],
     ['controller.quorum.voters=1@a:1,1@b:2,3@c:3', /Voter 1 is listed twice/],
     ['controller.quorum.voters=1@a:1,2@a:1,3@c:3', /Address a:1 is listed twice/],
-    ['controller.quorum.voters=1@a:1,2@b:2', /2 voters are given, but a metadata quorum has 1, 3 or 5/],
-    ['controller.quorum.voters=a:1', /"a:1" is not a voter. Allowed: .* id@host:port/],
+    ['controller.quorum.voters=1@a:1,2@b:2', /2 voters are listed, but a metadata quorum needs 1, 3 or 5/],
+    ['controller.quorum.voters=a:1', /"a:1" is not id@host:port. Allowed: .* id@host:port/],
     ['controller.quorum.voters=1@:9192', /needs a host and a port/],
-    ['log.dirs=/a,/b', /Several directories are given/],
+    ['log.dirs=/a,/b', /supports only one data directory/],
     ['log.dirs=', /log.dirs= is not allowed: It is empty/],
-    ['log.cleanup.policy=shrink', /no policy "shrink"/],
+    ['log.cleanup.policy=shrink', /Unknown policy "shrink"/],
     ['compression.type=brotli', /Allowed: producer or/],
     ['socket.request.max.bytes=2000', /message.max.bytes=1048588 is not allowed: It is above socket.request.max.bytes/],
-    ['raft.liveness.timeout.ms=200', /One lost heartbeat would end a leadership/],
+    ['raft.liveness.timeout.ms=200', /A single lost heartbeat could trigger an election/],
     ['wal.segment.bytes=100000000', /wal.max.bytes=268435456 is not allowed/],
-    ['iceberg.catalog.scope=all', /iceberg.catalog.scope=all is not allowed: There is no catalog/],
-    [
-      'iceberg.catalog.uri=lake:8181',
-      /iceberg.catalog.uri=lake:8181 is not allowed: It is not the address of a server/,
-    ],
-  ])('refuses %s with the name, the value and what is allowed', (line, message) => {
+    ['iceberg.catalog.scope=all', /iceberg.catalog.scope=all is not allowed: No catalog is configured/],
+    ['iceberg.catalog.uri=lake:8181', /iceberg.catalog.uri=lake:8181 is not allowed: It is not a valid server URL/],
+  ])('rejects %s, naming the property, the value and what is allowed', (line, message) => {
     expect(refusal(line)).toMatch(message);
     expect(refusal(line)).toMatch(/Allowed: /);
   });
 
   test.each([
-    ['iceberg.catalog.uri=https://lake\niceberg.catalog.credential=hush', /It has no colon.*CLIENT_ID:CLIENT_SECRET/],
-    ['iceberg.catalog.token=hush', /There is no catalog/],
-    ['iceberg.catalog.uri=http://a\niceberg.catalog.token=hush\niceberg.catalog.credential=a:hush', /another way/],
-    ['iceberg.catalog.uri=https://me:hush@lake', /iceberg.catalog.uri=https:\/\/…@lake .* It has a user or a password/],
-    ['s3.secret-access-key=hush\uFFFD', /It has letters that are not UTF-8/],
-  ])('does not repeat the secret in %j', (lines, message) => {
+    [
+      'iceberg.catalog.uri=https://lake\niceberg.catalog.credential=hush',
+      /separated by a colon.*CLIENT_ID:CLIENT_SECRET/,
+    ],
+    ['iceberg.catalog.token=hush', /No catalog is configured/],
+    ['iceberg.catalog.uri=http://a\niceberg.catalog.token=hush\niceberg.catalog.credential=a:hush', /Another way/],
+    [
+      'iceberg.catalog.uri=https://me:hush@lake',
+      /iceberg.catalog.uri=https:\/\/…@lake .* It must not contain a user name or password/,
+    ],
+    ['s3.secret-access-key=hush\uFFFD', /It contains bytes that are not valid UTF-8/],
+  ])('does not reveal the secret in %j', (lines, message) => {
     expect(refusal(lines)).toMatch(message);
     expect(refusal(lines)).not.toContain('hush');
   });
 
-  test('accepts a raft listener for others where the network is declared trusted', () => {
+  test('accepts a non-loopback Raft listener if the network is trusted', () => {
     const { config } = parseBrokerConfig(
       `${MINIMAL}raft.listener=0.0.0.0:9192\nraft.advertised.listener=10.0.0.1:9192\nraft.network.trusted=true\n`,
     );
@@ -141,7 +147,7 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
     expect(config.raftAdvertised).toEqual({ host: 'b', port: 9192 });
   });
 
-  test('unset replication factors follow the brokers there are, up to three', () => {
+  test('unset replication factors follow the number of brokers, up to three', () => {
     const factors = (voters: string, registered: number, more = '') => {
       const { config } = parseBrokerConfig(`node.id=9\nlog.dirs=/a\ncontroller.quorum.voters=${voters}\n${more}`);
       return REPLICATION_FACTORS.map((name) => replicationFactor(config, name, registered));
@@ -156,64 +162,70 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
   const TLS = 'listeners=SSL://127.0.0.1:9092\nssl.keystore.location=/k.pem\n';
 
   test.each([
-    ['ssl.engine.factory.class=a.B', /not served, and passing it over could open the broker. Allowed: keys and cert/],
+    [
+      'ssl.engine.factory.class=a.B',
+      /not supported, and ignoring it could leave the broker unprotected. Allowed: keys and cert/,
+    ],
     ['principal.builder.class=a.B', /Allowed: ssl.principal.mapping.rules/],
-    ['ssl.clent.auth=required', /Allowed: ssl.client.auth, which is the closest known one; or the file without it/],
-    ['listener.name.ssl.ssl.clent.auth=required', /listener.name.ssl.ssl.clent.auth is not served/],
-    ['listener.name.ssll.ssl.client.auth=none', /for a listener that there is not. Allowed: http, raft, ssl$/],
-    ['org.authorizer.acl.file=/a', /is not served/],
-  ])('does not start without the protection that %s asks for', (line, message) => {
+    ['ssl.clent.auth=required', /Allowed: ssl.client.auth \(the closest known property\); or remove the property/],
+    ['listener.name.ssl.ssl.clent.auth=required', /listener.name.ssl.ssl.clent.auth is not supported/],
+    ['listener.name.ssll.ssl.client.auth=none', /refers to an unknown listener. Allowed: http, raft, ssl$/],
+    ['org.authorizer.acl.file=/a', /is not supported/],
+  ])('fails on the unsupported security setting %s', (line, message) => {
     expect(refusal(TLS + line)).toMatch(message);
-    // Nothing is protected there, in Kafka neither; such files have always started.
+    // Without a secured listener the setting protects nothing, in Kafka either, so it is only a warning.
     expect(parseBrokerConfig(`${MINIMAL}${line}\n`).warnings.length).toBeGreaterThan(0);
   });
 
-  test('starts with what other brokers need and this one does not, and with bad values that nothing reads', () => {
+  test('accepts harmless Kafka properties, and invalid values of unused ones', () => {
     const kafka = 'inter.broker.listener.name=SSL\nssl.secure.random.implementation=x\nsasl.login.class=a.B\n';
     expect(parseBrokerConfig(MINIMAL + TLS + kafka).warnings).toEqual([
-      'Property inter.broker.listener.name does nothing here: brokers speak to each other over raft.listener',
-      'Property ssl.secure.random.implementation does nothing here: it is about Java',
-      "Property sasl.login.class does nothing here: brokers are nobody's clients",
+      'Property inter.broker.listener.name is ignored: inter-broker traffic uses raft.listener',
+      'Property ssl.secure.random.implementation is ignored: it is specific to Java',
+      'Property sasl.login.class is ignored: brokers do not act as Kafka clients',
     ]);
     const { config, warnings } = parseBrokerConfig(`${MINIMAL}ssl.enabled.protocols=TLSv1.1\n`);
     expect(config['ssl.enabled.protocols']).toEqual(['TLSv1.2', 'TLSv1.3']);
-    expect(warnings).toEqual([expect.stringContaining('TLSv1.1 is not served')]);
-    expect(refusal(`${TLS}ssl.enabled.protocols=TLSv1.1`)).toMatch(/TLSv1.1 is not served/);
+    expect(warnings).toEqual([expect.stringContaining('TLSv1.1 is not supported')]);
+    expect(refusal(`${TLS}ssl.enabled.protocols=TLSv1.1`)).toMatch(/TLSv1.1 is not supported/);
   });
 
   test.each([
-    ['listeners=PLAINTEXT://10.0.0.1:9092', /is open: whoever reaches it may read and change all data/],
-    [TLS.replace('127.0.0.1', '10.0.0.1'), /encrypted, but lets everybody do everything/],
+    ['listeners=PLAINTEXT://10.0.0.1:9092', /is open: anyone who can reach it can read and change all data/],
+    [TLS.replace('127.0.0.1', '10.0.0.1'), /encrypted, but gives unauthenticated clients full access/],
     [
       `${TLS.replace('127.0.0.1', '10.0.0.1')}ssl.client.auth=required\nssl.truststore.location=/t`,
-      /who logs in do every/,
+      /gives every authenticated user full access/,
     ],
-    ['http.listener=0.0.0.0:9292', /shows names of topics and groups/],
-  ])('warns of %s, unless that is meant', (lines, warning) => {
+    ['http.listener=0.0.0.0:9292', /exposes topic and group names/],
+  ])('warns about %s unless the network is trusted', (lines, warning) => {
     expect(parseBrokerConfig(`${MINIMAL}${lines}\n`).warnings).toEqual([expect.stringMatching(warning)]);
     const trusted = 'network.trusted=true\n';
     expect(parseBrokerConfig(`${MINIMAL}${lines}\n${trusted}`).warnings).toEqual([]);
   });
 
   test.each([
-    ['', /sasl.enabled.mechanisms does not fit: Nobody could log in on listener SASL_SSL/],
-    ['sasl.enabled.mechanisms=GSSAPI,PLAIN', /GSSAPI is not served/],
-    ['sasl.enabled.mechanisms=PLAIN', /listener.name.sasl_ssl.plain.sasl.jaas.config does not fit: PLAIN has no users/],
+    ['', /sasl.enabled.mechanisms is misconfigured: Listener SASL_SSL uses SASL, but no mechanism/],
+    ['sasl.enabled.mechanisms=GSSAPI,PLAIN', /GSSAPI is not supported/],
+    [
+      'sasl.enabled.mechanisms=PLAIN',
+      /listener.name.sasl_ssl.plain.sasl.jaas.config is misconfigured: PLAIN is enabled, but has no users/,
+    ],
     [
       'sasl.enabled.mechanisms=PLAIN\nsasl.jaas.config=a.PlainLoginModule required username="s3cret" password="s3cret";',
       /It has no user_NAME="PASSWORD"/,
     ],
     [
       'sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.bootstrap.credentials=SCRAM-SHA-512=[name=admin,pasword=s3cret]',
-      /A user has the option pasword/,
+      /Unknown user option pasword/,
     ],
-  ])('does not start where %j lets nobody log in', (lines, message) => {
+  ])('fails if no client could authenticate with %j', (lines, message) => {
     const sasl = TLS.replace('SSL:', 'SASL_SSL:') + lines;
     expect(refusal(sasl)).toMatch(message);
     expect(refusal(sasl)).not.toContain('s3cret');
   });
 
-  test('takes values from elsewhere, and repeats none of them', () => {
+  test('resolves references without revealing their values', () => {
     const from = (place: string) => `\${${place}}`;
     const elsewhere = {
       readFile: (path: string) => {
@@ -237,7 +249,7 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
       /^Property num.partitions=\$\{file:\/s.properties:key\} is not allowed: "\$\{file:[^ ]+ is not an integer/,
     );
     expect(() => parse(`log.dirs=${from('directory:/s:x')}`)).toThrow(
-      /\/s\/x can not be read: ENOENT. Allowed: \$\{file:PATH/,
+      /\/s\/x cannot be read: ENOENT. Allowed: \$\{file:PATH/,
     );
     expect(() => parse(`log.dirs=${from('env:NO')}`)).toThrow(/\$\{env:NO\} is not set/);
   });
@@ -245,18 +257,18 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
   test('names the closest known property for an unknown one, and ignores it', () => {
     const { warnings } = parseBrokerConfig(`${MINIMAL}log.retension.ms=1\ncompletely.different.thing=1\n`);
     expect(warnings.slice(0, 2)).toEqual([
-      'Unknown property log.retension.ms does nothing; the closest known one is log.retention.ms',
-      'Unknown property completely.different.thing does nothing',
+      'Unknown property log.retension.ms is ignored; did you mean log.retention.ms?',
+      'Unknown property completely.different.thing is ignored',
     ]);
   });
 
-  test('warns of replication factors that the listed brokers can not fulfill', () => {
+  test('warns about replication factors above the number of voters', () => {
     expect(parseBrokerConfig(`${MINIMAL}offsets.topic.replication.factor=3\n`).warnings).toEqual([
-      'Consumer groups need offsets.topic.replication.factor=3 brokers, but only 1 are listed in controller.quorum.voters; they wait until more have joined',
+      'Consumer groups need offsets.topic.replication.factor=3 brokers, but controller.quorum.voters lists only 1; they are unavailable until more brokers join',
     ]);
   });
 
-  test('reads what other editors save: a byte-order mark, UTF-16, Windows line ends, capitals', () => {
+  test('accepts a byte-order mark, UTF-16, CRLF and uppercase values', () => {
     const text = `\uFEFF${MINIMAL}log.level=INFO \n`.replaceAll('\n', '\r\n');
     const littleEndian = Buffer.from(text, 'utf16le');
     for (const file of [Buffer.from(text), littleEndian, Buffer.from(littleEndian).swap16()]) {
@@ -265,27 +277,27 @@ listener.security.protocol.map=INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT
     }
   });
 
-  test('says what is wrong with the bytes of a file that it cannot read', () => {
+  test('explains encoding errors', () => {
     expect(() => parseBrokerConfig(Buffer.from(MINIMAL, 'utf16le'))).toThrow('it is UTF-16. Save it as UTF-8');
     const latin = (line: string) => Buffer.from(`${MINIMAL}${line}\n`, 'latin1');
     expect(() => parseBrokerConfig(latin('log.dirs=/daten/müll'))).toThrow(
-      /log.dirs=.* has letters that are not UTF-8/,
+      /log.dirs=.* contains bytes that are not valid UTF-8/,
     );
     expect(parseBrokerConfig(latin('# für alle')).config['node.id']).toBe(1);
   });
 
-  test('warns of a property that has two values, and takes the last', () => {
+  test('warns about a duplicate property and uses the last value', () => {
     const secrets = 's3.secret-access-key=one\ns3.secret-access-key=two\n';
     const { config, warnings } = parseBrokerConfig(`${MINIMAL}node.id=2\nlog.dirs=/var/lib/flotilla\n${secrets}`);
     expect(config['node.id']).toBe(2);
     expect(warnings.filter((warning) => warning.includes('more than once'))).toEqual([
-      'Property node.id is set more than once; the last value holds: 2',
-      'Property s3.secret-access-key is set more than once; the last value holds',
+      'Property node.id is set more than once; using the last value: 2',
+      'Property s3.secret-access-key is set more than once; using the last value',
     ]);
   });
 });
 
-test("takes the lines of Kafka's tuning guides, and warns of those without effect", () => {
+test('accepts common Kafka tuning properties, and warns about those without effect', () => {
   const { config, warnings } = parseBrokerConfig(
     'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:9192\nlog.dirs=/d\ncompression.type=lz4\nlog.cleanup.policy=compact,delete\n' +
       'message.max.bytes=400000000\nsocket.request.max.bytes=300000000\nqueued.max.request.bytes=-1',

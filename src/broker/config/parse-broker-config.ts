@@ -1,8 +1,3 @@
-/**
- * A broker's configuration: a properties file → one frozen object of parsed values. The first bad property stops the broker with its name, its value and what is allowed; an unknown one is
- * reported with the name it was probably meant to be.
- */
-
 import { isLoopback } from '../../std/is-loopback.ts';
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
@@ -24,7 +19,8 @@ import { parseValue, readSetValues } from './set-values.ts';
 import { resolveTopicSettings } from './topic-config.ts';
 
 /**
- * Parses a properties file. Throws {@link BrokerConfigError}; warnings are whole sentences. `elsewhere`: where values are that the file only refers to; without it they are taken as they stand.
+ * Parses a properties file. Throws {@link BrokerConfigError} for the first invalid property. Warnings are complete
+ * sentences. References are resolved from `elsewhere`; without it they are taken literally.
  */
 export function parseBrokerConfig(
   file: string | Uint8Array,
@@ -71,7 +67,7 @@ export function parseBrokerConfig(
   };
 }
 
-/** What is not set must be possible with the brokers that are listed: one broker alone serves with three lines of properties. */
+/** Caps unset replication factors at the number of voters, so that a single broker works with a minimal file. */
 function factorsOfVoters(
   properties: BrokerProperties,
   fileValues: ReadonlyMap<string, string>,
@@ -80,7 +76,7 @@ function factorsOfVoters(
   return Object.fromEntries(unset.map((name) => [name, defaultReplicationFactor(properties)]));
 }
 
-/** In the order of the listeners. What is not advertised is reached where it listens. */
+/** In the order of `listeners`. A listener without an advertised address advertises its bind address. */
 function advertisedOf(properties: BrokerProperties): readonly NamedEndpoint[] {
   const advertised = properties['advertised.listeners'] ?? [];
   const isListener = ({ name }: NamedEndpoint): boolean => properties.listeners.some((each) => each.name === name);
@@ -90,7 +86,7 @@ function advertisedOf(properties: BrokerProperties): readonly NamedEndpoint[] {
   ];
 }
 
-/** A listener on all interfaces is not a place where others can connect to; what the list of voters says of this broker is. */
+/** A wildcard address cannot be advertised, so the host then comes from this broker's entry in the voter list. */
 function raftAddressOf(properties: BrokerProperties): Endpoint {
   const advertised = properties['raft.advertised.listener'];
   if (advertised !== undefined) return advertised;
@@ -106,38 +102,38 @@ const NEEDS_REPLICAS: Readonly<Record<ReplicationFactorName, string>> = {
   'transaction.state.log.replication.factor': 'Transactions',
 };
 
-/** A topic is never created with fewer replicas than asked for, so too high a number shows as topics or groups that never come to be. */
+/** Topics are never created with fewer replicas than requested, so too high a factor blocks their creation. */
 function replicasThatMayBeMissing(config: BrokerConfig): string[] {
   const voters = config['controller.quorum.voters'].length;
   return REPLICATION_FACTORS.filter((name) => config[name] > voters).map((name) => {
-    return `${NEEDS_REPLICAS[name]} need ${name}=${config[name]} brokers, but only ${voters} are listed in controller.quorum.voters; they wait until more have joined`;
+    return `${NEEDS_REPLICAS[name]} need ${name}=${config[name]} brokers, but controller.quorum.voters lists only ${voters}; they are unavailable until more brokers join`;
   });
 }
 
-/** An earlier version took these and did not keep to them. */
+/** Only warnings, because an earlier release accepted these values without honoring them. */
 function valuesThatAreCapped(config: BrokerConfig): string[] {
   return Object.entries<ConfigDefinition<unknown>>(BROKER_PROPERTIES).flatMap(([name, { settableMax }]) => {
     const value = config[name as BrokerPropertyName] as number;
     return settableMax === undefined || value <= settableMax
       ? []
-      : [`Property ${name}=${value} counts as ${settableMax}, which is the most that is served`];
+      : [`Property ${name}=${value} is capped at the maximum of ${settableMax}`];
   });
 }
 
-/** A name with a mistake could leave a listener open, unless all are anyway. */
+/** A misspelled listener name could leave a listener unprotected, so it is fatal unless all are PLAINTEXT. */
 function propertiesOfNoListener(config: BrokerConfig): string[] {
   const names = [HTTP_LISTENER, RAFT_LISTENER, ...config.listeners.map(({ name }) => name)];
   const isOpen = config.listeners.every(({ name }) => securityOf(config, name).protocol === 'PLAINTEXT');
   return [...config.listenerValues.keys()]
     .filter((name) => !names.includes(parseListenerPropertyName(name)!.listener))
     .map((name) => {
-      const sentence = `Property ${name} is for a listener that there is not`;
+      const sentence = `Property ${name} refers to an unknown listener`;
       if (isOpen) return sentence;
       throw new BrokerConfigError(`${sentence}. Allowed: ${names.join(', ').toLowerCase()}`);
     });
 }
 
-/** What must hold between properties. */
+/** Checks constraints between properties. */
 function checkTogether(config: BrokerConfig): void {
   const taken = new Map<string, string>();
   const addresses = [
@@ -149,24 +145,37 @@ function checkTogether(config: BrokerConfig): void {
     const address = `${host}:${port}`;
     const other = taken.get(address);
     if (other !== undefined) {
-      throw refusal(name, textOf(config, name), `${other} has the same address`, 'an address of its own');
+      throw refusal(
+        name,
+        textOf(config, name),
+        `${other} has the same address`,
+        'an address that no other listener uses',
+      );
     }
     taken.set(address, name);
   }
   const spoken = config['http.security.protocol'] === 'SSL' ? [HTTP_LISTENER] : [];
   for (const { name } of config.listeners) {
     const reason = refuseProtocol(name, config['listener.security.protocol.map']);
-    if (reason !== undefined) throw refusal('listeners', textOf(config, 'listeners'), reason, 'PLAINTEXT listeners');
+    if (reason !== undefined)
+      throw refusal(
+        'listeners',
+        textOf(config, 'listeners'),
+        reason,
+        'listeners whose protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL',
+      );
     if (securityOf(config, name).isTls) spoken.push(name);
   }
   for (const name of spoken) {
     const problem = tlsProblem(config, name);
     if (problem === undefined) continue;
-    throw new BrokerConfigError(`Property ${problem.name} does not fit: ${problem.why}. Allowed: ${problem.allowed}`);
+    throw new BrokerConfigError(
+      `Property ${problem.name} is misconfigured: ${problem.why}. Allowed: ${problem.allowed}`,
+    );
   }
   const login = saslProblem(config);
   if (login !== undefined) {
-    throw new BrokerConfigError(`Property ${login.name} does not fit: ${login.why}. Allowed: ${login.allowed}`);
+    throw new BrokerConfigError(`Property ${login.name} is misconfigured: ${login.why}. Allowed: ${login.allowed}`);
   }
   const stray = config.advertised.find(({ name }) => !config.listeners.some((listener) => listener.name === name));
   if (stray !== undefined) {
@@ -181,8 +190,8 @@ function checkTogether(config: BrokerConfig): void {
     throw refusal(
       'listeners',
       textOf(config, 'listeners'),
-      'It listens on all interfaces, so advertised.listeners must say which address clients shall use',
-      'a host that clients can connect to, or advertised.listeners set',
+      'It listens on all interfaces, so advertised.listeners must give the address for clients',
+      'a host that clients can connect to, unless advertised.listeners is set',
     );
   }
   const raft = config['raft.listener'];
@@ -190,13 +199,15 @@ function checkTogether(config: BrokerConfig): void {
     throw refusal(
       'raft.listener',
       textOf(config, 'raft.listener'),
-      'It listens on all interfaces, so raft.advertised.listener must say which address the other brokers shall use',
-      'a host that other brokers can connect to, or raft.advertised.listener set',
+      'It listens on all interfaces, so raft.advertised.listener must give the address for other brokers',
+      'a host that other brokers can connect to, unless raft.advertised.listener is set',
     );
   }
   const raftTls = raftTlsProblem(config);
   if (raftTls !== undefined) {
-    throw new BrokerConfigError(`Property ${raftTls.name} does not fit: ${raftTls.why}. Allowed: ${raftTls.allowed}`);
+    throw new BrokerConfigError(
+      `Property ${raftTls.name} is misconfigured: ${raftTls.why}. Allowed: ${raftTls.allowed}`,
+    );
   }
   if (!isLoopback(raft.host) && !config['raft.network.trusted'] && config['raft.tls.mode'] !== 'required') {
     throw refusal(
@@ -211,12 +222,12 @@ function checkTogether(config: BrokerConfig): void {
     throw refusal(
       'controller.quorum.voters',
       textOf(config, 'controller.quorum.voters'),
-      `It has port ${own.port} for this broker, but its raft listener has ${config.raftAdvertised.port}`,
-      'the raft address of each voter',
+      `It lists port ${own.port} for this broker, but the Raft listener uses ${config.raftAdvertised.port}`,
+      'the Raft address of each voter',
     );
   }
   const flaw = localRetentionFlaw(resolveTopicSettings(new Map(), new Map(), config));
-  if (flaw !== undefined) throw new BrokerConfigError(`Properties log.local.retention.* do not fit: ${flaw}`);
+  if (flaw !== undefined) throw new BrokerConfigError(`Properties log.local.retention.* are misconfigured: ${flaw}`);
   const problem = lakeProblem(config, (name) => config.fileValues.has(name));
   if (problem !== undefined) {
     throw refusal(problem.name, textOf(config, problem.name), problem.why, problem.allowed);
@@ -228,7 +239,7 @@ function checkTogether(config: BrokerConfig): void {
     throw refusal(
       'raft.liveness.timeout.ms',
       textOf(config, 'raft.liveness.timeout.ms'),
-      'One lost heartbeat would end a leadership',
+      'A single lost heartbeat could trigger an election',
       'at least three times raft.heartbeat.interval.ms',
     );
   }
@@ -247,7 +258,6 @@ function atMost(config: BrokerConfig, lower: BrokerPropertyName, upper: BrokerPr
   throw refusal(lower, textOf(config, lower), `It is above ${upper}`, `at most ${upper}=${textOf(config, upper)}`);
 }
 
-/** The text of a property as set or by default; empty if it has neither. */
 function textOf(config: Pick<BrokerConfig, 'fileValues'>, name: BrokerPropertyName): string {
   return config.fileValues.get(name) ?? BROKER_PROPERTIES[name].defaultText ?? '';
 }

@@ -1,4 +1,3 @@
-/** Where partitions are kept. */
 import { boolean, long } from './config-definition.ts';
 
 export const PLACEMENT_PROPERTIES = {

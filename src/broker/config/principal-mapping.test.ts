@@ -28,14 +28,14 @@ describe('PrincipalMapping', () => {
     ['RULE:^CN=(.*)$/$1/l', /is not a rule/],
     ['DEFAULT junk', /is not a rule/],
     ['', /no rule/],
-    ['RULE:^(?i)cn=(.*)$/$1/', /\(\?i, which only Java knows/],
-    ['RULE:^CN=(.*+)$/$1/', /\*\+, which only Java knows/],
-    [String.raw`RULE:^\p{Alpha}+=(.*)$/$1/`, /\\p, which only Java knows/],
-  ])('refuses %s', (rules, message) => {
+    ['RULE:^(?i)cn=(.*)$/$1/', /\(\?i, which only Java supports/],
+    ['RULE:^CN=(.*+)$/$1/', /\*\+, which only Java supports/],
+    [String.raw`RULE:^\p{Alpha}+=(.*)$/$1/`, /\\p, which only Java supports/],
+  ])('rejects %s', (rules, message) => {
     expect(() => PrincipalMapping.parse(rules)).toThrow(message);
   });
 
-  test('asks no pattern about a name that no CA gives out', () => {
+  test('rejects an oversized subject without matching it', () => {
     expect(map('DEFAULT', 'x'.repeat(1025))).toBeUndefined();
   });
 });

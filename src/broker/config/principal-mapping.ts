@@ -1,13 +1,13 @@
 /**
- * `ssl.principal.mapping.rules`: from the subject of a client's certificate to the name of its user, as Kafka has it. Rules stand in order with commas between them; the first whose pattern
- * matches all of the subject wins:
+ * `ssl.principal.mapping.rules` maps a certificate's subject to a user name, as in Kafka. Rules are comma-separated,
+ * and the first that matches the whole subject wins:
  *
- *     RULE:^CN=(.*?),OU=Users.*$/$1/L    what the first group found, in small letters (U: in capitals)
- *     DEFAULT                            the subject as it is
+ *     RULE:^CN=(.*?),OU=Users.*$/$1/L    the first group, in lowercase (U: uppercase)
+ *     DEFAULT                            the unchanged subject
  */
 import { RefusedConfigError } from './refused-config-error.ts';
 
-/** Longer subjects are nobody: a pattern may take very long for them. */
+/** Longer subjects are rejected, because matching them could be very slow. */
 const SUBJECT_LENGTH_MAX = 1024;
 const RULE = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))?\s*(?:,|$)/y;
 
@@ -33,11 +33,11 @@ export class PrincipalMapping {
       if (isDefault !== undefined) rules.push((subject) => subject);
       else if (pattern !== undefined) rules.push(toRule(pattern, replacement, letters));
     }
-    if (rules.length === 0) throw new RefusedConfigError('It has no rule, so no certificate would be anybody');
+    if (rules.length === 0) throw new RefusedConfigError('It has no rule, so every certificate would be rejected');
     return new PrincipalMapping(rules);
   }
 
-  /** Undefined: no rule is for this subject, so the client is nobody. */
+  /** Returns undefined if no rule matches. */
   nameOf(subject: string): string | undefined {
     if (subject.length > SUBJECT_LENGTH_MAX) return undefined;
     for (const rule of this.#rules) {
@@ -56,7 +56,7 @@ function toRule(pattern: string, replacement: string, letters: string | undefine
   } catch {
     throw new RefusedConfigError(`"${pattern}" is not a regular expression`);
   }
-  // As often as it is found, which is what Kafka does once it matches all.
+  // Once the whole subject matches, Kafka replaces every occurrence.
   const found = new RegExp(pattern, 'g');
   const groupCount = new RegExp(`${pattern}|`).exec('')!.length - 1;
   return (subject) => {
@@ -67,7 +67,7 @@ function toRule(pattern: string, replacement: string, letters: string | undefine
   };
 }
 
-/** `$1` is a group, a backslash takes the meaning from the next character; a group that there is not stays as it is written. */
+/** `$1` is a group, and a backslash escapes the next character. A reference to a missing group stays literal. */
 function expand(replacement: string, groups: readonly (string | undefined)[]): string {
   return replacement.replace(/\\(.)|\$(\d+)/g, (whole, literal: string | undefined, digits: string | undefined) => {
     if (literal !== undefined) return literal;
@@ -77,12 +77,12 @@ function expand(replacement: string, groups: readonly (string | undefined)[]): s
   });
 }
 
-/** Rather no start than other users than in Kafka. */
+/** Failing at startup is safer than mapping a subject to a different user than Kafka would. */
 function refuseWhatJavaReadsOtherwise(pattern: string): void {
   const [, letter] = /\\([^\W\ddDwWsSbBtnrfxu_])/.exec(pattern.replaceAll('\\\\', '')) ?? [];
   const [, group] = /(\(\?(?![:=!]|<[=!a-zA-Z]).?)/.exec(pattern) ?? [];
   const [, possessive] = /((?:[*+?]|\})\+)/.exec(pattern.replace(/\\./g, '')) ?? [];
   const [, set] = /(&&)/.exec(pattern) ?? [];
   const found = (letter === undefined ? undefined : `\\${letter}`) ?? group ?? possessive ?? set;
-  if (found !== undefined) throw new RefusedConfigError(`Its pattern has ${found}, which only Java knows`);
+  if (found !== undefined) throw new RefusedConfigError(`The pattern uses ${found}, which only Java supports`);
 }

@@ -1,5 +1,3 @@
-/** The bytes of a properties file → its lines, whatever editor saved it. */
-
 import { type Pair, parseLines } from 'dot-properties';
 import { decodeText, NOT_TEXT } from '../../std/decode-text.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
@@ -13,13 +11,13 @@ export function decodeProperties(bytes: Uint8Array): string {
 export interface PropertyLines {
   /** The last value of each name. */
   readonly values: ReadonlyMap<string, string>;
-  /** Names that have several. */
+  /** Names that are set to several different values. */
   readonly ambiguous: ReadonlySet<string>;
-  /** The numbers of the lines that were left out. */
+  /** Numbers of the skipped lines. */
   readonly strayLines: readonly number[];
 }
 
-/** Reads them as Java does. Lines for whose name `isName` fails are left out. */
+/** Parses as Java does, but skips lines whose name fails `isName`. */
 export function readProperties(text: string, isName: (name: string) => boolean = () => true): PropertyLines {
   const values = new Map<string, string>();
   const ambiguous = new Set<string>();

@@ -1,4 +1,3 @@
-/** How the use of clients is measured that have quotas. */
 import { int } from './config-definition.ts';
 
 export const QUOTA_PROPERTIES = {

@@ -1,4 +1,3 @@
-/** TLS between brokers. Their keys are those of a listener called `raft`. */
 import { CONFIG_TYPE, oneOf, text } from './config-definition.ts';
 
 export const RAFT_TLS_PROPERTIES = {
@@ -11,7 +10,7 @@ export const RAFT_TLS_PROPERTIES = {
   'raft.tls.allowed.names': text({
     default: '',
     type: CONFIG_TYPE.list,
-    allowed: 'host names and addresses, with commas between them',
+    allowed: 'comma-separated host names or addresses',
     documentation:
       "A certificate for one of these names may authenticate any broker. Others must match the broker's address as registered or in controller.quorum.voters, so a broker that joins or changes address needs this.",
     parse: (value) =>

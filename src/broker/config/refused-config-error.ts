@@ -1,4 +1,4 @@
-/** A configuration value that is not allowed; the message is a clause that says why. Expected: turned into INVALID_CONFIG or into the line that stops a starting broker. */
+/** An invalid config value. The message gives the reason, for INVALID_CONFIG or a startup error. */
 export class RefusedConfigError extends Error {
   override name = 'RefusedConfigError';
 }

@@ -1,9 +1,9 @@
-/** What Kafka demands of the settings of tiered topics, in its words. */
+/** Kafka's rules for the settings of tiered topics, with Kafka's messages. */
 import type { TopicSettings } from './topic-settings.ts';
 
 type Settings = Pick<TopicSettings, 'retentionMs' | 'retentionBytes' | 'remoteStorage'>;
 
-/** Why a topic can not go over to these settings; undefined if it can. `before`: undefined for a new one. */
+/** Why a topic cannot change to these settings; undefined if it can. `before` is undefined for a new topic. */
 export function remoteStorageFlaw(settings: Settings, before: Settings | undefined): string | undefined {
   const { isEnabled, isCopyDisabled, isDeletedOnDisable } = settings.remoteStorage;
   if (isEnabled) return localRetentionFlaw(settings) ?? (isCopyDisabled ? copyDisabledFlaw(settings) : undefined);
@@ -11,13 +11,13 @@ export function remoteStorageFlaw(settings: Settings, before: Settings | undefin
   return 'It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.';
 }
 
-/** Brokers let records go that are in the bucket, sooner or later. */
+/** Whether brokers eventually delete their local copies of uploaded records. */
 export function leavesDisks({ remoteStorage }: Pick<Settings, 'remoteStorage'>): boolean {
   const { isEnabled, isCopyDisabled, localRetentionMs, localRetentionBytes } = remoteStorage;
   return isEnabled && !isCopyDisabled && (localRetentionMs >= 0 || localRetentionBytes >= 0);
 }
 
-/** The disks can not have to keep more than there is. */
+/** Local retention must not exceed total retention. */
 export function localRetentionFlaw(settings: Settings): string | undefined {
   for (const { name, all, local } of retentions(settings)) {
     if (all === -1 || local === -2) continue;

@@ -1,5 +1,3 @@
-/** How many replicas a partition gets when nobody says it: enough to lose a broker, where there are enough brokers. */
-
 export const REPLICATION_FACTORS = [
   'default.replication.factor',
   'offsets.topic.replication.factor',
@@ -13,7 +11,7 @@ export function isReplicationFactor(name: string): name is ReplicationFactorName
   return (REPLICATION_FACTORS as readonly string[]).includes(name);
 }
 
-/** What is not set follows the brokers there are: those that vote on metadata, and those that are `registered` by now. */
+/** The number of metadata voters or registered brokers, whichever is greater, up to {@link FACTOR_MAX}. */
 export function defaultReplicationFactor(
   config: { readonly 'controller.quorum.voters': readonly unknown[] },
   registered = 0,

@@ -1,4 +1,4 @@
-/** How to reach buckets. Names are those of Iceberg's own clients. */
+/** S3 properties, named as in Iceberg's own clients. */
 import { secret, text } from './config-definition.ts';
 import { RefusedConfigError } from './refused-config-error.ts';
 
@@ -9,7 +9,7 @@ const SHARED = {
       "S3 endpoint. Defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, the profile's endpoint, then the AWS endpoint of the region.",
     parse: (value) => {
       if (/^https?:\/\/[^/\s]+\/?$/.test(value.trim())) return value.trim().replace(/\/$/, '');
-      throw new RefusedConfigError('It is not the address of a server');
+      throw new RefusedConfigError('It is not a valid server URL');
     },
   }),
   's3.region': text({
@@ -24,7 +24,7 @@ const SHARED = {
       'Puts the bucket name in the URL path instead of the host name. Defaults to true if s3.endpoint is set or the bucket name contains a dot.',
     parse: (value) => {
       if (value.trim() === 'true' || value.trim() === 'false') return value.trim();
-      throw new RefusedConfigError('There is no such value');
+      throw new RefusedConfigError('The value is not recognized');
     },
   }),
   's3.access-key-id': text({
@@ -36,7 +36,7 @@ const SHARED = {
   's3.secret-access-key': secret('Secret key for s3.access-key-id. Never shown.'),
   's3.session-token': secret('Session token for temporary credentials. Never shown.'),
   's3.profile': text({
-    allowed: 'a name in ~/.aws/config or ~/.aws/credentials',
+    allowed: 'a profile in ~/.aws/config or ~/.aws/credentials',
     documentation: 'Profile whose credentials are used.',
     parse: (value) => value.trim(),
   }),
@@ -45,7 +45,7 @@ const SHARED = {
     documentation: "Server-side encryption for uploads. If not set, the bucket's default applies.",
     parse: (value) => {
       if (/^(none|s3|kms|dsse-kms|custom)$/i.test(value.trim())) return value.trim().toLowerCase();
-      throw new RefusedConfigError('There is no such value');
+      throw new RefusedConfigError('The value is not recognized');
     },
   }),
   's3.sse.key': secret(

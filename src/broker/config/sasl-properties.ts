@@ -1,4 +1,3 @@
-/** How clients log in on listeners with SASL, by Kafka's names. */
 import { parseBootstrapUsers } from '../security/sasl/bootstrap-users.ts';
 import { MECHANISMS, type MechanismName } from '../security/sasl/mechanisms.ts';
 import { CONFIG_TYPE, int, long, perListener, secret, text } from './config-definition.ts';
@@ -10,7 +9,7 @@ export const SASL_PROPERTIES = {
   ...perListener({
     'sasl.enabled.mechanisms': text({
       type: CONFIG_TYPE.list,
-      allowed: `${MECHANISMS.join(', ')}, or several with commas between them`,
+      allowed: `one or more of ${MECHANISMS.join(', ')}, comma-separated`,
       documentation: "Enabled SASL mechanisms. Required on SASL listeners: Kafka's default, GSSAPI, is not supported.",
       parse: parseMechanisms,
     }),
@@ -40,7 +39,7 @@ export const SASL_PROPERTIES = {
   'sasl.bootstrap.credentials': secret(
     'Initial SCRAM users of a new cluster, such as `SCRAM-SHA-512=[name=admin,password=…]`. Must be the same on all initial voters. A user deleted later is not created again.',
     {
-      allowed: 'MECHANISM=[name=USER,password=PASSWORD], or several with commas between them',
+      allowed: 'comma-separated MECHANISM=[name=USER,password=PASSWORD]',
       parse: checked(parseBootstrapUsers),
     },
   ),
@@ -50,12 +49,13 @@ function parseMechanisms(value: string): readonly MechanismName[] {
   const names = value.split(',').map((each) => each.trim().toUpperCase());
   return names.map((name) => {
     const mechanism = MECHANISMS.find((each) => each === name);
-    if (mechanism === undefined) throw new RefusedConfigError(`${name === '' ? 'An empty one' : name} is not served`);
+    if (mechanism === undefined)
+      throw new RefusedConfigError(`${name === '' ? 'An empty name' : name} is not supported`);
     return mechanism;
   });
 }
 
-/** A secret stays text; it is only looked at whether it can be read. */
+/** Validates a secret with `parse`, but keeps it as text. */
 function checked(parse: (text: string) => unknown): (value: string) => string {
   return (value) => {
     try {

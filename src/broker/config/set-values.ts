@@ -1,4 +1,4 @@
-/** What a properties file sets: each known property with its text, wherever that stands. What it asks for in vain is a warning, or stops the broker. */
+/** Reads the known properties from a file and resolves references. Unknown ones cause a warning or an error. */
 
 import { BROKER_PROPERTIES } from './broker-properties.ts';
 import { BrokerConfigError, definitionOf, refusal, shown } from './broker-property.ts';
@@ -10,9 +10,8 @@ import { asksForProtection, protects, refuseUnknown, unknownProperty } from './u
 
 export interface SetValues {
   readonly fileValues: ReadonlyMap<string, string>;
-  /** What the file has where a value stands elsewhere. */
+  /** The unresolved text of values that are references. */
   readonly references: ReadonlyMap<string, string>;
-  /** Whole sentences. */
   readonly warnings: readonly string[];
 }
 
@@ -21,18 +20,18 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
   const { values, ambiguous, strayLines } = readLines(file);
   const warnings = Array.from(ambiguous, (name) => {
     const value = shown(name, ': ', values.get(name)!);
-    return `Property ${name} is set more than once; the last value holds${value}`;
+    return `Property ${name} is set more than once; using the last value${value}`;
   });
   if (strayLines.length > 0) {
     warnings.push(
-      `These lines are no properties and do nothing: ${strayLines.join(', ')}. A value that has several lines, such as a key, needs a backslash at the end of each but the last`,
+      `Ignoring lines that are not properties: ${strayLines.join(', ')}. A multi-line value, such as a key, needs a backslash at the end of every line but the last`,
     );
   }
   const isProtected = asksForProtection(values);
   refuseUnserved(values.keys(), isProtected);
   if (isProtected && values.get('super.users')?.trim() && !values.has('authorizer.class.name')) {
     throw new BrokerConfigError(
-      'Property super.users is set without an authorizer, so every user may do everything. Allowed: authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer; or the file without super.users',
+      'Property super.users is set without an authorizer, so every user has full access. Allowed: authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer; or remove super.users',
     );
   }
   warnings.push(...unknownProperties(values.keys()));
@@ -43,12 +42,12 @@ export function readSetValues(file: string | Uint8Array, elsewhere: ReferencedVa
     try {
       const text = textOf(name, value, elsewhere);
       if (text !== value) references.set(name, value);
-      // Earlier versions did not know it, so their configurations may have anything there.
+      // Earlier releases ignored security properties, so existing files may contain invalid values.
       if (!isProtected && protects(name)) parseValue(name, text, references);
       fileValues.set(name, text);
     } catch (error) {
       if (isProtected || !protects(name) || !(error instanceof BrokerConfigError)) throw error;
-      warnings.push(`Nothing here needs this property, which would stop the broker otherwise. ${error.message}`);
+      warnings.push(`Ignoring an invalid property that this configuration does not use. ${error.message}`);
     }
   }
   return { fileValues, references, warnings };
@@ -61,14 +60,14 @@ export function parseValue(name: string, text: string, references: ReadonlyMap<s
     return definition.parse(text);
   } catch (error) {
     if (!(error instanceof RefusedConfigError)) throw error;
-    // What stands elsewhere may be a secret, whatever property it was put into.
+    // A referenced value may be a secret, whichever property uses it.
     const written = references.get(name) ?? text;
     const why = written === text ? error.message : error.message.replaceAll(text, written);
     throw refusal(name, written, why, definition.allowed);
   }
 }
 
-/** A sentence for each of `names` that is no property of a broker. */
+/** Returns a warning for each name that is not a broker property. */
 export function unknownProperties(names: Iterable<string>): string[] {
   return [...names]
     .filter((name) => definitionOf(name) === undefined)
@@ -104,7 +103,12 @@ function readLines(file: string | Uint8Array): PropertyLines {
 
 function textOf(name: string, value: string, elsewhere: ReferencedValues | undefined): string {
   if (value.includes('\uFFFD')) {
-    throw refusal(name, value, 'It has letters that are not UTF-8', 'a file saved as UTF-8, or escapes like \\u00fc');
+    throw refusal(
+      name,
+      value,
+      'It contains bytes that are not valid UTF-8',
+      'a file saved as UTF-8, or escapes like \\u00fc',
+    );
   }
   if (elsewhere === undefined) return value;
   try {

@@ -1,5 +1,3 @@
-/** TLS of the listeners, by Kafka's names. A listener may have its own value of each. */
-
 import type { TlsVersion } from '../../std/tls-settings.ts';
 import { parseCipherSuites, SERVED_CIPHER_SUITES } from './cipher-suites.ts';
 import { boolean, CONFIG_TYPE, oneOf, perListener, secret, text } from './config-definition.ts';
@@ -56,12 +54,12 @@ export const SSL_PROPERTIES = perListener({
   'ssl.enabled.protocols': text({
     default: TLS_VERSIONS.join(','),
     type: CONFIG_TYPE.list,
-    allowed: `${TLS_VERSIONS.join(' and ')}, or one of them`,
+    allowed: `one or both of ${TLS_VERSIONS.join(' and ')}`,
     documentation: 'Enabled TLS versions.',
     parse: (value) => {
       const versions = value.split(',').map((each) => each.trim());
       const stranger = versions.find((version) => !TLS_VERSIONS.includes(version as TlsVersion));
-      if (stranger !== undefined) throw new RefusedConfigError(`${stranger || 'An empty name'} is not served`);
+      if (stranger !== undefined) throw new RefusedConfigError(`${stranger || 'An empty name'} is not supported`);
       return versions as readonly TlsVersion[];
     },
   }),
@@ -69,13 +67,14 @@ export const SSL_PROPERTIES = perListener({
     default: '',
     type: CONFIG_TYPE.list,
     allowed: SERVED_CIPHER_SUITES,
-    documentation: "Comma-separated cipher suites; empty: OpenSSL's defaults.",
+    documentation:
+      "Comma-separated cipher suites; empty: Node's defaults, which for TLS 1.2 include CBC and RSA key exchange.",
     parse: parseCipherSuites,
   }),
   'ssl.principal.mapping.rules': text({
     default: 'DEFAULT',
     type: CONFIG_TYPE.list,
-    allowed: 'DEFAULT, or RULE:PATTERN/REPLACEMENT/ with L or U behind it, and commas between several',
+    allowed: 'comma-separated rules: DEFAULT, or RULE:PATTERN/REPLACEMENT/ optionally followed by L or U',
     documentation: 'Rules that map a certificate subject to a principal name.',
     parse: (value) => PrincipalMapping.parse(value),
   }),
@@ -96,7 +95,7 @@ function storeType(documentation: string) {
     documentation,
     parse: (value) => {
       const given = value.trim().toUpperCase();
-      if (!words.includes(given)) throw new RefusedConfigError('Key stores of that type are not served');
+      if (!words.includes(given)) throw new RefusedConfigError('This key store type is not supported');
       return given;
     },
   });

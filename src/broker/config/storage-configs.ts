@@ -12,7 +12,7 @@ export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
   ...text({
     default: 'delete',
     type: CONFIG_TYPE.list,
-    allowed: 'delete, compact, both with a comma between them, or empty',
+    allowed: 'delete, compact, both (comma-separated), or empty',
     documentation:
       '`delete` removes records past retention. `compact` keeps the latest record per key and requires keys. An empty value keeps all records.',
     parse: parseCleanupPolicy,
@@ -20,7 +20,7 @@ export const CLEANUP_POLICY: ConfigDefinition<CleanupPolicy> = {
   levelOf: (policy) => (policy === 'none' ? LEVEL.kafkaConfigs : 1),
 };
 
-export const NOT_RECOMPRESSED = 'Batches stay as their producer compressed them';
+export const NOT_RECOMPRESSED = "Batches keep the producer's compression";
 
 export const COMPRESSION_TYPE: ConfigDefinition<string> = {
   ...oneOf({
@@ -38,8 +38,7 @@ export const MESSAGE_BYTES_MAX: ConfigDefinition<number> = {
     min: 0,
     documentation: `Maximum record batch size. Larger values are treated as ${BATCH_BYTES_MAX}.`,
   }),
-  whyNoEffect: (bytes) =>
-    bytes > BATCH_BYTES_MAX ? `Batches are limited to ${BATCH_BYTES_MAX} bytes, whatever more is set` : undefined,
+  whyNoEffect: (bytes) => (bytes > BATCH_BYTES_MAX ? `Batches are limited to ${BATCH_BYTES_MAX} bytes` : undefined),
 };
 
 export const RETENTION_BYTES: ConfigDefinition<number> = {
@@ -54,7 +53,7 @@ function parseCleanupPolicy(value: string): CleanupPolicy {
   if (value.trim() === '') return 'none';
   const words = new Set(value.split(',').map((word) => word.trim()));
   const stranger = [...words].find((word) => word !== 'delete' && word !== 'compact');
-  if (stranger !== undefined) throw new RefusedConfigError(`There is no policy "${stranger}"`);
+  if (stranger !== undefined) throw new RefusedConfigError(`Unknown policy "${stranger}"`);
   if (!words.has('compact')) return 'delete';
   return words.has('delete') ? 'compact,delete' : 'compact';
 }

@@ -5,12 +5,12 @@ import { REMOTE_STORAGE_PREFIX } from './s3-properties.ts';
 
 type Settings = Readonly<Record<string, string>>;
 
-/** For tables. */
+/** For the Iceberg export. */
 export function storeSettings(config: BrokerConfig): Settings {
   return settingsUnder(config, '');
 }
 
-/** For the backup, tiered topics and restores. The two sets are never mixed, or one server would get the other's keys. */
+/** For backup, tiering and restore. The two sets are never mixed, or one server would get the other's keys. */
 export function remoteStoreSettings(config: BrokerConfig): Settings {
   const own = settingsUnder(config, REMOTE_STORAGE_PREFIX);
   return Object.keys(own).length > 0 ? own : storeSettings(config);

@@ -1,4 +1,3 @@
-/** How brokers move records of tiered topics into the bucket of `remote.storage.url`, and read them there. */
 import { int, long } from './config-definition.ts';
 
 const MIB = 2 ** 20;

@@ -11,7 +11,7 @@ const NONE = new Map<string, never>();
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
 const [INT, LONG] = [`${2 ** 31 - 1}`, `${2n ** 63n - 1n}`];
-/** Every key of `LogConfig.configKeys()` in Kafka 4.3.1, with its words or the ends of its range. */
+/** Every key of `LogConfig.configKeys()` in Kafka 4.3.1, with its valid values or the bounds of its range. */
 const KAFKA_VALUES = `
   cleanup.policy delete compact compact,delete delete,delete ""
   compression.gzip.level -1 1 9
@@ -66,7 +66,7 @@ describe('resolveTopicSettings()', () => {
     expect(settingsOf({ 'retention.bytes': '-5' }).retentionBytes).toBe(-1);
   });
 
-  test('compacts by the default of the brokers, but not what is tiered', () => {
+  test('inherits compaction from the broker default, except for tiered topics', () => {
     const file = brokerConfig('log.cleanup.policy=compact,delete\n');
     expect(resolveTopicSettings(NONE, NONE, file).cleanupPolicy).toBe('compact,delete');
     expect(resolveTopicSettings(map({ 'remote.storage.enable': 'true' }), NONE, file).cleanupPolicy).toBe('delete');
@@ -103,7 +103,7 @@ describe('resolveTopicSettings()', () => {
     });
   });
 
-  test('puts the topic before the cluster default, that before the file, that before the default', () => {
+  test('resolves in order: topic, cluster default, file, built-in default', () => {
     const file = brokerConfig('min.insync.replicas=2\nmessage.max.bytes=2000\nlog.segment.bytes=3000\n');
     const dynamic = new Map([['', map({ 'message.max.bytes': '2001', 'log.segment.bytes': '3001' })]]);
     const settings = resolveTopicSettings(map({ 'segment.bytes': '3002' }), dynamic, file);
@@ -136,7 +136,7 @@ describe('topicConfigCandidates()', () => {
     ]);
   });
 
-  test('has a value that its own definition accepts for every config', () => {
+  test('has a valid default for every config', () => {
     const layers = { topicConfigs: NONE, dynamicBrokerConfigs: NONE, brokerConfig: brokerConfig() };
     for (const name of Object.keys(TOPIC_CONFIGS) as (keyof typeof TOPIC_CONFIGS)[]) {
       if (TOPIC_CONFIGS[name].defaultText === null) continue;
@@ -157,19 +157,19 @@ describe('changeTopicConfigs()', () => {
     expect(outcome).toEqual({ kind: 'configs', configs: map({ 'segment.bytes': '100', 'max.message.bytes': '5' }) });
   });
 
-  test.each(KAFKA_VALUES)('takes what Kafka takes for %s', (name, ...values) => {
+  test.each(KAFKA_VALUES)('accepts the values that Kafka accepts for %s', (name, ...values) => {
     for (const value of values) {
       expect(changeTopicConfigs(NONE, set(name, value))).toEqual({ kind: 'configs', configs: map({ [name]: value }) });
       expect(() => resolveTopicSettings(map({ [name]: value }), NONE, brokerConfig())).not.toThrow();
     }
   });
 
-  test('deletes what is not set, whatever its name, and does the rest', () => {
+  test('ignores the deletion of an unknown config, and applies the other operations', () => {
     const operations = [{ name: 'of.kafka.5', operation: 'delete' as const, value: null }, ...set('retention.ms', '1')];
     expect(changeTopicConfigs(NONE, operations)).toEqual({ kind: 'configs', configs: map({ 'retention.ms': '1' }) });
   });
 
-  test('takes a limit on batches above what can be stored, which counts as the most', () => {
+  test('accepts an oversized batch limit and caps it', () => {
     expect(changeBrokerConfigs(NONE, set('message.max.bytes', '100000000')).kind).toBe('configs');
     const settings = resolveTopicSettings(map({ 'max.message.bytes': '100000000' }), NONE, brokerConfig());
     expect(settings.maxMessageBytes).toBe(BATCH_BYTES_MAX);
@@ -183,7 +183,7 @@ describe('changeTopicConfigs()', () => {
     expect(changeTopicConfigs(NONE, [{ name: 'cleanup.policy', operation: 'append', value: 'shrink' }])).toEqual({
       kind: 'refused',
       errorCode: ErrorCode.INVALID_CONFIG,
-      message: expect.stringContaining('no policy "shrink"'),
+      message: expect.stringContaining('Unknown policy "shrink"'),
     });
     expect(changeTopicConfigs(NONE, [{ name: 'retention.ms', operation: 'append', value: '1' }])).toEqual({
       kind: 'refused',
@@ -193,17 +193,17 @@ describe('changeTopicConfigs()', () => {
   });
 
   test.each([
-    [set('cleanup.policy', 'shrink'), /no policy "shrink"/],
+    [set('cleanup.policy', 'shrink'), /Unknown policy "shrink"/],
     [set('compression.type', 'none'), /Allowed: producer or uncompressed or gzip/],
-    [set('compression.gzip.level', '0'), /no such level/],
+    [set('compression.gzip.level', '0'), /Level 0 is not valid/],
     [
       set('retention.ms', '-2'),
       /Invalid value -2 for configuration retention.ms: It is too small. Allowed: an integer from -1/,
     ],
-    [set('retention.mss', '1'), /Unknown topic config name.*: retention.mss; the closest known one is retention.ms/],
+    [set('retention.mss', '1'), /Unknown topic config name.*: retention.mss; did you mean retention.ms/],
     [set('segment.jitter.ms', '-1'), /too small/],
     [set('__proto__', '1'), /Unknown topic config name/],
-  ])('refuses %j and changes nothing', (operations, message) => {
+  ])('rejects %j and changes nothing', (operations, message) => {
     expect(changeTopicConfigs(map({ 'segment.bytes': '100' }), operations)).toEqual({
       kind: 'refused',
       errorCode: ErrorCode.INVALID_CONFIG,
@@ -213,9 +213,9 @@ describe('changeTopicConfigs()', () => {
 
   test.each([
     [set('retention.ms', null), /Config retention.ms has no value/],
-    [[...set('retention.ms', '1'), ...set('retention.ms', '2')], /Config retention.ms is named twice/],
+    [[...set('retention.ms', '1'), ...set('retention.ms', '2')], /Config retention.ms is listed twice/],
     [[...set('retention.ms', '1'), ...set('nonsense', null)], /Config nonsense has no value/],
-  ])('takes %j for a malformed request', (operations, message) => {
+  ])('rejects %j as an invalid request', (operations, message) => {
     expect(changeTopicConfigs(NONE, operations)).toEqual({
       kind: 'refused',
       errorCode: ErrorCode.INVALID_REQUEST,
@@ -227,15 +227,15 @@ describe('changeTopicConfigs()', () => {
 describe('changeBrokerConfigs()', () => {
   const change = (name: string, value: string) => changeBrokerConfigs(NONE, [{ name, operation: 'set', value }]);
 
-  test('changes what topics fall back to', () => {
+  test('changes topic defaults', () => {
     expect(change('log.retention.ms', '5')).toEqual({ kind: 'configs', configs: map({ 'log.retention.ms': '5' }) });
   });
 
-  test('refuses what takes effect at start only', () => {
+  test('rejects static properties', () => {
     expect(change('num.partitions', '5')).toEqual({
       kind: 'refused',
       errorCode: ErrorCode.INVALID_CONFIG,
-      message: 'Property num.partitions can not be changed at run time, only in the properties file of each broker',
+      message: 'Property num.partitions cannot be changed at run time, only in the properties file of each broker',
     });
   });
 });

@@ -1,7 +1,6 @@
 /**
- * The configs of a topic: which exist, what they allow, and what holds for a topic given its own configs, the cluster's dynamic broker configs and the broker's properties.
- *
- * Every config and value that Kafka takes is taken. One that has no effect here says why (`whyNoEffect`).
+ * Defines topic configs and resolves their effective values. Every config and value that Kafka accepts is accepted;
+ * `whyNoEffect` marks those that have no effect here.
  */
 import { BATCH_BYTES_MAX } from '../../std/size-limits.ts';
 import type { BrokerConfig } from './broker-config.ts';
@@ -22,7 +21,7 @@ export const CONFIG_SOURCE = {
 } as const;
 export type ConfigSource = (typeof CONFIG_SOURCE)[keyof typeof CONFIG_SOURCE];
 
-/** A broker property that stands in for a topic config that is not set; `factor` converts its unit. */
+/** The broker property that an unset topic config falls back to. `factor` converts its unit. */
 interface Synonym {
   readonly property: BrokerPropertyName;
   readonly factor?: number;
@@ -175,7 +174,7 @@ export const TOPIC_CONFIGS = {
       default: 1,
       min: 1,
       documentation:
-        'Replicas that must flush a record before it is acknowledged. A majority is always required, even if this is lower.',
+        'Replicas that must flush a record before acks=all is acknowledged. A majority is always required, even if this is lower.',
     }),
     'min.insync.replicas',
   ),
@@ -221,14 +220,13 @@ export const TOPIC_CONFIGS = {
   ...INERT_TOPIC_CONFIGS,
 };
 
-/** Whether the records of a topic belong there. */
 export function isInBackup({ configs }: { readonly configs: ReadonlyMap<string, string> }): boolean {
   return TOPIC_CONFIGS['backup.enable'].parse(configs.get('backup.enable') ?? 'true');
 }
 
 export type TopicConfigName = keyof typeof TOPIC_CONFIGS;
 
-/** Broker properties that may be changed at run time for the whole cluster: those that topics fall back to, and a few more. */
+/** Broker properties that can be changed cluster-wide at run time. */
 export const DYNAMIC_BROKER_PROPERTIES: ReadonlySet<BrokerPropertyName> = new Set([
   ...Object.values(TOPIC_CONFIGS)
     .flatMap((definition): readonly Synonym[] => definition.synonyms)
@@ -238,18 +236,17 @@ export const DYNAMIC_BROKER_PROPERTIES: ReadonlySet<BrokerPropertyName> = new Se
   'gateway.exempt.client.ids',
 ]);
 
-/** Where a value could come from, the one that holds first. */
 export interface ConfigCandidate {
   readonly name: string;
   readonly value: string;
   readonly source: ConfigSource;
-  /** The property of that name has another unit than `value`. */
+  /** `value` was converted from the unit of the named property. */
   readonly isConverted?: boolean;
 }
 
-/** The layers above Kafka's defaults that a topic's configs are looked up in. */
+/** The sources that override a topic config's built-in default. */
 export interface ConfigLayers {
-  /** What was set on the topic; empty for a topic that does not exist yet. */
+  /** Empty for a topic that does not exist yet. */
   readonly topicConfigs: ReadonlyMap<string, string>;
   /** MetadataImage.brokerConfigs. */
   readonly dynamicBrokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>;
@@ -287,7 +284,6 @@ export function topicConfigCandidates(name: TopicConfigName, layers: ConfigLayer
   return candidates;
 }
 
-/** What holds for a topic, parsed. */
 export function resolveTopicSettings(
   topicConfigs: ReadonlyMap<string, string>,
   dynamicBrokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>,

@@ -1,40 +1,27 @@
-/**
- * Effective settings of one topic: its own configs over dynamic broker configs over the broker's properties over Kafka's defaults.
- * Resolved by `topic-config.ts`; partitions get a new object when anything changed.
- */
+/** A topic's effective settings, resolved by `topic-config.ts`. Any change gives its partitions a new object. */
 export interface TopicSettings {
-  /** cleanup.policy */
   readonly cleanupPolicy: 'delete' | 'compact' | 'compact,delete';
-  /** What holds for compacted topics. */
   readonly compaction: {
     /** min.cleanable.dirty.ratio */
     readonly dirtyShareMin: number;
-    /** delete.retention.ms */
     readonly deleteRetentionMs: number;
     /** min.compaction.lag.ms and max.compaction.lag.ms */
     readonly lagMinMs: number;
     readonly lagMaxMs: number;
   };
-  /** retention.ms; -1: forever. */
+  /** -1: forever. */
   readonly retentionMs: number;
-  /** retention.bytes per partition; -1: no limit. */
+  /** Per partition; -1: no limit. */
   readonly retentionBytes: number;
-  /** segment.bytes */
   readonly segmentBytes: number;
-  /** segment.ms */
   readonly segmentMs: number;
-  /** index.interval.bytes */
   readonly indexIntervalBytes: number;
-  /** max.message.bytes: largest record batch. */
+  /** The size limit of a record batch. */
   readonly maxMessageBytes: number;
-  /** message.timestamp.type */
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
-  /** message.timestamp.before.max.ms / message.timestamp.after.max.ms */
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
-  /** min.insync.replicas */
   readonly minInsyncReplicas: number;
-  /** What holds for records in the bucket of remote.storage.url. */
   readonly remoteStorage: {
     /** remote.storage.enable */
     readonly isEnabled: boolean;
@@ -42,21 +29,16 @@ export interface TopicSettings {
     readonly isCopyDisabled: boolean;
     /** remote.log.delete.on.disable */
     readonly isDeletedOnDisable: boolean;
-    /** local.retention.ms and local.retention.bytes; -1: no limit, -2: as for the whole log, so that nothing leaves the disks before. */
+    /** -1: no limit. -2: same as the total retention, so local copies are not deleted early. */
     readonly localRetentionMs: number;
     readonly localRetentionBytes: number;
   };
-  /** iceberg.enable: retention waits for the lake. */
+  /** iceberg.enable. Retention waits for the export. */
   readonly isExported: boolean;
-  /** iceberg.*, if so. */
   readonly icebergExport: {
-    /** iceberg.mode */
     readonly mode: 'raw' | 'json';
-    /** iceberg.partition.spec */
     readonly partitionSpec: 'none' | 'year' | 'month' | 'day' | 'hour';
-    /** iceberg.commit.interval.ms */
     readonly commitIntervalMs: number;
-    /** iceberg.pause */
     readonly isPaused: boolean;
   };
 }

@@ -1,4 +1,3 @@
-/** Transactions, by Kafka's names. */
 import { boolean, int } from './config-definition.ts';
 
 export const TRANSACTION_PROPERTIES = {

@@ -3,7 +3,7 @@ import { definitionOf } from './broker-property.ts';
 import { parseBrokerConfig } from './parse-broker-config.ts';
 import { refuseUnknown, unknownProperty } from './unserved-properties.ts';
 
-/** All properties by which a broker of Kafka 4.3 protects itself. */
+/** All security properties of a Kafka 4.3 broker. */
 const KAFKA = `
   authorizer.class.name controller.listener.names early.start.listeners inter.broker.listener.name
   principal.builder.class sasl.client.callback.handler.class sasl.enabled.mechanisms sasl.jaas.config
@@ -35,7 +35,7 @@ const KAFKA = `
   .trim()
   .split(/\s+/);
 
-test('what Kafka protects with is served, or protects nothing here, or stops the broker', () => {
+test('every Kafka security property is supported, harmless, or fatal', () => {
   const unserved = KAFKA.filter((name) => definitionOf(name) === undefined);
   const refused = unserved.filter((name) => refuseUnknown(name, []) !== undefined);
   expect(refused).toEqual([
@@ -45,7 +45,7 @@ test('what Kafka protects with is served, or protects nothing here, or stops the
     'ssl.engine.factory.class',
   ]);
   const harmless = unserved.filter((name) => !refused.includes(name));
-  for (const name of harmless) expect(unknownProperty(name, [])).toMatch(/does nothing here: ./);
+  for (const name of harmless) expect(unknownProperty(name, [])).toMatch(/is ignored: ./);
   expect(KAFKA.length - unserved.length).toBeGreaterThan(25);
 });
 
@@ -61,11 +61,11 @@ test.each([
   [`${LOGIN}listner.name.sasl_plaintext.ssl.client.auth=required`, 'ssl.client.auth'],
   [`${LOGIN}super.user.listeners=ADMIN`, 'super.users.listeners'],
   [`${LOGIN}super.users=User:admin`, 'authorizer.class.name='],
-])('a slip that would leave the broker open stops it: %j', (lines, meant) => {
+])('a typo that would leave the broker unprotected is fatal: %j', (lines, meant) => {
   expect(() => parseBrokerConfig(BASE + lines)).toThrow(`Allowed: ${meant}`);
 });
 
-test('other slips are warnings', () => {
+test('other typos are warnings', () => {
   expect(parseBrokerConfig(`${BASE}${LOGIN}log.retention.hour=1\nnum.io.threads=8`).warnings).toHaveLength(2);
 });
 
@@ -73,7 +73,7 @@ test('the lines of a key or a password that was pasted without backslashes are n
   const pasted = ['MIIEvQIBADANBgkqhkiG9w0BAQEFAASC', 'c2VjcmV0+/A==', 'c2VjcmV0+/A=x', 'user_alice="s3cret";'];
   const { warnings } = parseBrokerConfig(`${BASE}# A comment\n${pasted.join('\r\n')}\nlistners=x`);
   expect(warnings).toEqual([
-    expect.stringMatching(/^These lines are no properties and do nothing: 5, 6, 7, 8\. /),
-    'Unknown property listners does nothing; the closest known one is listeners',
+    expect.stringMatching(/^Ignoring lines that are not properties: 5, 6, 7, 8\. /),
+    'Unknown property listners is ignored; did you mean listeners?',
   ]);
 });

@@ -1,16 +1,16 @@
 /**
- * Properties that people bring along from Kafka and that do nothing here. Most are harmless; one that protects, or tells who somebody is, must not be passed over: the broker would be open, and nobody
- * would know. It stops the start wherever protection is asked for at all.
+ * Kafka properties that Flotilla does not support. Most are harmless, but ignoring a security property could silently
+ * leave the broker unprotected. Those are fatal if the configuration enables any security.
  */
 import { closestName } from './closest-name.ts';
 import { parseListeners, parseProtocolMap } from './listener.ts';
 import { parseListenerPropertyName } from './listener-properties.ts';
 
-const BETWEEN_BROKERS = 'brokers speak to each other over raft.listener';
-const OF_JAVA = 'it is about Java';
-const AS_CLIENT = "brokers are nobody's clients";
+const BETWEEN_BROKERS = 'inter-broker traffic uses raft.listener';
+const OF_JAVA = 'it is specific to Java';
+const AS_CLIENT = 'brokers do not act as Kafka clients';
 
-/** Names, or their beginnings, that protect nothing here, and why. */
+/** Security properties that are safe to ignore, and why. A name that ends in a dot is a prefix. */
 const HARMLESS: readonly (readonly [name: string, why: string])[] = [
   ['inter.broker.listener.name', BETWEEN_BROKERS],
   ['security.inter.broker.protocol', BETWEEN_BROKERS],
@@ -32,24 +32,24 @@ const HARMLESS: readonly (readonly [name: string, why: string])[] = [
   ['sasl.oauthbearer.client.credentials.', AS_CLIENT],
   ['sasl.oauthbearer.jwt.retriever.class', AS_CLIENT],
   ['sasl.oauthbearer.scope', AS_CLIENT],
-  ['sasl.oauthbearer.scope.claim.name', 'what a user may do is said by ACLs'],
+  ['sasl.oauthbearer.scope.claim.name', 'permissions come from ACLs'],
   ['sasl.oauthbearer.token.endpoint.url', AS_CLIENT],
-  ['sasl.oauthbearer.jwks.endpoint.retry.', 'keys are asked for again all the time'],
-  ['sasl.kerberos.', 'GSSAPI is not served'],
+  ['sasl.oauthbearer.jwks.endpoint.retry.', 'loading the key set is retried indefinitely'],
+  ['sasl.kerberos.', 'GSSAPI is not supported'],
 ];
-/** What to do in the place of some that are often set. */
+/** Alternatives to common unsupported properties. */
 const INSTEAD: Readonly<Record<string, string>> = {
   'ssl.engine.factory.class': 'keys and certificates from files (ssl.keystore.location, ssl.truststore.location)',
-  'principal.builder.class': 'ssl.principal.mapping.rules for the names of clients',
-  'sasl.server.callback.handler.class': 'users of this cluster (flotilla users), or sasl.jaas.config',
+  'principal.builder.class': 'ssl.principal.mapping.rules',
+  'sasl.server.callback.handler.class': 'SCRAM users (flotilla users) or sasl.jaas.config',
 };
 const PROTECTS = /^(ssl|sasl)\.|authorizer|^principal\.builder\./;
 
-/** One of these may be the only line that protects anything, so a slip in its name stops the broker in any file. */
+/** Each of these may be the file's only security setting, so a typo in its name is always fatal. */
 const SWITCHES = ['authorizer.class.name', 'http.token', 'http.security.protocol', 'raft.tls.mode'];
 const GUARDS = /^(super\.users|allow\.everyone\.|raft\.tls\.|audit\.|connections\.max\.reauth\.)/;
 
-/** Whether a file wants clients to be kept out or apart: then nothing that it says of this may be passed over. */
+/** Whether the file enables TLS, SASL or ACLs. If so, no security property may be ignored. */
 export function asksForProtection(values: ReadonlyMap<string, string>): boolean {
   if ((values.get('authorizer.class.name') ?? '').trim() !== '') return true;
   if (values.get('http.security.protocol')?.trim().toUpperCase() === 'SSL') return true;
@@ -60,26 +60,26 @@ export function asksForProtection(values: ReadonlyMap<string, string>): boolean 
       ({ name }) => (protocols.get(name) ?? name) !== 'PLAINTEXT',
     );
   } catch {
-    // Whoever reads them next says what is wrong.
+    // The syntax error is reported when the properties are parsed.
     return true;
   }
 }
 
-/** True for names whose values matter only with protection: those of Kafka's clients and brokers begin so. */
+/** Whether a property matters only when security is enabled. */
 export function protects(name: string): boolean {
   return PROTECTS.test(parseListenerPropertyName(name)?.property ?? name);
 }
 
-/** A sentence for a property that is not served. */
+/** The warning for an unsupported property. */
 export function unknownProperty(name: string, known: readonly string[]): string {
   const why = harmlessBecause(name);
-  if (why !== undefined) return `Property ${name} does nothing here: ${why}`;
+  if (why !== undefined) return `Property ${name} is ignored: ${why}`;
   const closest = closestName(name, known);
-  const hint = closest === undefined ? '' : `; the closest known one is ${closest}`;
-  return `Unknown property ${name} does nothing${hint}`;
+  const hint = closest === undefined ? '' : `; did you mean ${closest}?`;
+  return `Unknown property ${name} is ignored${hint}`;
 }
 
-/** Why the broker must not start with a property that it does not serve; undefined if it may. */
+/** Why an unsupported property must prevent startup; undefined if it can be ignored. */
 export function refuseUnknown(name: string, known: readonly string[], isProtected = true): string | undefined {
   if (harmlessBecause(name) !== undefined) return undefined;
   const [first, second, , ...rest] = name.split('.');
@@ -88,9 +88,8 @@ export function refuseUnknown(name: string, known: readonly string[], isProtecte
   const closest = closestName(property.toLowerCase(), known);
   const mayGuard = [property, closest ?? ''].some((each) => PROTECTS.test(each) || GUARDS.test(each));
   if (!SWITCHES.includes(closest ?? '') && !(isProtected && (mayGuard || protects(name)))) return undefined;
-  const instead =
-    INSTEAD[property] ?? (closest === undefined ? undefined : `${closest}, which is the closest known one`);
-  return `Property ${name} is not served, and passing it over could open the broker. Allowed: ${instead === undefined ? '' : `${instead}; or `}the file without it`;
+  const instead = INSTEAD[property] ?? (closest === undefined ? undefined : `${closest} (the closest known property)`);
+  return `Property ${name} is not supported, and ignoring it could leave the broker unprotected. Allowed: ${instead === undefined ? '' : `${instead}; or `}remove the property`;
 }
 
 function harmlessBecause(name: string): string | undefined {
