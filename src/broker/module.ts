@@ -50,7 +50,7 @@ export interface ModuleParts {
   readonly commands?: readonly ServedCommand[];
   metrics?(registry: Registry): void;
   findings?(): Iterable<Finding>;
-  /** Why the cluster accepts no records, if it does not. Called for every batch. */
+  /** Why the cluster is rejecting writes, if it is. Called for every batch. */
   refuseProduce?(): string | undefined;
   /** Clients cannot connect before it resolves. */
   beforeServing?(): Promise<void>;

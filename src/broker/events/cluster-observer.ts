@@ -1,6 +1,6 @@
 /**
- * Turns changes in what leaders announce into events. Every broker hears every leader, so each sees the whole cluster,
- * without a message or a timer of its own. The first leader that it hears of for a group is no event.
+ * Derives events from leader announcements. Every broker receives all announcements, so this needs no messages or
+ * timers of its own. The first leader seen for a group produces no event.
  */
 
 import type { ClusterChange } from '../../admin-api/cluster-event.ts';
@@ -17,14 +17,14 @@ export interface ClusterObserverOptions {
   readonly tell: (change: ClusterChange) => void;
 }
 
-/** While followers learn of a new leader they drop in and out of its list, without being behind. */
+/** After an election, followers briefly drop out of the ISR while they discover the leader. That is not lag. */
 const SETTLING_MS = 2_000;
 
 interface Seen {
-  /** The last one of a leader that was ready. */
+  /** The latest announcement from a ready leader. */
   announced: LeaderAnnouncement;
   electedAtMs: number;
-  /** Left the in-sync replicas while the group was settling. */
+  /** Brokers that left the ISR within {@link SETTLING_MS} of the election. */
   awaited?: readonly BrokerId[];
   leaderlessSinceMs?: number | undefined;
   behindSinceMs?: Map<BrokerId, number>;
@@ -105,7 +105,7 @@ export class ClusterObserver {
     }
   }
 
-  /** Also forgets the groups whose leaders went before this broker heard that they were deleted. */
+  /** Also forgets deleted groups that lost their leader before this broker learned of the deletion. */
   #placeOf(groupId: GroupId): PlacedGroup | undefined {
     const image = this.#options.image();
     if (this.#placed?.asOf !== image.appliedIndex) {

@@ -1,4 +1,4 @@
-/** The newest events, in a ring. Readers keep their own positions, so a slow one holds no memory. */
+/** A ring buffer of recent events. Readers track their own positions, so a slow reader holds no memory. */
 import type { ClusterChange, ClusterEvent, EventLogState } from '../../admin-api/cluster-event.ts';
 import type { Clock } from '../../std/environment.ts';
 
@@ -30,14 +30,14 @@ export class EventLog {
     for (const listener of this.#listeners) listener();
   }
 
-  /** The oldest events that are kept of those after number `after`. */
+  /** The oldest retained events with a number above `after`. */
   page(after: number): ClusterEvent[] {
     const from = Math.max(0, after, this.#last - EVENTS_MAX);
     const length = Math.min(PAGE_EVENTS, this.#last - from);
     return Array.from({ length }, (_, index) => this.#ring[(from + index) % EVENTS_MAX]!);
   }
 
-  /** Returns what ends the listening. */
+  /** Returns a function that unsubscribes. */
   onAdded(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -21,7 +21,7 @@ it.each([
   ['6-2', 1],
   ['7-99', 1],
   ['nonsense', 1],
-])('goes on after %s with event %i', async (lastEventId, first) => {
+])('resumes after %s with event %i', async (lastEventId, first) => {
   expect(await open(3, lastEventId).next()).toMatch(new RegExp(`^id: 7-${first}\ndata: {"number":${first},`));
 });
 
@@ -33,7 +33,7 @@ it('tells a slow reader how many events it missed', async () => {
   expect(await next()).toMatch(/^id: 7-7\n/);
 });
 
-it('sends a comment while nothing happens, an event at once, and ends with its reader', async () => {
+it('sends keep-alives while idle, sends events immediately, and ends when the reader closes', async () => {
   const { time, add, reader, next } = open(0);
   expect((await Promise.all([next(), time.runFor(15_000)]))[0]).toBe(':\n\n');
   expect((await Promise.all([next(), add(1)]))[0]).toMatch(/^id: 7-1\n/);

@@ -1,13 +1,13 @@
-/** The event log as server-sent events: what is kept, then what comes. */
+/** Streams the event log as server-sent events: first the retained events, then new ones. */
 import type { Timers } from '../../std/environment.ts';
 import type { EventLog } from './event-log.ts';
 
-/** Shows proxies that the stream lives, and the broker that a reader is gone. */
+/** Keep-alives stop proxies from timing out, and detect disconnected readers. */
 const KEEP_ALIVE_MS = 15_000;
 
 export interface StreamOptions {
   readonly timers: Timers;
-  /** Of the last event that the reader has. One from another start of the broker counts as none. */
+  /** Ignored if it dates from before the broker's last restart. */
   readonly lastEventId: string | undefined;
   readonly closed: AbortSignal;
 }

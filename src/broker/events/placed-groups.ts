@@ -7,7 +7,7 @@ export interface PlacedGroup {
   readonly replicas: readonly { readonly brokerId: BrokerId }[];
 }
 
-/** Raft knows groups by number, people by topic and partition. */
+/** Maps Raft group ids to topics and partitions. */
 export function placedGroups({ topics, brokers }: MetadataImage): ReadonlyMap<GroupId, PlacedGroup> {
   const groups = new Map<GroupId, PlacedGroup>();
   groups.set(METADATA_GROUP_ID, { name: { topic: null, partition: null }, replicas: [...brokers.values()] });

@@ -1,4 +1,4 @@
-/** ListOffsets and DeleteRecords at a gateway: each partition is asked of its leader, through a failover if need be. */
+/** Forwards ListOffsets and DeleteRecords to each partition's leader, retrying through a failover. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import { groupBy } from '../../std/group-by.ts';
@@ -7,7 +7,7 @@ import type { AnyHandler, RequestContext } from '../network/dispatch.ts';
 import { closeClient, type GatewayParts, HOLD_MS_MAX, RETRY_MS } from './gateway-parts.ts';
 import { askBroker, brokerToAsk, byTopic, isWrongBroker } from './leader-requests.ts';
 
-/** The shape that the requests and responses of both APIs have. */
+/** The shape shared by the requests and responses of both APIs. */
 interface Topics<Partition> {
   readonly topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[];
 }

@@ -1,4 +1,4 @@
-/** Record batches on their way from a gateway to their leader: the bytes, and what the leader does with them. */
+/** The wire format of batches forwarded by a gateway, and their handling on the leader. */
 import { defineApi } from '../../kafka-protocol/api.ts';
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
@@ -41,7 +41,7 @@ const { request, response } = defineApi({
 
 export interface ForwardedBatch {
   readonly groupId: GroupId;
-  /** The term in which the gateway saw this broker lead. In a later one, the batch may have been retried elsewhere. */
+  /** The leader's term as the gateway saw it. In a later term, the batch may have been retried elsewhere. */
   readonly term: number;
   readonly content: BatchContent | undefined;
   readonly records: Uint8Array;
@@ -61,7 +61,7 @@ export function writeBatches(options: ProduceOptions, batches: readonly Forwarde
   return (writer) => request.write(writer, { acks, timeoutMs, apiVersion, transactionalId, batches: rows }, 0);
 }
 
-/** Without messages, for which the forwarded versions of Produce have no field. */
+/** Error messages are omitted, because the forwarded versions of Produce have no field for them. */
 export function readResults(reader: ByteReader): ProduceResult[] {
   return response.read(reader, 0).results.map(({ errorCode, baseOffset, logAppendTimeMs, logStartOffset }) => ({
     errorCode: errorCode as ErrorCode,
@@ -85,7 +85,7 @@ export function appendForwarded(
   else log.produce(records, { acks, timeoutMs, apiVersion, transactionalId, content }, done);
 }
 
-/** `memory` bounds what all gateways together have waiting at this leader. */
+/** `memory` limits the bytes pending at this leader across all gateways. */
 export function batchService(leader: Leader, memory: MemoryBudget): CallService {
   return (_, reader, reply) => {
     if (memory.isExhausted) {

@@ -1,8 +1,8 @@
 /**
- * One Fetch request at a gateway. Every leader gets a Fetch for its partitions. When the first one responds, the others
- * are hurried and give what they have: one wait covers all leaders, and no leader's records are read in vain.
+ * One Fetch request at a gateway. Each leader gets a Fetch for its partitions. When the first responds, the others are
+ * told to respond at once ("hurried"), so one wait covers all leaders and no records are read and then discarded.
  *
- * A partition without a leader is left out of the response, because error 6 would make kafkajs rejoin its group.
+ * A leaderless partition is omitted from the response: NOT_LEADER_OR_FOLLOWER would make kafkajs rejoin its group.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
@@ -14,7 +14,7 @@ import { TOPIC } from '../security/rights.ts';
 import { closeClient, type GatewayParts, RETRY_MS } from './gateway-parts.ts';
 import { askBroker, brokerToAsk, byTopic, isWrongBroker, type LeaderRequest } from './leader-requests.ts';
 
-/** A live leader that was hurried responds long before this, unless only its forward channel is stuck. */
+/** A hurried leader responds much sooner, unless it is alive but its forward channel is stuck. */
 const HURRY_MS_MAX = 10_000;
 
 type Answer = FetchResponse['responses'][number]['partitions'][number];
@@ -119,7 +119,7 @@ export class ForwardedFetch {
     });
   }
 
-  /** The limits of the whole response are shared out by the number of partitions. */
+  /** Splits the response's size limit among leaders in proportion to their partitions. */
   #bytesMaxFor(share: readonly Item[]): number {
     const { config, responseMemory } = this.#parts;
     const limits = [this.#request.maxBytes, config['fetch.max.bytes'], this.#context.fetchBytesMax];
@@ -133,7 +133,7 @@ export class ForwardedFetch {
       ...this.#request,
       maxWaitMs: Math.max(0, Math.ceil(this.#leftMs)),
       minBytes,
-      // A limit of 0 would end the leader's wait at once. It gives one batch either way.
+      // A limit of 0 would end the leader's wait at once. It returns one batch either way.
       maxBytes: Math.max(1, maxBytes),
       topics: byTopic(share, ({ wanted }) => wanted),
       forgottenTopicsData: [],
@@ -145,7 +145,7 @@ export class ForwardedFetch {
     const { responseMemory } = this.#parts;
     const answers = response?.responses.flatMap(({ partitions }) => partitions) ?? [];
     const sizeBytes = answers.reduce((sum, answer) => sum + bytesOf(answer), 0);
-    // The memory that the limit came from has run out since. The next round asks for less.
+    // Response memory has run out since `maxBytes` was computed. The next round asks for less.
     if (maxBytes > 1 && sizeBytes > 0 && responseMemory.isExhausted) return;
     responseMemory.take(sizeBytes);
     this.#heldBytes += sizeBytes;

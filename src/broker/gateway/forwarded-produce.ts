@@ -1,6 +1,6 @@
 /**
- * One Produce request at a gateway. Its batches go to their leaders, and are sent again until they are stored, the
- * time is up or the client is gone.
+ * One Produce request at a gateway. Its batches are forwarded to their leaders and retried until they are stored, the
+ * request times out, or the client disconnects.
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -18,9 +18,9 @@ import { isKafkajsBatch } from './kafkajs-fingerprint.ts';
 import type { PartitionLane, SentBatch } from './partition-lane.ts';
 import type { CallControl, CallOutcome } from './peer-calls.ts';
 
-/** Too few replicas or a full disk can last, and the application should hear of it about as soon as without a gateway. */
+/** Too few replicas or a full disk can persist, so report it about as soon as a broker without a gateway would. */
 const REJECTION_HOLD_MS = 2_000;
-/** A call takes batches up to this size. A larger batch has a call of its own. */
+/** Batches are grouped into calls of up to this size. A larger batch gets its own call. */
 const CALL_BYTES_MAX = 4 * 2 ** 20;
 const NOT_LEADER = failedProduce(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 
@@ -29,11 +29,11 @@ export interface ProduceSurroundings {
   laneOf(groupId: GroupId): PartitionLane;
   mayPredatePause(arrivedMs: number): boolean;
   hasRoomAt(leader: BrokerId): boolean;
-  /** Counts bytes that were sent to another broker, or with a negative number that it has answered for. */
+  /** `bytes` is positive when a call is sent and negative when it ends. */
   countInFlight(leader: BrokerId, bytes: number): void;
-  /** Has the connection's requests send what they can, in order of arrival. */
+  /** Sends the connection's waiting batches, in order of arrival. */
   sendWaiting(): void;
-  /** The same after the current turn of the event loop. */
+  /** Like `sendWaiting`, after the current turn of the event loop. */
   sendWaitingSoon(): void;
 }
 
@@ -42,16 +42,16 @@ interface Batch extends SentBatch {
   readonly groupId: GroupId;
   readonly records: Uint8Array;
   readonly content: BatchContent | undefined;
-  /** A retry may store it twice. Clients other than kafkajs decide that for themselves, as they do without a gateway. */
+  /** False for non-idempotent batches of clients other than kafkajs: they decide whether to risk a duplicate. */
   readonly mayRetry: boolean;
   /** Its retry is stored as a new batch, after the later ones that were in flight with it. */
   readonly mayDuplicate: boolean;
   readonly lane: PartitionLane;
   readonly done: (result: ProduceResult) => void;
   state: 'waiting' | 'sent' | 'answered';
-  /** Of the last attempt; -1 before the first. */
+  /** The leader's term at the last attempt; -1 before the first. */
   term: number;
-  /** Before this time it is only sent to a newer leader. */
+  /** Until this time, the batch is retried only if there is a newer leader. */
   retryAtMs: number;
   lastFailure: ProduceResult;
 }
@@ -128,7 +128,7 @@ export class ForwardedProduce implements ProduceRoute {
     for (const { content, lane } of this.#batches) if (content !== undefined) lane.witness.acknowledged();
   }
 
-  /** Sends the batches whose turn it is. `pass` is the same for all requests of the connection, which call in order. */
+  /** Sends the batches that are due. Called for a connection's requests in order, all with the same `pass`. */
   send(pass: number, nowMs: number): void {
     if (this.#waiting === 0) return;
     if (this.#isAbandoned()) return this.giveUp();
@@ -165,7 +165,7 @@ export class ForwardedProduce implements ProduceRoute {
     return nowMs - this.arrivedMs > (acks === -1 ? Math.min(timeoutMs, HOLD_MS_MAX) : HOLD_MS_MAX);
   }
 
-  /** Answers every open batch with an error that clients retry. */
+  /** Fails every pending batch with a retriable error. */
   giveUp(): void {
     for (const call of this.#calls) {
       call.control?.cancel();
@@ -177,7 +177,7 @@ export class ForwardedProduce implements ProduceRoute {
     }
   }
 
-  /** A client that asked for no response does not retry, so its batches are sent whatever became of it. */
+  /** With acks=0 the client never retries, so its batches are sent even if it has disconnected. */
   #isAbandoned(): boolean {
     if (this.#options.acks === 0) return false;
     if (this.#around.mayPredatePause(this.arrivedMs)) closeClient(this.#parts, this.#context, 'paused');
@@ -217,7 +217,7 @@ export class ForwardedProduce implements ProduceRoute {
       batch.onOldest = () => this.#settle(batch, result);
       return;
     }
-    // An earlier batch is sent again. This one follows it, or an old value of a key would come after the new one.
+    // An earlier batch is being retried. Resend this one after it, or a key's old value could follow the new one.
     const isOvertaken = batch.mayDuplicate && batch.lane.hasFailure && result.errorCode === ErrorCode.NONE;
     if (isOvertaken) return this.#settle(batch, NOT_LEADER);
     if (result.errorCode === ErrorCode.NONE) return this.#answer(batch, result);
@@ -250,7 +250,7 @@ export class ForwardedProduce implements ProduceRoute {
 function isWorthRetrying(errorCode: ErrorCode, lane: PartitionLane, heldMs: number): boolean {
   switch (errorCode) {
     case ErrorCode.NOT_LEADER_OR_FOLLOWER:
-    // The replica has moved away. Whether the topic is gone shows before the next attempt.
+    // The replica was reassigned. A deleted topic is detected before the next attempt.
     case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
       return true;
     case ErrorCode.NOT_ENOUGH_REPLICAS:

@@ -3,7 +3,7 @@ import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { brokerId } from '../../std/brands.ts';
 import { GatewayChoice, type GatewayChoiceOptions } from './gateway-choice.ts';
 
-/** Broker 1 of `registered`, which hears from the brokers in `reaches`. */
+/** Broker 1 of `registered` brokers. Those in `reaches` are online. */
 function brokerOne(reaches: Record<number, number>, { registered = 3, hasController = true } = {}) {
   const time = { nowMs: 0 };
   const live = Object.keys(reaches).map(Number);
@@ -40,8 +40,8 @@ function brokerOne(reaches: Record<number, number>, { registered = 3, hasControl
 
 const CLIENTS = Array.from({ length: 3_000 }, (_, index) => `service-${index}`);
 
-describe('the choice of a gateway', () => {
-  it('names one broker for every partition, also without a leader, and leaves the replicas true', () => {
+describe('gateway selection', () => {
+  it('names one broker for every partition, even leaderless ones, and keeps the real replicas', () => {
     const { partitions } = brokerOne({ 1: 3, 2: 3, 3: 3 }).describe('app', { leaders: [1, 2, -1] })!.topics[0]!;
     const same = { errorCode: 0, leaderId: partitions[0]!.leaderId, replicaNodes: [1, 2, 3] };
     expect(partitions).toMatchObject([same, same, same]);
@@ -68,7 +68,7 @@ describe('the choice of a gateway', () => {
     expect(choice.isBetterElsewhere).toBe(true);
   });
 
-  it('is never an isolated broker, unless it leads all that the client asks for', () => {
+  it('never picks an isolated broker, unless it leads all requested partitions', () => {
     const { describe, gatewayOf } = brokerOne({ 1: 1 }, { hasController: false });
     expect([gatewayOf('app'), gatewayOf('app')]).toEqual([2, 3]);
     expect(describe('app')!.brokers.map(({ host }) => host)).toEqual(['broker-1', 'broker-2']);

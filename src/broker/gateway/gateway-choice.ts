@@ -11,7 +11,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import type { PeerCalls } from './peer-calls.ts';
 
-/** Brokers notice a death or a return one after the other. A difference that lasts this long is real. */
+/** Brokers detect failures and recoveries at different times, so shorter differences in reach are ignored. */
 const SETTLING_MS = 750;
 
 type Asker = Pick<RequestContext, 'clientHost' | 'clientId' | 'listener'>;
@@ -65,7 +65,7 @@ export class GatewayChoice {
     return cluster.controllerId === undefined && cluster.liveBrokers().length * 2 <= cluster.image.brokers.size;
   }
 
-  /** The brokers that this one does not hear from may be the majority. They take turns, since some may be dead. */
+  /** The unreachable brokers may be the majority. Names them round-robin, since some may be dead. */
   #nameUnreachable(response: MetadataResponse, { listener }: Asker): MetadataResponse | undefined {
     const { cluster, registeredListener } = this.#options;
     if (listener !== registeredListener) return undefined;
@@ -83,7 +83,7 @@ export class GatewayChoice {
   }
 }
 
-/** A client keeps its broker while others come and go. */
+/** Rendezvous hashing: a client keeps its gateway when other brokers fail. */
 function rendezvous(brokers: readonly BrokerId[], client: string): BrokerId | undefined {
   const key = crc32c(Buffer.from(client));
   const scores = brokers.map((broker) => mix(key ^ mix(broker)));

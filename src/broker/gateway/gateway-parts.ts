@@ -8,13 +8,13 @@ import type { GatewayChoice } from './gateway-choice.ts';
 import type { CloseReason, GatewayMetrics } from './gateway-metrics.ts';
 import type { PeerCalls } from './peer-calls.ts';
 
-/** A gateway gives up before kafkajs's request timeout of 30 s does, so that the client hears why. */
+/** Below kafkajs's request timeout of 30 s, so that the client receives the actual error. */
 export const HOLD_MS_MAX = 20_000;
 export const RETRY_MS = 50;
 
 const CLOSE_MESSAGES: Readonly<Record<CloseReason, string>> = {
   paused: 'This gateway was paused or cut off, so the client may have retried its request through another one',
-  cut_off: 'This gateway cannot reach a partition leader, and another broker may',
+  cut_off: 'This gateway cannot reach a partition leader, but another broker may be able to',
   empty_request: 'A Produce request has no partitions; after a response, kafkajs would skip this broker in its retry',
 };
 

@@ -40,15 +40,15 @@ export interface GatewayOptions {
   readonly channel: ForwardChannel;
   readonly random: Random;
   readonly metrics: GatewayMetrics;
-  /** For the batches that other gateways have waiting here. */
+  /** Limits the batches that other gateways have pending here. */
   readonly forwardedMemory: MemoryBudget;
-  /** A broker whose disk is full or stalled may not be able to apply metadata, and is no gateway meanwhile. */
+  /** A broker with a full or stalled disk may be unable to apply metadata, so it is not chosen as a gateway. */
   readonly isDiskWorking: () => boolean;
   readonly onFailure: (error: unknown) => void;
 }
 
 export class Gateway {
-  /** They take the place of the ordinary handlers of their APIs, and call those for all other clients. */
+  /** These replace the ordinary handlers of their APIs, and delegate to them for all other clients. */
   readonly handlers: readonly AnyHandler[];
   readonly #parts: GatewayParts;
   readonly #pauses: PauseWatch;
@@ -82,7 +82,7 @@ export class Gateway {
     ];
   }
 
-  /** Once clients can connect: from now on other brokers may name this one. */
+  /** Call once clients can connect, because other brokers may then name this one as a gateway. */
   start(): void {
     const { peers, raft } = this.#parts;
     peers.start();
@@ -96,7 +96,7 @@ export class Gateway {
     this.#parts.peers.resign();
   }
 
-  /** Once its clients are gone. */
+  /** Call after client connections are closed. */
   stop(): void {
     this.#timer?.cancel();
     this.#produces.stop();
@@ -113,7 +113,7 @@ export class Gateway {
     return this.#parts.cluster.image.featureLevel >= LEVEL.gateway;
   }
 
-  /** Exempt clients are forwarded for, too: one may still have the metadata from before it became exempt. */
+  /** Also true for exempt clients, whose metadata may predate the exemption. */
   #forwards(apiKey: number, context: RequestContext): boolean {
     return mayHaveGateway(apiKey, context) && this.#isEnabled;
   }

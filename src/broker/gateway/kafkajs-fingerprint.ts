@@ -1,12 +1,12 @@
 /**
- * Recognizes kafkajs, which does not say its name. It sends ApiVersions v2 to its seed broker and none to the others,
- * and it speaks the versions of Kafka 2.3. A few old clients match as well; a gateway serves them correctly, too.
+ * Recognizes kafkajs, which does not report its software name. It sends ApiVersions v2 to its seed broker only, and
+ * uses the API versions of Kafka 2.3. A few old clients also match; a gateway serves them correctly too.
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { RequestContext } from '../network/dispatch.ts';
 import { BATCH_HEADER_BYTES, storedLeaderEpoch } from '../partition/log/stored-batch.ts';
 
-/** The newest versions that kafkajs 2.2.4 speaks, and so the ones that it uses. */
+/** The highest versions that kafkajs 2.2.4 supports, and therefore uses. */
 const VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.Produce]: 7,
   [ApiKey.Fetch]: 11,
@@ -18,12 +18,11 @@ const VERSIONS: Readonly<Record<number, number>> = {
 
 type Sender = Pick<RequestContext, 'apiVersion' | 'connection'>;
 
-/** Whether the request is what kafkajs would send. */
 export function isKafkajs(apiKey: number, sender: Sender): boolean {
   return sender.apiVersion === VERSIONS[apiKey] && mayHaveGateway(apiKey, sender);
 }
 
-/** Also true for older versions: a client that only resembles kafkajs was told of a gateway all the same. */
+/** Also true for older API versions: a client whose Metadata request resembled kafkajs's has a gateway too. */
 export function mayHaveGateway(apiKey: number, { apiVersion, connection }: Sender): boolean {
   const { apiVersionsVersion = VERSIONS[ApiKey.ApiVersions] } = connection;
   return apiVersionsVersion === VERSIONS[ApiKey.ApiVersions] && apiVersion <= VERSIONS[apiKey]!;

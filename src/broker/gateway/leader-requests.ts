@@ -17,7 +17,7 @@ import { type GatewayParts, reachableLeader } from './gateway-parts.ts';
 import { PartContext } from './part-context.ts';
 import type { CallControl, CallService } from './peer-calls.ts';
 
-/** While this much waits for a gateway to read it, its Fetch responses have one batch each. */
+/** When this much is queued for a gateway, Fetch responses to it are limited to one batch. */
 const BACKLOG_BYTES_MAX = 16 * 2 ** 20;
 
 export interface LeaderRequest<Response> extends CallControl {
@@ -25,7 +25,10 @@ export interface LeaderRequest<Response> extends CallControl {
   readonly response: Promise<Response | undefined>;
 }
 
-/** The broker to ask about a partition; undefined while it has no leader. This one answers for errors of the request. */
+/**
+ * The partition's leader, or undefined if none is reachable. For an unknown or forbidden partition, returns this
+ * broker, whose handler produces the error.
+ */
 export function brokerToAsk(
   parts: GatewayParts,
   { rights }: RequestContext,
@@ -38,7 +41,6 @@ export function brokerToAsk(
   return placement === undefined ? brokerId : reachableLeader(parts, placement.groupId)?.leader;
 }
 
-/** Whether an error only says that the wrong broker was asked. */
 export function isWrongBroker({ cluster }: GatewayParts, broker: BrokerId, errorCode: number): boolean {
   if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.LEADER_NOT_AVAILABLE) return true;
   return errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && broker !== cluster.brokerId;
@@ -83,7 +85,7 @@ export function askBroker<Response>(
   return { response, hurry: () => control?.hurry(), cancel };
 }
 
-/** Serves such requests at the leader. The gateway has authorized them; the client travels along for the audit log. */
+/** Serves forwarded requests at the leader. The gateway has authorized them; the principal is for the audit log. */
 export function leaderService(
   handler: AnyHandler,
   options: { readonly channel: ForwardChannel; readonly timers: Timers; readonly onFailure: (error: unknown) => void },
@@ -116,7 +118,7 @@ export function leaderService(
   };
 }
 
-/** Groups neighbours of the same topic, so that the order of the partitions stays. */
+/** Groups adjacent items of the same topic, preserving partition order. */
 export function byTopic<Item extends { readonly topic: string }, Value>(
   items: readonly Item[],
   valueFor: (item: Item) => Value,

@@ -29,7 +29,7 @@ function brokerLostAt(lostMs: number) {
 }
 
 describe('after the loss of a broker', () => {
-  it('a consumer that stumbles is prompted once, and one that fetches steadily is not', () => {
+  it('a consumer that pauses is prompted once, and one that fetches steadily is not', () => {
     const { lose, fetchAt } = brokerLostAt(1_000);
     expect(fetchAt(0, 1_000)).toEqual([0, 0]);
     lose();
@@ -46,7 +46,7 @@ describe('after the loss of a broker', () => {
     ]);
   });
 
-  it('only transactional producers from before it are prompted, once', () => {
+  it('only transactional producers that were already connected are prompted, once', () => {
     const { prompts, lose } = brokerLostAt(1_000);
     const [old, young] = [openedAt(0), openedAt(1_001)];
     expect(prompts.forProduce(produceOf('billing'), old)).toBeUndefined();

@@ -1,7 +1,7 @@
 /**
- * Tells kafkajs clients that a broker was lost, where they need to know although their gateway hides it. Error 6 makes
- * kafkajs refresh its metadata, and makes a consumer look for its coordinator. Each connection gets it once per loss,
- * in place of a request that is not served.
+ * A gateway hides broker failures, but some kafkajs clients need to notice them. They get NOT_LEADER_OR_FOLLOWER, once
+ * per connection and failure, instead of having a request served. That prompts kafkajs to refresh its metadata, and a
+ * consumer to look up its coordinator.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest, FetchResponse } from '../../kafka-protocol/messages/fetch.ts';
@@ -66,7 +66,6 @@ export class LossPrompts {
     return { errorCode: ErrorCode.NONE, sessionId: 0, responses };
   }
 
-  /** A Fetch of the connection was served. */
   fetched(connection: ConnectionFacts): void {
     this.#fetchedMs.set(connection, this.#clock.monotonicMs());
   }

@@ -11,8 +11,8 @@ type Origin = Client & Pick<RequestContext, 'apiVersion' | 'rights' | 'isAllowed
 const NO_CONNECTION: ConnectionFacts = { openedMs: 0, apiVersionsVersion: undefined };
 
 /**
- * The context in which a handler serves one leader's part of a request. Handlers stop waiting when they are told that
- * the connection closed, and respond unless it really has: that is how a part is hurried.
+ * The context for one leader's part of a forwarded request. A handler stops waiting when `onClosed` fires, but still
+ * responds if `isClosed` is false. `hurry()` relies on that.
  */
 export class PartContext implements RequestContext, CallControl {
   readonly apiVersion: number;

@@ -3,7 +3,7 @@ import { PartitionLane, type SentBatch } from './partition-lane.ts';
 
 const batches = () => Array.from({ length: 3 }, () => ({ onOldest: undefined })) as [SentBatch, SentBatch, SentBatch];
 
-test('a lane pipelines to one leader, and turns to the next only when all batches are back', () => {
+test('a lane pipelines to one leader, and switches only when no batch is in flight', () => {
   const lane = new PartitionLane();
   const [a, b, c] = batches();
   expect([lane.admit(a, 1, 1), lane.admit(b, 1, 1), lane.admit(c, 2, 2)]).toEqual([true, true, false]);
@@ -13,7 +13,7 @@ test('a lane pipelines to one leader, and turns to the next only when all batche
   expect(lane.admit(c, 2, 4)).toBe(true);
 });
 
-test('after a failure nothing is sent until all batches are back', () => {
+test('after a failure, nothing is sent until no batch is in flight', () => {
   const lane = new PartitionLane();
   const [a, b] = batches();
   lane.admit(a, 1, 1);

@@ -6,8 +6,8 @@ export interface SentBatch {
 }
 
 /**
- * Keeps the batches of one connection for one partition in order. Several may be in flight, but only to one leader.
- * After a failure nothing is sent until all of them are back, so that the retries begin with the oldest.
+ * Keeps one connection's batches for one partition in order. Several may be in flight, but only to one leader. After a
+ * failure nothing is sent until all of them have completed, so that retries start with the oldest.
  */
 export class PartitionLane {
   readonly witness = new SequenceWitness();

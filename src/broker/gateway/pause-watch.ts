@@ -6,8 +6,8 @@ const ACCEPT_MS = 500;
 const READ_MS = 5_000;
 
 /**
- * Notices that this process stood still or was cut off. Its clients may have sent their requests through another
- * gateway meanwhile, followed by newer ones, so the copies that are still here or on their way must not be written.
+ * Detects that this process was paused or isolated. Its clients may meanwhile have retried through another gateway and
+ * sent newer requests, so the copies still queued here or in transit must not be written.
  */
 export class PauseWatch {
   readonly #clock: Clock;
@@ -42,7 +42,7 @@ export class PauseWatch {
   /** Whether a request may have been sent before the end of a pause. */
   mayPredatePause(connectionOpenedMs: number, requestArrivedMs: number): boolean {
     this.#check();
-    // TCP may retransmit minutes after a network has healed, so no time of arrival clears such a connection.
+    // TCP may retransmit minutes after the network heals, so no request on such a connection is safe.
     if (connectionOpenedMs < this.#rejoinedMs) return true;
     return connectionOpenedMs < this.#resumedMs + ACCEPT_MS && requestArrivedMs < this.#resumedMs + READ_MS;
   }

@@ -22,15 +22,14 @@ const OUTCOMES = ['answered', 'stale', 'failed'] as const;
 
 export type CallOutcome =
   | { readonly kind: 'answered'; readonly response: ByteReader }
-  /** The peer had given this broker up when the call arrived, and did not serve it. */
+  /** Not served: the peer has missed this broker's heartbeats and raised its epoch. */
   | { readonly kind: 'stale' }
   /** The peer may or may not have served it. */
   | { readonly kind: 'failed' };
 
 export interface CallControl {
-  /** Asks for the response now, with whatever there is. */
+  /** Asks for an immediate response with the data available. */
   hurry(): void;
-  /** Nobody waits for the response any more. */
   cancel(): void;
 }
 
@@ -48,7 +47,7 @@ interface OpenCall {
   readonly done: (outcome: CallOutcome) => void;
 }
 
-/** One life of a link. Calls are in arrays, since a long-lived Map would keep their records alive after they end. */
+/** State for one connection to a peer. Calls are in arrays: a long-lived Map would keep their records alive. */
 interface PeerLink {
   status: { readonly reach: number; readonly epoch: number } | undefined;
   readonly calls: (OpenCall | undefined)[];
@@ -60,7 +59,7 @@ export interface PeerCallsOptions {
   readonly channel: ForwardChannel;
   readonly raft: Pick<RaftGroups, 'isBrokerLive' | 'onBrokerLivenessChanged'>;
   readonly services: ReadonlyMap<number, CallService>;
-  /** False while this broker's metadata may stand still, so that it would not know new topics. */
+  /** False while this broker may be unable to apply metadata, and so would miss new topics. */
   readonly isFit: () => boolean;
 }
 
@@ -107,7 +106,7 @@ export class PeerCalls {
     for (const peer of channel.linkedPeers()) this.#sendStatus(peer, true);
   }
 
-  /** Other brokers stop naming this one as a gateway. Calls in both directions go on. */
+  /** Other brokers stop naming this one as a gateway. Calls continue in both directions. */
   resign(): void {
     this.#isGateway = false;
     this.announce();

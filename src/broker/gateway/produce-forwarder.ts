@@ -1,4 +1,4 @@
-/** The Produce requests that a gateway holds: their order within each connection, their deadlines and their memory. */
+/** Manages the order, deadlines and memory of the Produce requests that a gateway holds. */
 import type { BrokerId, GroupId } from '../../std/brands.ts';
 import type { TimerHandle } from '../../std/environment.ts';
 import type { ProduceRoute } from '../handlers/produce.ts';
@@ -9,11 +9,11 @@ import { type GatewayParts, RETRY_MS } from './gateway-parts.ts';
 import { PartitionLane } from './partition-lane.ts';
 import type { PauseWatch } from './pause-watch.ts';
 
-/** Requests older than this may together take half of the request memory. The rest is for partitions that work. */
+/** Requests older than this may use half of the request memory in total, leaving the rest for healthy partitions. */
 const STUCK_MS = 2_000;
 /** The share of the request memory that may be in flight to one leader. Further batches wait at the gateway. */
 const LEADER_SHARE = 1 / 8;
-/** A connection forgets its lanes above this number, which only deleted topics can make it reach. */
+/** Above this, a connection's lanes are cleared. Only lanes of deleted topics can add up to so many. */
 const LANES_MAX = 100_000;
 
 interface Producer {
@@ -28,7 +28,7 @@ export class ProduceForwarder {
   readonly #parts: GatewayParts;
   readonly #pauses: PauseWatch;
   readonly #producers = new WeakMap<ConnectionFacts, Producer>();
-  /** Those that had a request since the last sweep. */
+  /** Producers with a request since the last sweep. */
   readonly #busy = new Set<Producer>();
   readonly #inFlightBytes = new Map<BrokerId, number>();
   #sweepTimer: TimerHandle | undefined;
@@ -50,12 +50,12 @@ export class ProduceForwarder {
     return request;
   }
 
-  /** Leaders have changed, or one of them has room again. */
+  /** Call when leaders change or one has room again. */
   wake(): void {
     for (const producer of this.#busy) this.#sendWaitingSoon(producer);
   }
 
-  /** For a broker whose clients are gone. */
+  /** Call after client connections are closed. */
   stop(): void {
     this.#sweepTimer?.cancel();
     for (const { requests } of this.#busy) for (const request of requests) request.giveUp();

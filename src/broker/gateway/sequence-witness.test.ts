@@ -17,7 +17,7 @@ function afterBatchFive() {
 }
 
 describe('the same sequence and bytes on one connection', () => {
-  it('are another send if they follow an acknowledgement at once', () => {
+  it('are a new send if they immediately follow an acknowledgement', () => {
     const { witness, see } = afterBatchFive();
     witness.acknowledged();
     expect(see(batchAt(5, 1_020)).digest).not.toBe(PLAIN.digest);
@@ -37,13 +37,13 @@ describe('the same sequence and bytes on one connection', () => {
   });
 });
 
-describe('going back', () => {
-  it('is confirmed when the connection itself goes back, within one epoch', () => {
+describe('a sequence rewind', () => {
+  it('is confirmed when it happens on one connection, within one epoch', () => {
     expect(afterBatchFive().see(batchAt(2, 1_001)).mayRewind).toBe(true);
     expect(afterBatchFive().see(batchAt(2, 1_001, 1))).toEqual(PLAIN);
   });
 
-  it('is confirmed by a retry after the challenge, but not by one that was already on its way', () => {
+  it('is confirmed by a retry after the challenge, but not by one already in transit', () => {
     const { witness, see } = afterBatchFive();
     witness.challenged(50);
     expect(see(batchAt(5, 31_000), 52)).toEqual(PLAIN);

@@ -1,9 +1,9 @@
 /**
- * What one connection shows about a kafkajs producer's sequence numbers in one partition.
+ * Tracks a kafkajs producer's sequence numbers for one partition, as seen on one connection.
  *
- * kafkajs has one request in flight per broker, but one counter for all brokers. When its gateway changes under
- * concurrent sends, a failure at the old gateway takes the counter back over batches that the new one has stored. A
- * leader cannot tell the batches that follow from retries or from delayed copies. The connection can: it is ordered.
+ * kafkajs has one request in flight per broker, but one counter for all brokers. If its gateway changes during
+ * concurrent sends, a failure at the old gateway rewinds the counter past batches that the new one has stored. A leader
+ * cannot tell the following batches from retries or delayed copies. The gateway can, as a connection is ordered.
  */
 import type { Random } from '../../std/environment.ts';
 import { type BatchContent, digestOf } from '../partition/batch-content.ts';
@@ -17,7 +17,7 @@ import { isSequenceBefore } from '../partition/producer-states.ts';
 
 /** After a successful response, kafkajs retries on the same connection only if its request timeout came first. */
 const REQUEST_TIMEOUT_MS_MIN = 1_000;
-/** kafkajs waits longer than this before a retry. What arrives sooner was already on its way. */
+/** kafkajs backs off for longer than this. A batch that arrives sooner was already in transit. */
 const RETRY_BACKOFF_MS_MIN = 100;
 
 export class SequenceWitness {
@@ -29,7 +29,7 @@ export class SequenceWitness {
   #isAcknowledged = false;
   #confirmedFromMs = Number.POSITIVE_INFINITY;
 
-  /** How the leader is to judge the connection's next batch. */
+  /** Records the connection's next batch, and returns what the leader needs for its duplicate check. */
   contentOf(batch: Uint8Array, nowMs: number, random: Random): BatchContent {
     const producerId = storedProducerId(batch, 0);
     const producerEpoch = storedProducerEpoch(batch, 0);
@@ -57,7 +57,7 @@ export class SequenceWitness {
     this.#isAcknowledged = true;
   }
 
-  /** The leader took the last batch for a delayed copy, and the client is told to retry. Only a live one will. */
+  /** The leader suspects a delayed copy, so the client is told to retry. It only will if it is still waiting. */
   challenged(nowMs: number): void {
     this.#confirmedFromMs = Math.min(this.#confirmedFromMs, nowMs + RETRY_BACKOFF_MS_MIN);
   }

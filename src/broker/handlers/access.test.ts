@@ -1,4 +1,4 @@
-/** What a client may do is asked before anything is looked up: who has no rights changes nothing, and can not tell what exists. */
+/** Authorization precedes any lookup, so a client without permissions cannot change or discover anything. */
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
@@ -26,11 +26,11 @@ import type { Right } from '../security/rights.ts';
 import { commandHandlers } from './command-handlers.ts';
 
 const REQUESTS_PER_VERSION = 12;
-/** Of our own, which have one version and many commands. */
+/** For Flotilla's own APIs, which have one version but many commands. */
 const COMMANDS = 80;
 const WORDS: RequestVocabulary = {
   strings: ['t', 'u', 'g', 'h', '1', '', 'status', 'rejects', 'plan', 'user'],
-  // Of no topic: an id tells nobody anything, so whether it exists may be seen.
+  // No topic has these ids. Whether an id exists is not secret.
   uuids: [ZERO_UUID, 'AAAAAAAAAAAAAAAAAAAABg'],
   bytes: [new Uint8Array(0), encodeRecordBatch([{ timestamp: 1 }])],
 };
@@ -66,7 +66,7 @@ class Served {
     for (const handler of commandHandlers(commands, this.broker.services)) this.handlers.add(handler);
   }
 
-  /** Gives time for an answer, which may not come for longer. */
+  /** Waits a limited time, because some requests are parked for longer. */
   async ask(api: AnyApi, version: number, frame: Uint8Array): Promise<string> {
     const context = this.broker.context(version);
     const handler = this.handlers.find(api.key, version)!;
@@ -79,7 +79,7 @@ class Served {
     return Buffer.concat(encodeResponse(api, version, 7, response as never)).toString('latin1');
   }
 
-  /** Whatever requests could have changed. */
+  /** All state that requests could change. */
   state(): unknown {
     const { created, changes, raises, unregistered, elected, security, partitions, producerId } = this.broker;
     const logs = [...partitions.values()].map(({ produced, logStartOffset }) => [produced.length, logStartOffset]);
@@ -101,8 +101,8 @@ function* requests(handlers: HandlerTable, random: SeededRandom): Generator<[Any
   }
 }
 
-describe('a client without rights', () => {
-  test('changes nothing, and gets the same answers where there are topics and groups as where there are none', async () => {
+describe('a client without permissions', () => {
+  test('changes nothing, and gets the same responses whether or not topics and groups exist', async () => {
     const [full, empty] = [new Served(), new Served()];
     for (const served of [full, empty]) {
       served.broker.security = {
@@ -130,7 +130,7 @@ describe('a client without rights', () => {
 });
 
 describe('handlers', () => {
-  test('ask for the rights that they name, and for no others', async () => {
+  test('check exactly the permissions that they declare', async () => {
     const served = new Served();
     const { topicId } = served.broker.addTopic('t', [1]);
     const random = new SeededRandom(1);
@@ -154,7 +154,7 @@ describe('handlers', () => {
       }
       await served.ask(api, version, frame);
     }
-    // Random filters rarely let a transaction through.
+    // Random filters rarely match a transaction.
     current = asked.get(listTransactionsApi.name)!;
     const unfiltered = encodeRequest(
       listTransactionsApi,

@@ -1,4 +1,3 @@
-/** What the requests about ACLs have in common. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Outcome } from '../cluster/change-outcomes.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -6,7 +5,7 @@ import type { RequestContext } from '../network/dispatch.ts';
 import type { AclFilter } from '../security/acl-filter.ts';
 import type { Right } from '../security/rights.ts';
 
-/** Requests name no time-out. */
+/** ACL requests have no timeout field. */
 export const ACLS_TIMEOUT_MS = 30_000;
 
 interface FilterRequest {
@@ -31,7 +30,7 @@ export function toAclFilter(request: FilterRequest): AclFilter {
   };
 }
 
-/** Why the client gets no answer at all; undefined if it does. */
+/** The error that fails the whole request, if any. */
 export function aclsRefusal(
   config: Pick<BrokerConfig, 'authorizer.class.name'>,
   context: RequestContext,

@@ -6,7 +6,7 @@ import { ALL_APIS } from '../../kafka-protocol/api-keys.ts';
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from '../../kafka-protocol/headers.ts';
 
-/** What is missing in a version is left out, so that one request serves all versions. */
+/** Drops the fields that a version lacks, so that one request body works for all versions. */
 function onlyFieldsOf(api: AnyApi, version: number, body: Record<string, unknown>): object {
   type Fields = Record<
     string,
@@ -47,7 +47,7 @@ const ACL_FILTER = {
 
 const topicId = () => Buffer.from('t-topic-id-------'.slice(0, 16)).toString('base64url');
 const listOffset = (timestamp: number) => ({ partitionIndex: 0, currentLeaderEpoch: -1, timestamp });
-/** Requests that reach every kind of answer: success, refusal, what is led elsewhere. */
+/** Requests that cover each kind of response: success, rejection and wrong leader. */
 const REQUESTS: Record<string, Record<string, unknown>[]> = {
   UpdateFeatures: [
     {
@@ -246,12 +246,12 @@ const cases = ALL_APIS.filter(({ key }) => served.has(key)).flatMap((api) =>
   ),
 );
 
-describe('every API in every version that is served', () => {
-  test('has requests here', () => {
+describe('every supported API version', () => {
+  test('has sample requests', () => {
     expect(Object.keys(REQUESTS).sort()).toEqual([...new Set(cases.map(([name]) => name))].sort());
   });
 
-  test.each(cases)('%s version %i: what is answered can be written and read', async (name, version, api) => {
+  test.each(cases)('%s version %i: the response can be encoded and decoded', async (name, version, api) => {
     for (const body of REQUESTS[name]!) {
       const broker = newBroker();
       const header = { correlationId: 7, clientId: 'c' };

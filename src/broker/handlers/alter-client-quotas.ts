@@ -1,7 +1,6 @@
 /**
- * AlterClientQuotas (49): sets and removes quotas, each entity as a whole or not at all.
- *
- * Behaviour: answered when every live broker keeps to them. What is removed twice stays removed.
+ * AlterClientQuotas (49). Each entity is changed atomically, and removing an unset quota succeeds. Responds once every
+ * live broker has applied the change.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../kafka-protocol/messages/alter-client-quotas.ts';
@@ -33,7 +32,7 @@ export function alterClientQuotasHandler({ cluster, audit }: HandlerServices): A
       const changes = entries.map(
         ({ entity, ops }): QuotaChange => ({
           entity: entity.map(({ entityType, entityName }) => [entityType, entityName]),
-          // On the way to the leader, JSON would turn NaN into null. 0 is refused with the same error.
+          // Forwarding to the controller as JSON would turn NaN into null. 0 is rejected with the same error.
           limits: ops.map(({ key, value, remove }) => [key, remove ? null : Number.isFinite(value) ? value : 0]),
         }),
       );

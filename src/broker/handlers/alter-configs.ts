@@ -1,8 +1,8 @@
 /**
- * IncrementalAlterConfigs (44) and AlterConfigs (33): change configs of topics, or broker configs for the whole cluster, at run time.
+ * IncrementalAlterConfigs (44) and AlterConfigs (33). Each resource is changed atomically and has its own result.
+ * AlterConfigs resets every config that it does not name.
  *
- * Behaviour: each resource is changed as a whole or not at all, and answered for itself. AlterConfigs replaces everything that is set; what it does not name goes back to its default.
- * Broker configs can be changed for the whole cluster (empty name), and the rates of moving partitions for single brokers: all else of one broker is in its properties file. An unknown config or a wrong value is refused (40), one that is named twice or without a value with 42.
+ * Broker configs are set cluster-wide (empty resource name). Only replication throttles can be set per broker.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -29,7 +29,7 @@ const OPERATIONS = ['set', 'delete', 'append', 'subtract'] as const;
 interface ResourceChange {
   readonly resourceType: number;
   readonly resourceName: string;
-  /** Undefined: an operation that does not exist. */
+  /** Undefined stands for an unknown operation code. */
   readonly operations: readonly (ConfigOperation | undefined)[];
 }
 
@@ -136,19 +136,22 @@ function accessRefusal(context: RequestContext, { resourceType, resourceName }: 
   return { errorCode: right.errorCode, errorMessage: 'Authorization failed.' };
 }
 
-/** What can be judged before the metadata leader is asked. */
+/** Validation that does not need the controller. */
 function refusalOf(cluster: Cluster, { resourceType, resourceName, operations }: ResourceChange): Outcome | undefined {
   const refused = (errorCode: ErrorCode, errorMessage: string): Outcome => ({ errorCode, errorMessage });
   if (resourceType !== CONFIG_RESOURCE.topic && resourceType !== CONFIG_RESOURCE.broker) {
     return refused(
       ErrorCode.INVALID_REQUEST,
-      `Resource type ${resourceType} has no configs here, only topics and brokers do`,
+      `Resource type ${resourceType} is not supported: only topics and brokers have configs`,
     );
   }
   const known: ConfigOperation[] = [];
   for (const operation of operations) {
     if (operation === undefined)
-      return refused(ErrorCode.INVALID_REQUEST, 'An operation is not set (0), delete (1), append (2) or subtract (3)');
+      return refused(
+        ErrorCode.INVALID_REQUEST,
+        'The operation must be set (0), delete (1), append (2) or subtract (3)',
+      );
     known.push(operation);
   }
   const ofBroker = resourceName === '' ? changeBrokerConfigs : changeOwnConfigs;

@@ -1,8 +1,7 @@
 /**
- * AlterPartitionReassignments (45): moves partitions to other brokers, or back.
- *
- * Behaviour: answered when every live broker knows the new target; the move itself takes as long as its records need, see ListPartitionReassignments. A partition keeps acknowledging meanwhile. A new
- * target replaces one under way. Replicas go only after the new ones vote.
+ * AlterPartitionReassignments (45). Responds once every live broker knows the target; ListPartitionReassignments shows
+ * the progress. A new target replaces one in progress. The partition stays writable, and old replicas are removed only
+ * after the new ones have become voters.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -36,7 +35,7 @@ export function alterPartitionReassignmentsHandler({ cluster, audit }: HandlerSe
       if (refusal !== undefined) return respond(refusal);
       const moves = topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, replicas }) => ({
-          // Each move has its own copy. Cut like this, a name that is too long is still that of no topic.
+          // Truncated because every move holds a copy. An overlong name stays too long to match a topic.
           topic: name.slice(0, NAME_LENGTH_MAX + 1),
           partition: partitionIndex,
           brokerIds: replicas,

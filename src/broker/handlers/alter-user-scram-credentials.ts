@@ -1,9 +1,6 @@
 /**
- * AlterUserScramCredentials (51): creates, changes and deletes users.
- *
- * Behaviour:
- *  - The client sends the salted password. What a login is checked with is made of it here, and nothing else leaves this broker.
- *  - Answered for each user: all of what is asked for one is done, or nothing.
+ * AlterUserScramCredentials (51). Each user's changes are atomic. The stored key and server key are derived here, so
+ * the salted password never leaves this broker.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
@@ -60,13 +57,13 @@ export function alterUserScramCredentialsHandler({ cluster, audit }: HandlerServ
   });
 }
 
-/** What can only be judged with the salted password at hand, by user. */
+/** Errors by user, from checks that the controller cannot make without the salted password. */
 function refusalsOf({ deletions, upsertions }: AlterUserScramCredentialsRequest): ReadonlyMap<string, Outcome> {
   const refusals = new Map<string, Outcome>();
   const no = (errorCode: ErrorCode, message: string) => refuse(errorCode, message);
   for (const { name, mechanism } of [...deletions, ...upsertions]) {
     if (mechanismOf(mechanism) !== undefined) continue;
-    refusals.set(name, no(ErrorCode.UNSUPPORTED_SASL_MECHANISM, `There is no SCRAM mechanism ${mechanism}`));
+    refusals.set(name, no(ErrorCode.UNSUPPORTED_SASL_MECHANISM, `Unknown SCRAM mechanism ${mechanism}`));
   }
   for (const { name, mechanism, salt, saltedPassword } of upsertions) {
     const hashBytes = mechanismOf(mechanism)?.hashBytes;
@@ -75,7 +72,7 @@ function refusalsOf({ deletions, upsertions }: AlterUserScramCredentialsRequest)
       const problem = `The salted password has ${saltedPassword.length} bytes instead of ${hashBytes}`;
       refusals.set(name, no(ErrorCode.UNACCEPTABLE_CREDENTIAL, problem));
     } else if (salt.length === 0 || salt.length > SALT_BYTES_MAX) {
-      const problem = `The salt has ${salt.length} bytes, allowed are 1 to ${SALT_BYTES_MAX}`;
+      const problem = `The salt has ${salt.length} bytes, but must have 1 to ${SALT_BYTES_MAX}`;
       refusals.set(name, no(ErrorCode.UNACCEPTABLE_CREDENTIAL, problem));
     }
   }

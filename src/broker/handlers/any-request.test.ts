@@ -1,4 +1,7 @@
-/** Requests of every API and version made of what clients never send: whatever they ask, an answer can be encoded, or the connection ends. Anything else would stop the broker. */
+/**
+ * Fuzzes every API version. Each request must produce an encodable response or close the connection, because any other
+ * outcome would stop the broker.
+ */
 import { describe, expect, test } from 'vitest';
 import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { kafkaHandlers } from '../../../test/fakes/kafka-handlers.ts';
@@ -17,13 +20,13 @@ const REQUESTS_PER_VERSION = 12;
 const LONG = 'é'.repeat(16_383);
 const BYTES = [new Uint8Array(0), Buffer.alloc(70), encodeRecordBatch([{ timestamp: 1 }])];
 
-/** A broker with some topics and groups; answers to Produce come at once. */
+/** A broker with some topics and groups, on which Produce completes immediately. */
 class AnyBroker {
   readonly broker = new FakeBroker();
   readonly handlers: HandlerTable;
   readonly random: SeededRandom;
   asked: Uint8Array = BYTES[0]!;
-  /** Strings to ask for: those that mean something, and those that were answered. */
+  /** Strings for requests: meaningful names, plus ids from earlier responses. */
   readonly strings = ['t', 'elsewhere', 'g', 'consumer', 'range', 'retention.ms', '1', '', '..', '\0', LONG];
 
   constructor(seed: number) {
@@ -40,7 +43,7 @@ class AnyBroker {
     this.handlers = kafkaHandlers(broker, this.random);
   }
 
-  /** Sends a request and gives what its handler answers, encoded and read again; undefined if it is still parked. */
+  /** Returns the response after encoding and decoding it; undefined if the request is still parked. */
   async ask(api: AnyApi, version: number): Promise<unknown> {
     const uuids = [ZERO_UUID, this.broker.topics.get('t')!.topicId, 'AAAAAAAAAAAAAAAAAAAABg'];
     const words = { strings: this.strings, uuids, bytes: BYTES };
@@ -60,13 +63,13 @@ class AnyBroker {
         if (!(error instanceof ProtocolError)) failure = error;
       });
     await this.broker.time.runFor(this.random.pick([2, 20, 11_000]));
-    // Later answers are of interest, too: a parked member's comes when the next one joins.
+    // Late responses count too: a parked member gets one when the next member joins.
     void handling.then(() => failure !== undefined && Promise.reject(failure));
     if (failure !== undefined) throw failure;
     return answer;
   }
 
-  /** Ids that were given out are asked with from now on. */
+  /** Reuses assigned member ids in later requests. */
   learn(answer: unknown): void {
     const { memberId } = (answer ?? {}) as { memberId?: string };
     if (memberId === undefined || this.strings.includes(memberId)) return;
@@ -75,8 +78,8 @@ class AnyBroker {
   }
 }
 
-describe('whatever a client asks', () => {
-  test.each([1, 2])('there is an answer that can be sent (seed %i)', async (seed) => {
+describe('random requests', () => {
+  test.each([1, 2])('always get an encodable response (seed %i)', async (seed) => {
     const any = new AnyBroker(seed);
     const versions = ALL_APIS.flatMap((api) =>
       Array.from({ length: api.versions.max - api.versions.min + 1 }, (_, step) => ({
@@ -97,7 +100,7 @@ describe('whatever a client asks', () => {
         throw new Error(`${api.name} v${version} (seed ${seed}): ${asked}`, { cause: error });
       }
     }
-    // Else the requests would be refused too early to be of any use.
+    // Otherwise the requests are being rejected too early to test anything.
     expect([...answered].sort()).toEqual(ALL_APIS.map(({ name }) => name).sort());
   });
 });

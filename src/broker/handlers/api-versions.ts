@@ -1,12 +1,9 @@
 /**
- * ApiVersions (18): which APIs and versions are served. Answered from the table of handlers.
+ * ApiVersions (18). Lists the handler table, and may be sent at any time. The connection itself responds to versions
+ * that are too new, with UNSUPPORTED_VERSION in v0 (KIP-511).
  *
- * Behaviour:
- *  - May come at any time and repeatedly.
- *  - A version above ours never gets here: the connection answers it with error 35 in version 0 (KIP-511).
- *  - v3+: name and version of the client's software must have the allowed form, else error 42 and no list.
- *  - v3+: features (cluster/features.ts) with the versions that this broker and the cluster support; their epoch is the cluster's feature level, the same on all brokers. Older Java clients break at
- *    a lowest version of 0, so such a feature is named from v4 on only.
+ * v3+ also lists features (cluster/features.ts), with the cluster's feature level as their epoch. Older Java clients
+ * fail on a minimum version of 0, so such features are listed only in v4+.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../../kafka-protocol/messages/api-versions.ts';

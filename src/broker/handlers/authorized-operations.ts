@@ -1,6 +1,6 @@
 /**
- * What a client may do with a resource, as bits of Kafka's AclOperation, for those who ask: without an authorizer,
- * everything that there is to do with it. Left out, Java's clients read it as null and fail in programs that use it.
+ * Authorized operations, as bits of Kafka's AclOperation. They are reported even without an authorizer, because Java
+ * clients read a missing value as null, which breaks applications that use it.
  */
 import { CLUSTER_NAME, RESOURCE_TYPE } from '../../kafka-protocol/acl-codes.ts';
 import type { ClientRights } from '../security/authorizer.ts';
@@ -13,7 +13,7 @@ const GROUP_OPERATIONS = 328;
 /** Read, write, create, delete, alter, describe, describe and alter configs. */
 const TOPIC_OPERATIONS = 3576;
 
-/** 0 for whoever may not describe it. */
+/** 0 without Describe permission on the cluster. */
 export function operationsOnCluster(rights: ClientRights): number {
   return rights.has(CLUSTER.describe)
     ? rights.operationsOn(RESOURCE_TYPE.cluster, CLUSTER_NAME) & CLUSTER_OPERATIONS

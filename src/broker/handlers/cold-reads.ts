@@ -1,6 +1,7 @@
 /**
- * What one Fetch request wants from the bucket. All of it is asked for at once. A request that has other records to give waits for none of it, as what comes later is there for the next one; one that has
- * nothing else waits for the first that comes. A bucket that is ill keeps it for as long as one that is slow, so that clients do not ask again and again.
+ * The tiered storage reads of one Fetch request, all started at once. A request that has local records does not wait
+ * for them, since late results are cached for the next Fetch. Otherwise it waits for the first. An unavailable bucket
+ * delays it as long as a slow one, so that clients do not retry in a tight loop.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RequestContext } from '../network/dispatch.ts';
@@ -9,7 +10,7 @@ import { divergenceOf, type FetchTarget } from './fetch-target.ts';
 import type { HandlerServices } from './handler-services.ts';
 
 export class ColdReads {
-  /** By the position of the target; undefined: not there yet, or left to the next request. */
+  /** By target position. Undefined: still pending, or deferred to the next request. */
   readonly #results = new Map<number, ReadResult | undefined>();
   #oneCame: () => void = () => undefined;
   #failure: unknown;
@@ -23,7 +24,6 @@ export class ColdReads {
     return this.#results.has(position);
   }
 
-  /** Undefined: it is not there. */
   resultOf(position: number): ReadResult | undefined {
     if (this.#failure !== undefined) throw this.#failure;
     return this.#results.get(position);
@@ -33,7 +33,7 @@ export class ColdReads {
     this.#results.set(position, undefined);
     Promise.resolve(read).then(
       (result) => {
-        // The bucket can not be read now.
+        // The bucket is unavailable.
         if (result.errorCode === ErrorCode.REQUEST_TIMED_OUT) return;
         this.#results.set(position, result);
         this.#oneCame();
@@ -49,10 +49,10 @@ export class ColdReads {
     this.#results.set(position, undefined);
   }
 
-  /** Resolves when one of them has come, when the time is over, or when the client is gone; soon if there are others to answer with. */
+  /** Resolves on the first result, on timeout or on disconnect; almost at once if there is other data to return. */
   arrived(services: HandlerServices, context: RequestContext): Promise<void> {
     const { timers, config } = services;
-    // What is in memory already comes in a moment.
+    // Cached reads complete within this turn.
     if (this.#hasOthers) return new Promise((resolve) => timers.soon(resolve));
     return new Promise((resolve) => {
       const finish = (): void => {
@@ -62,14 +62,14 @@ export class ColdReads {
       };
       const timer = timers.after(config['remote.fetch.max.wait.ms'], finish);
       const unsubscribe = context.onClosed(finish);
-      // Soon, because others come at the same time. No function literal: V8 puts one that is assigned to a property
-      // into the old generation, from where it would keep every answer alive until a full collection.
+      // Deferred, to collect results that arrive together. Not a function literal: V8 allocates one that is assigned to
+      // a property in the old generation, where it would keep every response alive until a full collection.
       this.#oneCame = timers.soon.bind(timers, finish);
     });
   }
 }
 
-/** Reads what is only in the bucket, from the target at `rotation` on, as far as it has room in an answer of `bytesMax`. Undefined if everything is on this broker. */
+/** Starts remote reads for up to `bytesMax`, beginning at target `rotation`. Undefined if all data is local. */
 export function readCold(targets: readonly FetchTarget[], rotation: number, bytesMax: number): ColdReads | undefined {
   if (!targets.some(({ log, fetchOffset }) => log?.prepareRead(fetchOffset))) return undefined;
   const cold = new ColdReads(targets.some(hasOther));
@@ -90,14 +90,14 @@ export function readCold(targets: readonly FetchTarget[], rotation: number, byte
   return cold;
 }
 
-/** There is something to answer with that is not in the bucket. */
+/** Whether the target has local records or an error to return. */
 function hasOther(target: FetchTarget): boolean {
   const { log, fetchOffset, isolation } = target;
   if (mustBeTold(target)) return true;
   return fetchOffset >= log!.localStartOffset && log!.bytesAvailable(fetchOffset, 1, isolation) > 0;
 }
 
-/** It has an answer that no client should wait for. */
+/** Whether the target has an error or divergence that must be reported without delay. */
 function mustBeTold(target: FetchTarget): boolean {
   const { log, errorCode, fetchOffset } = target;
   if (log === undefined || errorCode !== ErrorCode.NONE || !log.isReady) return true;

@@ -1,8 +1,6 @@
 /**
- * Flotilla's own APIs (10000 and up): one handler for each API that the given commands use.
- *
- * Behaviour: a refusal is INVALID_REQUEST with a message. A command that another broker serves gets NOT_CONTROLLER, or
- * NOT_LEADER_OR_FOLLOWER if it is about a topic.
+ * Handlers for Flotilla's own APIs (keys 10000 and up). A rejected command gets INVALID_REQUEST with a message. One
+ * sent to the wrong broker gets NOT_CONTROLLER, or NOT_LEADER_OR_FOLLOWER if it concerns a topic.
  */
 import type { AdminCommand } from '../../admin-api/command.ts';
 import type { CommandAnswer, ServedCommand } from '../../admin-api/serve.ts';
@@ -59,7 +57,10 @@ function commandHandler(
       const isAboutTopic = right.resourceType === RESOURCE_TYPE.topic;
       if (!context.isAllowed(right, isAboutTopic ? topic : undefined)) return respond(right.errorCode);
       if (served === undefined) {
-        return respond(ErrorCode.INVALID_REQUEST, `Brokers of this version have no command "${shortened(name)}"`);
+        return respond(
+          ErrorCode.INVALID_REQUEST,
+          `This broker version does not support the command "${shortened(name)}"`,
+        );
       }
       if (served.isHere?.(topic) === false) {
         return respond(isAboutTopic ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NOT_CONTROLLER);

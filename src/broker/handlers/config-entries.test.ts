@@ -3,7 +3,7 @@ import { FakeBroker } from '../../../test/fakes/fake-broker.ts';
 import { parseBrokerConfig } from '../config/parse-broker-config.ts';
 import { describeBrokerConfigs } from './config-entries.ts';
 
-test('describeBrokerConfigs() shows what listeners have of their own, but no secret and nothing that stands elsewhere', () => {
+test('describeBrokerConfigs() shows per-listener values, but no secrets or referenced values', () => {
   const reference = `\${env:RACK}`;
   const { config } = parseBrokerConfig(
     `node.id=1

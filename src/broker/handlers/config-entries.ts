@@ -1,4 +1,4 @@
-/** Configs as DescribeConfigs and CreateTopics show them: every one, with its effective value, where that comes from, and what it would fall back to. */
+/** Builds the config entries of DescribeConfigs and CreateTopics responses. */
 import { withNoEffectNote } from '../../kafka-protocol/config-note.ts';
 import type { DescribeConfigsResponse } from '../../kafka-protocol/messages/describe-configs.ts';
 import { BROKER_PROPERTIES, type BrokerPropertyName } from '../config/broker-properties.ts';
@@ -19,13 +19,13 @@ import type { HandlerServices } from './handler-services.ts';
 
 export type ConfigEntry = DescribeConfigsResponse['results'][number]['configs'][number];
 
-/** `topicConfigs`: what is set on the topic itself. */
+/** `topicConfigs` are the topic's own overrides. */
 export function describeTopicConfigs(
   { cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>,
   topicConfigs: ReadonlyMap<string, string>,
 ): ConfigEntry[] {
   const layers = { topicConfigs, dynamicBrokerConfigs: cluster.image.brokerConfigs, brokerConfig: config };
-  // Those without a default are internal in Kafka, or gone from it.
+  // Configs without a default are internal to Kafka, or were removed from it.
   const isShown = (name: TopicConfigName): boolean =>
     TOPIC_CONFIGS[name].defaultText !== null || topicConfigs.has(name);
   return (Object.keys(TOPIC_CONFIGS) as TopicConfigName[]).filter(isShown).map((name) =>
@@ -36,7 +36,6 @@ export function describeTopicConfigs(
   );
 }
 
-/** Properties of this broker. */
 export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices, 'cluster' | 'config'>): ConfigEntry[] {
   const dynamic = cluster.image.brokerConfigs.get('');
   const ofAll = (Object.keys(BROKER_PROPERTIES) as BrokerPropertyName[]).map((name) => {
@@ -72,12 +71,12 @@ export function describeBrokerConfigs({ cluster, config }: Pick<HandlerServices,
   return [...ofAll, ...ofListeners, ...own];
 }
 
-/** What stands elsewhere may be a secret, whatever property it was put into, so only the place is shown. */
+/** Shows references unresolved, because a referenced value may be a secret, whichever property uses it. */
 function writtenValue({ references, fileValues }: HandlerServices['config'], name: string): string | undefined {
   return references.get(name) ?? fileValues.get(name);
 }
 
-/** What was changed at run time for all brokers. */
+/** The dynamic cluster-wide configs. */
 export function describeClusterDefaults({ cluster }: Pick<HandlerServices, 'cluster'>): ConfigEntry[] {
   const dynamic = cluster.image.brokerConfigs.get('') ?? new Map<string, string>();
   return [...dynamic].map(([name, value]) =>
@@ -98,7 +97,7 @@ function toEntry(
 ): ConfigEntry {
   const effective = candidates[0];
   const isSet = effective !== undefined && effective.source !== CONFIG_SOURCE.default;
-  // A value from a file may be a reference to another place, which cannot be parsed.
+  // An unresolved reference cannot be parsed.
   const why = isSet && !effective.value.includes('${') ? whyNoEffect(definition, effective.value) : undefined;
   const isSensitive = definition.isSecret === true;
   return {
@@ -108,7 +107,7 @@ function toEntry(
     isDefault: effective === undefined || effective.source !== options.ownSource,
     configSource: effective?.source ?? CONFIG_SOURCE.default,
     isSensitive,
-    // As in Kafka, no property whose value is in another unit.
+    // As in Kafka, synonyms with a different unit are omitted.
     synonyms: candidates
       .filter(({ isConverted }) => isConverted !== true && !isSensitive)
       .map(({ name, value, source }) => ({ name, value, source })),

@@ -1,2 +1,2 @@
-/** Kafka's numbers for what has configs; the ones that are served. */
+/** The supported config resource types, with Kafka's codes. */
 export const CONFIG_RESOURCE = { topic: 2, broker: 4 } as const;

@@ -1,7 +1,6 @@
 /**
- * CreateAcls (30): makes ACLs, each with a result of its own.
- *
- * Behaviour: answered when every live broker obeys them. One that exists is a success. One that could never apply, such as for a host that is a name, is refused (42).
+ * CreateAcls (30). Responds once every live broker enforces the ACLs. Creating an existing ACL succeeds. An ACL that
+ * could never match, such as one with a host name, gets INVALID_REQUEST.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { createAclsApi } from '../../kafka-protocol/messages/create-acls.ts';

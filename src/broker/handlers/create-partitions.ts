@@ -1,8 +1,4 @@
-/**
- * CreatePartitions (37): gives a topic more partitions.
- *
- * Behaviour: the count only grows (else 37); answered when every live broker has applied it and each new partition has a leader. A result for each topic, in order.
- */
+/** CreatePartitions (37). Responds once every live broker has applied it and each new partition has a leader. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { createPartitionsApi } from '../../kafka-protocol/messages/create-partitions.ts';
 import type { Outcome } from '../cluster/change-outcomes.ts';
@@ -38,7 +34,7 @@ export function createPartitionsHandler({ cluster, audit }: HandlerServices): An
         if (cluster.image.topics.get(name)?.isInternal) {
           refusals.set(name, {
             errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION,
-            errorMessage: 'Internal topics keep their partitions',
+            errorMessage: 'The partition count of an internal topic cannot be changed',
           });
         }
       }

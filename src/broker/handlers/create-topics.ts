@@ -1,10 +1,9 @@
 /**
- * CreateTopics (19).
+ * CreateTopics (19). Any broker validates names, configs and duplicates, then forwards to the controller. Responds once
+ * every live broker has applied the change and each partition has a leader, or with REQUEST_TIMED_OUT. Too few brokers
+ * is INVALID_REPLICATION_FACTOR; the factor is never reduced.
  *
- * Behaviour: any broker takes it; the metadata leader decides. Names, configs and duplicates are judged here, so that a refusal names the topic. Answered when every live broker has applied
- * the change and each partition has a leader, or with error 7 after the time-out. Fewer brokers than replicas asked for is error 38, never fewer replicas.
- *
- * Version notes: 4+ takes −1 for the broker's defaults (accepted in all versions, kafkajs relies on it). 5+ returns the configs that hold; 7 the topic id.
+ * Kafka accepts -1 for the broker's defaults from v4. Here all versions do, because kafkajs relies on it.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -67,7 +66,7 @@ export function createTopicsHandler(services: HandlerServices): AnyHandler {
       for (const topic of request.topics) {
         const refusal = refusals.get(topic.name);
         const outcome = outcomes.get(topic.name);
-        // A name that was given twice gets one answer, as in Kafka.
+        // A duplicated name gets one result, as in Kafka.
         refusals.delete(topic.name);
         outcomes.delete(topic.name);
         if (refusal !== undefined) topics.push(refusal);
@@ -78,7 +77,6 @@ export function createTopicsHandler(services: HandlerServices): AnyHandler {
   });
 }
 
-/** By a right on the cluster, or on that name. */
 export function mayCreateTopic(context: RequestContext, name: string): boolean {
   return context.rights.has(CLUSTER.create) || context.isAllowed(TOPIC.create, name);
 }
@@ -99,12 +97,12 @@ function refusalOf(topic: TopicRequest, timesNamed: number): TopicResponse | und
   const problem = topicNameProblem(topic.name);
   if (problem !== undefined) return refused(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
   if (isInternalTopic(topic.name)) {
-    return refused(ErrorCode.INVALID_REQUEST, `Topic ${topic.name} is internal and made by brokers only`);
+    return refused(ErrorCode.INVALID_REQUEST, `Topic ${topic.name} is internal and can only be created by brokers`);
   }
   if (topic.assignments.length > 0 && (topic.numPartitions !== -1 || topic.replicationFactor !== -1)) {
     return refused(
       ErrorCode.INVALID_REQUEST,
-      'Both an assignment of replicas and a number of partitions or replicas are given',
+      'A replica assignment cannot be combined with a partition count or replication factor',
     );
   }
   const outcome = changeTopicConfigs(

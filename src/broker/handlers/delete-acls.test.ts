@@ -4,7 +4,7 @@ import { ANY } from '../../kafka-protocol/acl-codes.ts';
 import { HIGHEST_FEATURE_LEVEL } from '../../std/feature-level.ts';
 import { deleteAclsHandler } from './delete-acls.ts';
 
-test('a DeleteAcls that finds nothing, as a repeated one does, is audited with its filters', async () => {
+test('a DeleteAcls that matches nothing, as a retry does, is audited with its filters', async () => {
   const broker = new FakeBroker('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer');
   broker.featureLevel = HIGHEST_FEATURE_LEVEL;
   const changed = vi.spyOn(broker.services.audit, 'changed');

@@ -1,8 +1,4 @@
-/**
- * DeleteAcls (31): removes what filters find, and names it.
- *
- * Behaviour: answered when no live broker obeys them any more. All that the filters find goes, or nothing.
- */
+/** DeleteAcls (31). Deletes all matching ACLs atomically, and responds once every live broker has applied it. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteAclsApi } from '../../kafka-protocol/messages/delete-acls.ts';
 import type { DeletedAcls } from '../cluster/changes/alter-acls.ts';
@@ -30,7 +26,7 @@ export function deleteAclsHandler({ cluster, config, audit }: HandlerServices): 
       const changed = await cluster.change<'deleteAcls'>({ kind: 'deleteAcls', filters }, options);
       if (changed.kind === 'failed') return respond(filters.map(() => ({ ...changed.outcome, acls: [] })));
       const removed = new Set(changed.result.flatMap(({ acls }) => acls.map(describeAcl)));
-      // Also if nothing was found: an earlier attempt whose outcome got lost may have removed it.
+      // Audited even without a match: an earlier attempt whose outcome was lost may have deleted the ACLs.
       audit.changed(context, 'acls', removed.size > 0 ? { removed: [...removed] } : { removed: [], filters });
       return respond(changed.result);
     },

@@ -1,9 +1,7 @@
 /**
- * DeleteRecords (21): moves the start of a partition's log forward, by a committed command.
- *
- * Behaviour: −1 means up to the high watermark; beyond it is error 1; at or below the current start nothing changes. Answers the log start that holds then. An offset inside a batch is
- * allowed: the batch stays until none of its records is needed, and readers skip what lies before the start. Records of
- * internal topics are the brokers' own: error 17.
+ * DeleteRecords (21). Advances the log start offset through a committed command; -1 means the high watermark. The
+ * offset may be inside a batch. That batch is kept until all its records are deleted, and consumers skip those before
+ * the start.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { deleteRecordsApi } from '../../kafka-protocol/messages/delete-records.ts';

@@ -1,8 +1,6 @@
 /**
- * DeleteTopics (20): by name, from version 6 also by topic id.
- *
- * Behaviour: a name together with an id is refused (42): they may mean two topics. Answered when every live broker has applied the deletion, or with error 7 after the time-out. Refused with 73 where delete.topic.enable is false, and for internal topics. A topic
- * created again under the name is another one, with another id, and starts empty at offset 0.
+ * DeleteTopics (20), by name or (v6+) by id. Giving both is rejected, because they could mean different topics.
+ * Responds once every live broker has applied the deletion, or with REQUEST_TIMED_OUT.
  */
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -66,24 +64,24 @@ export function deleteTopicsHandler({ cluster, config, audit }: HandlerServices)
       return {
         responses: [
           ...outcomes.map(({ name, topicId, errorCode, errorMessage }, position) => ({
-            // Found by its id elsewhere, and not for this client.
+            // Do not reveal the name of a forbidden topic that the controller found by id.
             name: errorCode === TOPIC.delete.errorCode ? deletable[position]!.name : name,
             topicId,
             errorCode,
             errorMessage,
           })),
           ...ambiguous.map(
-            failed(ErrorCode.INVALID_REQUEST, 'A topic is deleted by its name or by its id, not by both'),
+            failed(ErrorCode.INVALID_REQUEST, 'Specify either the topic name or the topic id, not both'),
           ),
           ...[...forbidden].map(failed(TOPIC.delete.errorCode, 'Authorization failed.')),
-          ...internal.map(failed(ErrorCode.INVALID_TOPIC_EXCEPTION, 'Internal topics can not be deleted')),
+          ...internal.map(failed(ErrorCode.INVALID_TOPIC_EXCEPTION, 'Internal topics cannot be deleted')),
         ],
       };
     },
   });
 }
 
-/** An id that is not known here names nothing that could be forbidden; the broker that leads the metadata looks again. */
+/** An id that is unknown here passes, because the controller checks permissions again. */
 function mayDelete(cluster: Cluster, context: RequestContext, { name, topicId }: Topic): boolean {
   const named = name ?? cluster.image.topicById(topicId)?.name;
   return named === undefined || context.rights.has(CLUSTER.delete) || context.isAllowed(TOPIC.delete, named);

@@ -1,8 +1,4 @@
-/**
- * DescribeAcls (29): the ACLs that a filter finds, by resource.
- *
- * Behaviour: error 54 without an authorizer, by which tools know that there is nothing to show.
- */
+/** DescribeAcls (29). Without an authorizer it returns SECURITY_DISABLED, which tools rely on. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type DescribeAclsResponse, describeAclsApi } from '../../kafka-protocol/messages/describe-acls.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';

@@ -1,7 +1,6 @@
 /**
- * DescribeClientQuotas (48): the quotas whose entities have what is asked for (`ClientQuotasImage`).
- *
- * Behaviour: each component names a type with a name (0), with the default (1) or with anything (2); a strict filter finds no entity that has other types besides.
+ * DescribeClientQuotas (48), with the matching rules of Kafka's `ClientQuotasImage`. A strict filter excludes entities
+ * that have types which the filter does not name.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import {
@@ -53,11 +52,11 @@ export function describeClientQuotasHandler({ cluster }: HandlerServices): AnyHa
 function problemOf(components: readonly Component[]): string | undefined {
   const types = components.map(({ entityType }) => entityType);
   const stray = types.find((type) => !ENTITY_TYPES.has(type));
-  if (stray !== undefined) return `Quotas are for a user, a client-id or an ip, not for a "${stray}"`;
-  if (new Set(types).size < types.length) return 'One type is given twice';
-  if (types.includes('ip') && types.length > 1) return 'A quota for an ip is for nothing else';
+  if (stray !== undefined) return `Unknown quota entity type "${stray}": use user, client-id or ip`;
+  if (new Set(types).size < types.length) return 'An entity type is given twice';
+  if (types.includes('ip') && types.length > 1) return 'The entity type ip cannot be combined with others';
   const unknown = components.find(({ matchType }) => !(Object.values(MATCH) as number[]).includes(matchType));
-  return unknown === undefined ? undefined : `Match type ${unknown.matchType} is not known`;
+  return unknown === undefined ? undefined : `Unknown match type ${unknown.matchType}`;
 }
 
 function fits(entity: QuotaEntity, { entityType, matchType, match }: Component): boolean {

@@ -1,4 +1,4 @@
-/** DescribeCluster (60): brokers, cluster id and controller. Behaviour: live brokers only; v1 may ask for controllers instead (endpoint type 2), which clients can not reach here: error 115. */
+/** DescribeCluster (60). Lists live brokers only. There are no controller endpoints (type 2) for clients. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeClusterApi } from '../../kafka-protocol/messages/describe-cluster.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';

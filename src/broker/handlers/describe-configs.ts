@@ -1,10 +1,6 @@
 /**
- * DescribeConfigs (32): every config of topics and of this broker with its effective value.
- *
- * Behaviour: resource types 2 (topic) and 4 (broker: its own id, or empty for what was changed at run time for the whole cluster). No keys = all. A topic that is not known after a second
- * look is error 3, another broker's id or another type 42.
- *
- * Version notes: 0 has isDefault where 1+ has the source; synonyms from 1, types and documentation from 3, both only if asked for.
+ * DescribeConfigs (32), for topics, this broker, and the dynamic cluster defaults (empty broker name). An empty key
+ * list means all keys. Metadata is refreshed before a topic is reported as unknown.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -66,7 +62,7 @@ function keyOf({ resourceType, resourceName }: Resource): string {
   return `${resourceType} ${resourceName}`;
 }
 
-/** Each resource once, with all the keys that the request names for it. */
+/** Merges duplicate resources and their keys. */
 function merged(resources: readonly Resource[]): Resource[] {
   return Array.from(groupBy(resources, keyOf).values(), (same) => {
     const wantsAll = same.some(({ configurationKeys }) => !configurationKeys?.length);
@@ -101,13 +97,13 @@ function describe(
     else {
       return failed(
         ErrorCode.INVALID_REQUEST,
-        `This is broker ${services.cluster.brokerId}, which does not know the properties of broker ${resourceName}`,
+        `This is broker ${services.cluster.brokerId}; send the request to broker ${resourceName}`,
       );
     }
   } else {
     return failed(
       ErrorCode.INVALID_REQUEST,
-      `Resource type ${resourceType} has no configs here, only topics and brokers do`,
+      `Resource type ${resourceType} is not supported: only topics and brokers have configs`,
     );
   }
   const keys = configurationKeys === null ? undefined : new Set(configurationKeys);

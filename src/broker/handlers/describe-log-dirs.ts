@@ -1,4 +1,4 @@
-/** DescribeLogDirs (35): size of each local partition, and of the disk. Behaviour: one directory; null topics = all; only what this broker holds; nothing moves between directories. */
+/** DescribeLogDirs (35). Reports this broker's single data directory. Null topics means all. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeLogDirsApi } from '../../kafka-protocol/messages/describe-log-dirs.ts';
 import { type AnyHandler, defineHandler } from '../network/dispatch.ts';

@@ -1,9 +1,4 @@
-/**
- * DescribeUserScramCredentials (50): mechanisms and iterations of users.
- *
- * Behaviour:
- *  - No name asks for all users; a name that comes twice is error 92, an unknown one 91.
- */
+/** DescribeUserScramCredentials (50). An empty or null list means all users. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { describeUserScramCredentialsApi } from '../../kafka-protocol/messages/describe-user-scram-credentials.ts';
 import { countBy, OK, refuse } from '../cluster/change-outcomes.ts';

@@ -1,6 +1,6 @@
 /**
- * What a request names twice is answered once. Otherwise a small request could repeat a large topic, group or
- * partition until its response fills the heap.
+ * Deduplicates request entries. Otherwise a small request could repeat a large topic, group or partition until its
+ * response fills the heap.
  */
 
 /** The first item of each key. */
@@ -9,7 +9,7 @@ export function distinctBy<T>(items: readonly T[], keyOf: (item: T) => unknown):
   return items.filter((item) => isNew(seen, keyOf(item)));
 }
 
-/** A test that passes each partition once. */
+/** Returns a predicate that is true the first time it sees a partition. */
 export function firstMentions(): (topic: string, partition: number) => boolean {
   const seen = new Map<string, Set<number>>();
   return (topic, partition) => {
@@ -18,7 +18,7 @@ export function firstMentions(): (topic: string, partition: number) => boolean {
   };
 }
 
-/** The topics of a request, with each partition only where it is first named. */
+/** Keeps only the first mention of each partition. */
 export function distinctPartitions<T extends { readonly name: string; readonly partitionIndexes: readonly number[] }>(
   topics: readonly T[],
 ): T[] {

@@ -1,8 +1,6 @@
 /**
- * ElectLeaders (43): leadership goes to the first replica of partitions.
- *
- * Behaviour: answered when the new leaders lead. Without a list all partitions are meant, and those where nothing was to do are left out. An unclean election, which would give up acknowledged records,
- * never happens: 83 where nobody leads.
+ * ElectLeaders (43). Responds once the preferred replicas lead. A null list means all partitions, and omits those that
+ * need no election. An unclean election could lose acknowledged records, so it is never performed.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { electLeadersApi } from '../../kafka-protocol/messages/elect-leaders.ts';
@@ -15,12 +13,12 @@ const PREFERRED = 0;
 const UNCLEAN = 1;
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
   [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]: 'The partition does not exist.',
-  [ErrorCode.ELECTION_NOT_NEEDED]: 'The partition has the leader that it shall have.',
-  [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE]: 'The first replica is away, or not in sync.',
+  [ErrorCode.ELECTION_NOT_NEEDED]: 'The partition does not need an election.',
+  [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE]: 'The preferred replica is offline or not in sync.',
   [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE]:
-    'No majority of the replicas is there, and a minority may lack acknowledged records: start the others.',
-  [ErrorCode.NOT_LEADER_OR_FOLLOWER]: 'Leadership moved at this moment; ask again.',
-  [ErrorCode.REQUEST_TIMED_OUT]: 'The leader did not answer in time.',
+    'No majority of the replicas is online, and a minority may lack acknowledged records. Start the offline brokers.',
+  [ErrorCode.NOT_LEADER_OR_FOLLOWER]: 'Leadership has just changed. Retry the request.',
+  [ErrorCode.REQUEST_TIMED_OUT]: 'The leader did not respond in time.',
 };
 
 export function electLeadersHandler({ cluster, raft, elections, audit }: HandlerServices): AnyHandler {

@@ -1,4 +1,4 @@
-/** The partitions of one Fetch request, resolved: where to read, or what is wrong. */
+/** Resolves each partition of a Fetch request to a log or an error. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { FetchRequest } from '../../kafka-protocol/messages/fetch.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -22,10 +22,10 @@ export interface FetchTarget {
   readonly partition: number;
   readonly fetchOffset: number;
   readonly maxBytes: number;
-  /** Undefined if there is an error from the start. */
+  /** Undefined if `errorCode` is set. */
   readonly log: PartitionLog | undefined;
   readonly errorCode: ErrorCode;
-  /** Epoch of the last record that the reader has, -1 if it does not say. */
+  /** The epoch of the consumer's last record; -1 if not given. */
   readonly lastFetchedEpoch: number;
   readonly isolation: Isolation;
 }
@@ -37,7 +37,7 @@ export function resolveFetchTargets(cluster: Cluster, request: FetchRequest, con
   const byId = context.apiVersion >= TOPIC_IDS_FROM_VERSION;
   for (const { topic: name, topicId, partitions } of request.topics) {
     const named = byId ? cluster.image.topicById(topicId)?.name : name;
-    // An id tells nobody anything, a name does.
+    // Whether a topic id exists is not secret, but whether a name exists is.
     const isAllowed = named === undefined || context.isAllowed(TOPIC.read, named);
     const topic = isAllowed && named !== undefined ? cluster.image.topics.get(named) : undefined;
     const unknown = byId ? ErrorCode.UNKNOWN_TOPIC_ID : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
@@ -63,8 +63,8 @@ export function resolveFetchTargets(cluster: Cluster, request: FetchRequest, con
 }
 
 /**
- * Where the reader's log and that of a ready leader agreed last, if the reader's is not a prefix (KIP-320); undefined if it is. That its epoch is not known here is no disagreement: an epoch
- * without records leaves no trace, and a reader may have it from ListOffsets.
+ * Where the consumer's log diverges from a ready leader's (KIP-320); undefined if it does not. An unknown epoch is not
+ * a divergence: an epoch without records leaves no trace, and the consumer may have it from ListOffsets.
  */
 export function divergenceOf({ log, lastFetchedEpoch, fetchOffset }: FetchTarget): Divergence | undefined {
   if (log === undefined || lastFetchedEpoch < 0 || !log.isReady) return undefined;

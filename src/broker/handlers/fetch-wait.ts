@@ -1,6 +1,4 @@
-/**
- * Decides when a Fetch is answered (purgatory, in Kafka's words). Follows each partition by its changes: a wake-up looks at the partition that changed and at nothing else.
- */
+/** Decides when to respond to a Fetch (Kafka's purgatory). A wake-up checks only the partition that changed. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Timers } from '../../std/environment.ts';
 import type { RequestContext } from '../network/dispatch.ts';
@@ -30,7 +28,7 @@ export class FetchWait {
     for (let position = 0; position < targets.length; position++) this.#look(position);
   }
 
-  /** Bytes that can be read now, each partition with its own limit. */
+  /** Bytes readable now, capped per partition. */
   get availableBytes(): number {
     return this.#availableBytes;
   }
@@ -40,7 +38,7 @@ export class FetchWait {
     return !this.#mayWait && this.#notReady === 0;
   }
 
-  /** Resolves when the fetch has to be answered, or nobody waits for it any more. */
+  /** Resolves when the response is due or the client disconnects. */
   untilOver(context: RequestContext): Promise<void> {
     return new Promise((resolve) => {
       const unsubscribe: (() => void)[] = [];
@@ -59,7 +57,7 @@ export class FetchWait {
       const answer = this.#timers.after(this.#mayWait ? this.#maxWaitMs : NOT_READY_PARK_MS, finish);
       unsubscribe.push(() => answer.cancel());
       if (this.#mayWait && this.#notReady > 0) {
-        // The client may be willing to wait for long, but not for a leader that does not come: it has to look elsewhere then.
+        // Even with a long max wait, give up early on an unready leader, so that the client can find another.
         const giveUp = this.#timers.after(Math.min(this.#maxWaitMs, NOT_READY_PARK_MS), () => {
           if (this.#notReady > 0) finish();
         });
@@ -69,7 +67,7 @@ export class FetchWait {
     });
   }
 
-  /** Accounts for one target as it is now. */
+  /** Recomputes one target's contribution. */
   #look(position: number): void {
     const target = this.#targets[position]!;
     const { log, errorCode, fetchOffset, maxBytes, isolation } = target;
@@ -79,7 +77,7 @@ export class FetchWait {
     }
     const before = this.#bytes[position]!;
     if (!log.isReady) {
-      // A leadership that is gone is an error to report; one that is about to begin is waited for.
+      // Report a lost leadership at once, but wait for a new leader to become ready.
       if (!log.isLeader) this.#mustAnswer = true;
       if (before !== NOT_READY) {
         this.#availableBytes -= before;
@@ -98,5 +96,5 @@ export class FetchWait {
   }
 }
 
-/** Stands in #bytes for a target without a ready leader. */
+/** Marks a target without a ready leader in #bytes. */
 const NOT_READY = -1;

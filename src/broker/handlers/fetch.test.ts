@@ -68,7 +68,7 @@ const sizes = (response: FetchResponse) =>
 const error = async (wanted: Wanted, version = 12) => partitionsOf(await fetch([wanted], {}, version))[0]!.errorCode;
 
 describe('Fetch', () => {
-  test('gives whole records with the ends of the log', async () => {
+  test('returns whole records with the log start offset and high watermark', async () => {
     broker.partition('t').append(10);
     broker.partition('t').append(20);
     const [answer] = partitionsOf(await fetch([{ fetchOffset: 1 }]));
@@ -84,7 +84,7 @@ describe('Fetch', () => {
     expect(partitionsOf(await fetch([{}], { isolationLevel: 1 }))[0]!.abortedTransactions).toEqual([]);
   });
 
-  test('gives readers of committed records what is before the first open transaction, and waits for its end', async () => {
+  test('read_committed returns records before the first open transaction, and waits for it to end', async () => {
     const log = broker.partition('t');
     for (const sizeBytes of [10, 20, 30]) log.append(sizeBytes);
     log.openFrom = 1;
@@ -101,7 +101,7 @@ describe('Fetch', () => {
     expect(sizes(state.response!)).toEqual([50]);
   });
 
-  test('answers each partition for itself', async () => {
+  test('returns a separate result for each partition', async () => {
     broker.addTopic('elsewhere', [2]);
     expect(await error({ topic: 'missing' })).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     expect(await error({ partition: 9 })).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -124,13 +124,13 @@ describe('Fetch', () => {
     expect(partitionsOf(await fetch([{ topicId }], {}, 16))[0]!.currentLeader).toBeUndefined();
   });
 
-  test('tells a reader whose log is another one where they parted', async () => {
+  test('tells a diverged consumer where the logs diverge', async () => {
     broker.partition('t').append(10);
     const [answer] = partitionsOf(await fetch([{ fetchOffset: 2, lastFetchedEpoch: 9 }]));
     expect(answer).toMatchObject({ errorCode: 0, divergingEpoch: { epoch: 5, endOffset: 1 }, records: [] });
   });
 
-  test('takes an epoch that left no record for no disagreement', async () => {
+  test('does not treat an epoch without records as a divergence', async () => {
     broker.partition('t').append(10);
     for (const fetchOffset of [0, 1]) {
       const [answer] = partitionsOf(await fetch([{ fetchOffset, lastFetchedEpoch: 9 }]));
@@ -139,7 +139,7 @@ describe('Fetch', () => {
     }
   });
 
-  test('says that an offset does not exist only when a quorum confirms the leader', async () => {
+  test('returns OFFSET_OUT_OF_RANGE only after a quorum confirms the leader', async () => {
     broker.partition('t').append(10);
     expect(await error({ fetchOffset: 2 })).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
     broker.partition('t').confirms = false;
@@ -159,7 +159,7 @@ describe('Fetch', () => {
 });
 
 describe('Fetch limits', () => {
-  test('keeps to max bytes, but one record comes through whatever they are', async () => {
+  test('respects max bytes, but always returns at least one record', async () => {
     for (const partition of [0, 1])
       for (let record = 0; record < 3; record++) broker.partition('t', partition).append(100);
     const handler = fetchHandler(broker.services);
@@ -180,7 +180,7 @@ describe('Fetch limits', () => {
     expect(served).toEqual(new Set([0, 1, 2]));
   });
 
-  test('gives one record only while too many bytes wait to be sent', async () => {
+  test('returns only one record while response memory is exhausted', async () => {
     for (let record = 0; record < 3; record++) broker.partition('t').append(100);
     broker.services.responseMemory.take(1_000_000);
     expect(sizes(await fetch([{}]))).toEqual([100]);
@@ -188,7 +188,7 @@ describe('Fetch limits', () => {
 });
 
 describe('Fetch from files', () => {
-  test('counts what it reads before the answer exists, so that many readers share the limit', async () => {
+  test('reserves memory before reading, so that concurrent fetches share the limit', async () => {
     const log = broker.partition('t');
     for (let record = 0; record < 10; record++) log.append(100_000);
     let arrive = (): void => {};
@@ -209,7 +209,7 @@ describe('Fetch from files', () => {
 });
 
 describe('Fetch waits', () => {
-  test('without counting as slow: what it takes is measured from the end of the wait', async () => {
+  test('without counting the wait as fetch duration', async () => {
     const { fetchDurationMs } = broker.services.records;
     const log = broker.partition('t');
     let arrive = (): void => {};
@@ -227,7 +227,7 @@ describe('Fetch waits', () => {
     expect(fetchDurationMs.sum).toBe(20);
   });
 
-  test('until enough bytes came, and unsubscribes', async () => {
+  test('until enough bytes arrive, then unsubscribes', async () => {
     const { state } = start([{ partition: 0 }, { partition: 1 }], { minBytes: 150 });
     await broker.time.runFor(100);
     broker.partition('t', 0).append(100);
@@ -239,7 +239,7 @@ describe('Fetch waits', () => {
     for (const partition of [0, 1]) expect(broker.partition('t', partition).listeners.size).toBe(0);
   });
 
-  test('no longer than max wait, and then gives what there is', async () => {
+  test('no longer than max wait, then returns what is available', async () => {
     const { state } = start([{}], { minBytes: 150 });
     broker.partition('t').append(100);
     await broker.time.runFor(499);
@@ -248,7 +248,7 @@ describe('Fetch waits', () => {
     expect(sizes(state.response!)).toEqual([100]);
   });
 
-  test('no longer than max bytes can be filled', async () => {
+  test('only for max bytes if min bytes is larger', async () => {
     broker.partition('t').append(100);
     const { state } = start([{}], { minBytes: 1_000, maxBytes: 100 });
     await broker.time.runFor(1);
@@ -289,7 +289,7 @@ describe('Fetch waits', () => {
     expect(partitionsOf(other.state.response!)[0]!.errorCode).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
   });
 
-  test('not for a client that is gone', async () => {
+  test('until the client disconnects', async () => {
     const { state, context } = start([{}], { maxWaitMs: 60_000 });
     await broker.time.runFor(10);
     context.disconnect();
@@ -316,7 +316,7 @@ describe('Fetch of records that are only in the bucket', () => {
     return { first, second, arrive };
   }
 
-  test('begins all reads at once and answers with the first that comes', async () => {
+  test('starts all reads at once and responds when the first completes', async () => {
     const { first, second, arrive } = coldBroker();
     const { state } = start([{ partition: 0 }, { partition: 1 }]);
     await broker.time.runFor(100);
@@ -326,14 +326,14 @@ describe('Fetch of records that are only in the bucket', () => {
     expect(sizes(state.response!)).toEqual([0, 10]);
   });
 
-  test('waits for none of them where there are other records', async () => {
+  test('does not wait for them if local records are available', async () => {
     coldBroker();
     const { state } = start([{ partition: 0 }, { partition: 2 }]);
     await broker.time.runFor(1);
     expect(sizes(state.response!)).toEqual([0, 10]);
   });
 
-  test('answers with nothing when its time is over, and not before that because the bucket is ill', async () => {
+  test('responds empty at the timeout, and no earlier if the bucket is unavailable', async () => {
     const { first } = coldBroker();
     for (const isIll of [false, true]) {
       if (isIll) first.files = Promise.resolve();
@@ -346,7 +346,7 @@ describe('Fetch of records that are only in the bucket', () => {
     }
   });
 
-  test('reads no more than the answer has room for, and begins with another one the next time', async () => {
+  test('reads only what fits in the response, and rotates the first partition', async () => {
     const { first, second, arrive } = coldBroker();
     for (const come of arrive) come();
     const handler = fetchHandler(broker.services);
@@ -360,8 +360,8 @@ describe('Fetch of records that are only in the bucket', () => {
   });
 });
 
-describe('A client whose right is taken back', () => {
-  test('gets no records that came while its fetch waited', async () => {
+describe('A client whose permission is revoked', () => {
+  test('gets no records that arrived while its fetch was waiting', async () => {
     const acl = {
       resourceType: 2,
       patternType: 3,

@@ -1,19 +1,13 @@
 /**
- * Fetch (1): reads record batches, waiting for new ones.
+ * Fetch (1). `fetch-wait.ts` decides when to respond, and `cold-reads.ts` reads from tiered storage.
  *
- * Behaviour:
- *  - Answered at once if any partition has an error or diverged, if min_bytes are there, or if nothing may be waited for; else when enough came into any of the partitions, or after
- *    max_wait. Waiting costs nothing per partition that does not change.
- *  - Partitions are served from a start that moves with each request, so that a full response does not always leave out the same ones. The first with records gives one whole batch
- *    at least, whatever the limits (KIP-74).
- *  - Records that are only in the bucket are waited for if there are no others, up to remote.fetch.max.wait.ms; then the answer is empty and the client asks again.
- *  - Records are views on pages or file reads and are never copied. Bytes of answers that are not sent yet count against a broker-wide limit; above it an answer has one batch.
- *  - Served by leaders only: followers answer 6. A leader that is not ready is waited for, up to 500 ms. What is read is not confirmed by a quorum, but that an offset does
- *    not exist yet is (error 1): it makes consumers start over.
- *  - Readers of committed records get up to the last stable offset, and nothing of aborted transactions: there is nothing for clients to filter.
- *  - Sessions (KIP-227) are declined: the session id in answers is 0, which every client accepts.
- *
- * Version notes: 4 to 16. 9+ leader epoch of the reader; 12+ divergence; 13+ topic ids; 16 names the new leader. zstd is sent to readers below 10 too: they say so themselves.
+ * - The first partition served rotates, so that full responses do not starve the same ones. The first with records
+ *   returns at least one whole batch, regardless of limits (KIP-74).
+ * - Records are never copied. Unsent responses count against a broker-wide limit, above which each has one batch.
+ * - Only leaders serve reads. Reads need no quorum, but OFFSET_OUT_OF_RANGE for a future offset does.
+ * - With read_committed the broker filters out aborted records, so clients have nothing to filter.
+ * - Fetch sessions (KIP-227) are declined with session id 0, which every client accepts.
+ * - zstd batches are also sent below v10. A client that cannot decode them reports that itself.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type FetchRequest, type FetchResponse, fetchApi } from '../../kafka-protocol/messages/fetch.ts';
@@ -73,7 +67,7 @@ async function fetch(
   if (context.isClosed) return undefined;
   const sinceMs = services.clock.monotonicMs();
   const bytesMax = limit();
-  // Held while files are read: many readers of old records at a time must share the limit before their answers exist.
+  // Reserved before reading files, so that concurrent fetches of old records share the limit.
   const reservedBytes = Math.min(bytesMax, wait.availableBytes);
   responseMemory.take(reservedBytes);
   try {
@@ -88,7 +82,7 @@ async function fetch(
   }
 }
 
-/** One answer per target, in their order; served from the one that `rotation` points at on. */
+/** Returns results in target order, but reads starting at target `rotation`. */
 async function readTargets(
   services: HandlerServices,
   targets: readonly FetchTarget[],
@@ -102,7 +96,7 @@ async function readTargets(
     const position = (step + rotation) % targets.length;
     const target = targets[position]!;
     let refusal = refusalOf(target);
-    // A leader that was deposed and does not know it yet is behind its readers; its word would make them start over.
+    // An unknowingly deposed leader can lag its consumers. OFFSET_OUT_OF_RANGE would reset their offsets.
     if (refusal === ErrorCode.NONE && target.fetchOffset > target.log!.highWatermark) {
       if (!(await confirmed(target.log!))) refusal = ErrorCode.NOT_LEADER_OR_FOLLOWER;
     }
@@ -226,7 +220,7 @@ function failedPartition(target: FetchTarget, errorCode: ErrorCode): PartitionRe
   };
 }
 
-/** Null tells a reader of uncommitted records that there is no such list. One of committed records needs it; nothing of aborted transactions is among them, so it is empty. */
+/** Null for read_uncommitted. read_committed needs a list, which is empty as aborted records are filtered out. */
 function abortedTransactions({ isolation }: FetchTarget): [] | null {
   return isolation === 'uncommitted' ? null : [];
 }

@@ -1,10 +1,7 @@
 /**
- * FindCoordinator (10): which broker answers for a group or a transactional id.
- *
- * Behaviour: names a broker of the Metadata list, or COORDINATOR_NOT_AVAILABLE (retriable) while the partition of `__consumer_offsets` or `__transaction_state` that it is in has no leader; the first call creates that topic.
- * The empty group id has one, too: it may store offsets. Share groups do not exist: their key type is refused with UNSUPPORTED_VERSION, so that nobody waits for a coordinator that never comes.
- *
- * Version notes: 1+ key type; 4+ many keys at once and the answer in an array.
+ * FindCoordinator (10). The first call creates `__consumer_offsets` or `__transaction_state`. Returns a broker that
+ * Metadata lists, or COORDINATOR_NOT_AVAILABLE while the key's partition has no leader. The empty group id has a
+ * coordinator too, since it can store offsets. Share groups get UNSUPPORTED_VERSION, so that clients do not retry.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { findCoordinatorApi } from '../../kafka-protocol/messages/find-coordinator.ts';

@@ -1,4 +1,4 @@
-/** What handlers work with. One object per broker, made by server/client-front.ts. */
+/** The dependencies of handlers. Created once per broker by server/client-front.ts. */
 
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
@@ -15,7 +15,7 @@ export interface RecordCounters {
   recordsIn: number;
   recordBytesIn: number;
   recordBytesOut: number;
-  /** Fetch requests, without their wait for new records. */
+  /** Excludes the wait for new records. */
   readonly fetchDurationMs: Histogram;
 }
 
@@ -29,10 +29,10 @@ export interface HandlerServices {
   readonly records: RecordCounters;
   readonly audit: AuditLog;
   readonly log: Log;
-  /** Bytes of responses made and not yet sent, of all connections. */
+  /** Unsent response bytes across all connections. */
   readonly responseMemory: MemoryBudget;
-  /** Why no broker of this cluster takes records; undefined: they do. */
+  /** Why the whole cluster is rejecting writes; undefined if it accepts them. */
   recordRefusal(): string | undefined;
-  /** Bytes of the file system that the data directory is on. */
+  /** Space on the data directory's file system. */
   space(): Promise<{ freeBytes: number; totalBytes: number }>;
 }

@@ -11,7 +11,7 @@ beforeEach(() => {
   broker = new FakeBroker();
 });
 
-/** Sends a decoded request through the table; the shape of answers is the schema's, which the compiler checks in the handlers. */
+/** Dispatches a decoded request. Responses are untyped here; the compiler checks them in the handlers. */
 // biome-ignore lint/suspicious/noExplicitAny: answers of all APIs go through one function here
 async function ask(apiKey: number, apiVersion: number, request: object, context?: RequestContext): Promise<any> {
   const handler = basicHandlers(broker).find(apiKey, apiVersion);
@@ -20,7 +20,7 @@ async function ask(apiKey: number, apiVersion: number, request: object, context?
 }
 
 describe('ApiVersions', () => {
-  test('names what has a handler, and Produce from 0 on', async () => {
+  test('lists every API with a handler, and Produce from version 0', async () => {
     const { apiKeys } = await ask(18, 0, {});
     expect(apiKeys.map(({ apiKey }: { apiKey: number }) => apiKey)).toEqual([
       0, 1, 2, 3, 17, 18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 34, 35, 36, 37, 43, 44, 45, 46, 48, 49, 50, 51, 57,
@@ -35,7 +35,7 @@ describe('ApiVersions', () => {
     ['', '', ErrorCode.INVALID_REQUEST],
     ['-a', '1', ErrorCode.INVALID_REQUEST],
     ['a b', '1', ErrorCode.INVALID_REQUEST],
-  ])('judges the software name %j %j', async (clientSoftwareName, clientSoftwareVersion, errorCode) => {
+  ])('validates the software name %j %j', async (clientSoftwareName, clientSoftwareVersion, errorCode) => {
     const answer = await ask(18, 3, { clientSoftwareName, clientSoftwareVersion });
     expect(answer.errorCode).toBe(errorCode);
   });
@@ -50,12 +50,12 @@ describe('Features', () => {
   const updateFeatures = async (...featureUpdates: object[]) =>
     (await ask(57, 1, { featureUpdates, validateOnly: false, timeoutMs: 1000 })).results;
 
-  test('are refused one by one, however many a request names', async () => {
+  test('are rejected individually, however many a request names', async () => {
     const featureUpdates = new Array(200_000).fill(update('unknown', 1));
     expect((await ask(57, 1, { featureUpdates })).results).toHaveLength(200_000);
   });
 
-  test('are what this version supports, and what the cluster has agreed on', async () => {
+  test('are reported as supported by this broker and as finalized in the cluster', async () => {
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
     broker.featureLevel = 1;
     expect(await ask(18, 3, software)).toMatchObject({
@@ -82,10 +82,10 @@ describe('Features', () => {
     ]);
     expect(broker.raises).toEqual([{ level: 2, validateOnly: false }]);
     for (const [refused, reason] of [
-      [update('metadata.version', 7), 'do not know this feature'],
+      [update('metadata.version', 7), 'The feature is unknown'],
       [update('flotilla.level', 99), `up to ${HIGHEST_FEATURE_LEVEL}`],
-      [update('flotilla.level', 0, 3), 'never go down'],
-      [update('flotilla.level', 2, 2), 'no downgrade'],
+      [update('flotilla.level', 0, 3), 'downgrades are not supported'],
+      [update('flotilla.level', 2, 2), 'not a downgrade'],
     ] as const) {
       const [result] = await updateFeatures(refused);
       expect(result).toMatchObject({ feature: refused.feature, errorCode: ErrorCode.INVALID_UPDATE_VERSION });
@@ -94,7 +94,7 @@ describe('Features', () => {
     expect(broker.raises).toHaveLength(1);
   });
 
-  test('stay as they are with the reason when a broker does not know the level', async () => {
+  test('stay unchanged, with the reason, when a broker does not support the level', async () => {
     broker.clusterOutcome = { errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage: 'Broker 3' };
     expect(await updateFeatures(update('flotilla.level', 2))).toEqual([
       { feature: 'flotilla.level', ...broker.clusterOutcome },
@@ -153,7 +153,7 @@ describe('Metadata', () => {
     expect(broker.refreshes).toBe(0);
   });
 
-  test('says what a client may do, if it asks', async () => {
+  test('reports authorized operations on request', async () => {
     broker.addTopic('t', [1]);
     const asked = {
       ...wanted('t'),
@@ -167,12 +167,12 @@ describe('Metadata', () => {
     expect(cluster.clusterAuthorizedOperations).toBe(8096);
   });
 
-  test('stands in for a controller that is not live', async () => {
+  test('names itself as controller when the controller is offline', async () => {
     broker.live.delete(2);
     expect((await ask(3, 1, { topics: [] })).controllerId).toBe(1);
   });
 
-  test('means all topics by null, and by none in version 0', async () => {
+  test('lists all topics for null, and for an empty list in version 0', async () => {
     broker.addTopic('a', [1]);
     broker.addTopic('b', [1]);
     const names = ({ topics }: { topics: { name: string }[] }) => topics.map(({ name }) => name);
@@ -181,7 +181,7 @@ describe('Metadata', () => {
     expect(names(await ask(3, 1, { topics: [] }))).toEqual([]);
   });
 
-  test('asks the metadata leader about an unknown topic before it creates one', async () => {
+  test('asks the controller about an unknown topic before creating it', async () => {
     broker.onRefresh = () => broker.addTopic('t', [1]);
     const answer = await ask(3, 12, wanted('t'));
     expect(answer.topics[0].errorCode).toBe(0);
@@ -195,7 +195,7 @@ describe('Metadata', () => {
     expect(broker.created[0]).toMatchObject({ partitionCount: -1, replicationFactor: -1 });
   });
 
-  test('does not create where request, broker or name forbid it, and omits no entry', async () => {
+  test('does not auto-create if the request, config or name forbids it, and omits no entry', async () => {
     const errors = ({ topics }: { topics: { errorCode: number }[] }) => topics.map(({ errorCode }) => errorCode);
     const forbidden = { ...wanted('x', 'no/slash'), allowAutoTopicCreation: false };
     expect(errors(await ask(3, 12, forbidden))).toEqual([3, 17]);
@@ -216,7 +216,7 @@ describe('Metadata', () => {
     expect(broker.created).toEqual([]);
   });
 
-  test('never answers without a name where the version has to have one', async () => {
+  test('never returns a null name in versions that forbid it', async () => {
     const unknown = Buffer.alloc(16, 7).toString('base64url');
     const topics = [
       { name: null, topicId: unknown },
@@ -258,7 +258,7 @@ describe('Produce', () => {
   });
   const ok = { errorCode: ErrorCode.NONE, baseOffset: 7, logAppendTimeMs: -1, logStartOffset: 2, errorMessage: null };
 
-  test('hands every partition over in this turn and answers in the order of the request', async () => {
+  test('appends to every partition synchronously and responds in request order', async () => {
     broker.addTopic('a', [1, 1]);
     broker.addTopic('b', [1]);
     const answer = ask(0, 9, request(-1, { a: [1, 0], b: [0] }));
@@ -276,7 +276,7 @@ describe('Produce', () => {
     expect(broker.services.records).toMatchObject({ recordsIn: 9, recordBytesIn: 183 });
   });
 
-  test('answers each partition for itself: unknown 3, led elsewhere by the log, internal 17', async () => {
+  test('returns a separate error for each partition', async () => {
     broker.addTopic('a', [1]);
     broker.addTopic('__consumer_offsets', [1]);
     const answer = ask(0, 10, request(1, { a: [0, 5], missing: [0], __consumer_offsets: [0] }));
@@ -306,7 +306,7 @@ describe('Produce', () => {
     }
   });
 
-  test('refuses other acks and transactions without touching the log', async () => {
+  test('rejects invalid acks and transactions without touching the log', async () => {
     broker.addTopic('a', [1]);
     const error = async (body: object) => (await ask(0, 9, body)).responses[0].partitionResponses[0].errorCode;
     expect(await error(request(2, { a: [0] }))).toBe(ErrorCode.INVALID_REQUIRED_ACKS);
@@ -314,7 +314,7 @@ describe('Produce', () => {
     expect(broker.partition('a').produced).toEqual([]);
   });
 
-  test('does not answer acks 0, and closes the connection when it failed', async () => {
+  test('does not respond to acks=0, and closes the connection on failure', async () => {
     broker.addTopic('a', [1]);
     const context = broker.context(9);
     const [good, bad] = [ask(0, 9, request(0, { a: [0] }), context), ask(0, 9, request(0, { a: [0] }), context)];
@@ -326,7 +326,7 @@ describe('Produce', () => {
     expect(context.closedFor.length).toBe(1);
   });
 
-  test('names the records that a batch was refused for', async () => {
+  test('names the records that caused a batch to be rejected', async () => {
     broker.addTopic('a', [1]);
     const answer = ask(0, 9, request(1, { a: [0] }));
     const badRecords = [{ index: 2, message: 'too old' }];
@@ -336,7 +336,7 @@ describe('Produce', () => {
     ]);
   });
 
-  test('serves a client that is gone only where it asked for no answer', async () => {
+  test('serves a disconnected client only with acks=0', async () => {
     broker.addTopic('a', [1]);
     const context = broker.context(9);
     context.disconnect();
@@ -368,7 +368,7 @@ describe('ListOffsets', () => {
     for (const time of [10, 30, 20]) broker.partition('t').append(1, time);
   });
 
-  test('gives ends, times and the record with the highest time', async () => {
+  test('finds the earliest, latest and max-timestamp offsets, and offsets by time', async () => {
     expect(await list(9, at(-1))).toEqual([3, -1]);
     expect(await list(9, at(-2))).toEqual([0, -1]);
     expect(await list(9, at(-3))).toEqual([1, 30]);
@@ -386,7 +386,7 @@ describe('ListOffsets', () => {
     expect(await list(9, at(-9))).toBe(ErrorCode.UNSUPPORTED_VERSION);
   });
 
-  test('tells readers of committed records of nothing behind the last stable offset', async () => {
+  test('hides offsets after the last stable offset from read_committed', async () => {
     broker.partition('t').openFrom = 1;
     const committed = (timestamp: number) => list(9, { ...at(timestamp), isolationLevel: 1 });
     expect(await committed(-1)).toEqual([1, -1]);
@@ -396,7 +396,7 @@ describe('ListOffsets', () => {
     expect(await list(9, at(11))).toEqual([1, 30]);
   });
 
-  test('says who should be asked instead, and fences epochs', async () => {
+  test('rejects requests to a non-leader, and fences epochs', async () => {
     expect(await list(9, at(-1, -1, 1))).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     expect(await list(9, at(-1, -1, 2))).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     expect(await list(9, at(-1, 4))).toBe(ErrorCode.FENCED_LEADER_EPOCH);
@@ -404,7 +404,7 @@ describe('ListOffsets', () => {
     expect(await list(9, at(-1, 5))).toEqual([3, -1]);
   });
 
-  test('does not answer from a leadership that was not confirmed', async () => {
+  test('returns no offset until the leadership is confirmed', async () => {
     broker.partition('t').confirms = false;
     expect(await list(5, at(-1))).toBe(ErrorCode.OFFSET_NOT_AVAILABLE);
     expect(await list(4, at(-1))).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
@@ -447,7 +447,7 @@ describe('OffsetForLeaderEpoch and DeleteRecords', () => {
     expect(deposed.topics[0].partitions.map(({ errorCode }: { errorCode: number }) => errorCode)).toEqual([0, 6, 6]);
   });
 
-  test('delete up to an offset inside of the log, never back', async () => {
+  test('move the log start within the log, and never backward', async () => {
     const deleteTo = async (offset: number) =>
       (await ask(21, 2, { topics: [{ name: 't', partitions: [{ partitionIndex: 0, offset }] }] })).topics[0]
         .partitions[0];
@@ -464,7 +464,7 @@ describe('OffsetForLeaderEpoch and DeleteRecords', () => {
 });
 
 describe('InitProducerId', () => {
-  test('gives new ids to idempotent producers and refuses what no transactional one may ask for', async () => {
+  test('assigns ids to idempotent producers and rejects invalid transactional requests', async () => {
     expect(await ask(22, 4, { transactionalId: null })).toEqual({ errorCode: 0, producerId: 1000, producerEpoch: 0 });
     expect((await ask(22, 4, { transactionalId: null, producerId: 1000, producerEpoch: 0 })).producerId).toBe(1001);
     expect((await ask(22, 4, { transactionalId: 'tx', transactionTimeoutMs: 0 })).errorCode).toBe(
@@ -498,7 +498,7 @@ describe('CreateTopics', () => {
     });
   });
 
-  test('judges each topic for itself', async () => {
+  test('validates each topic separately', async () => {
     const results = await create([
       topic('good'),
       topic('twice'),
@@ -616,7 +616,7 @@ describe('DescribeConfigs', () => {
     expect((await describeOne(8, '1')).errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('has cluster defaults under the empty name, and looks twice for an unknown topic', async () => {
+  test('has cluster defaults under the empty name, and refreshes metadata for an unknown topic', async () => {
     broker.brokerConfigs.set('', new Map([['log.retention.ms', '9']]));
     expect((await describeOne(4, '')).configs.map(({ name }: { name: string }) => name)).toEqual(['log.retention.ms']);
     expect((await describeOne(2, 'missing')).errorCode).toBe(3);
@@ -625,7 +625,7 @@ describe('DescribeConfigs', () => {
 });
 
 describe('AlterConfigs', () => {
-  test('changes by operation, one answer per resource', async () => {
+  test('applies incremental operations, with one result per resource', async () => {
     broker.addTopic('t', [1], { 'retention.ms': '7' });
     const resource = (
       resourceType: number,
@@ -665,7 +665,7 @@ describe('AlterConfigs', () => {
     ]);
   });
 
-  test('replaces everything that is set in the old form', async () => {
+  test('replaces all configs in the non-incremental API', async () => {
     broker.addTopic('t', [1], { 'retention.ms': '7', 'segment.bytes': '1000' });
     await ask(33, 2, {
       resources: [{ resourceType: 2, resourceName: 't', configs: [{ name: 'segment.bytes', value: '2000' }] }],

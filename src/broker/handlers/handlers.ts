@@ -31,14 +31,14 @@ import { saslAuthenticateHandler, saslHandshakeHandler } from './sasl.ts';
 import { unregisterBrokerHandler } from './unregister-broker.ts';
 import { updateFeaturesHandler } from './update-features.ts';
 
-/** The APIs that say who leads a partition, or are served by its leader. */
+/** The APIs that report partition leaders or are served by them. */
 function leaderHandlers(services: HandlerServices): AnyHandler[] {
   return [produceHandler, fetchHandler, listOffsetsHandler, metadataHandler, deleteRecordsHandler].map((create) =>
     create(services),
   );
 }
 
-/** A gateway brings its own `leaders`. */
+/** The gateway passes its own `leaders`. */
 export function createHandlers(
   services: HandlerServices,
   leaders: readonly AnyHandler[] = leaderHandlers(services),

@@ -1,12 +1,6 @@
 /**
- * ListOffsets (2): offsets by position or time.
- *
- * Behaviour:
- *  - Linearizable: answered after a ReadIndex round of the partition's group, so that a deposed leader never gives an end that another one has moved on from.
- *  - −1 high watermark, or the last stable offset for readers of committed records, who are told of no record behind it; −2 log start, −3 the record with the highest timestamp, −4 where the records on
- *    this broker begin, −5 the last one in the bucket; else the first record at or after the timestamp, with its own timestamp, or −1, −1. Records that are only in the bucket count like others.
- *
- * Version notes: 1 to 9. 4+ checks the leader epoch and returns one; before 5, error 78 (not known yet) is 5.
+ * ListOffsets (2). Linearizable: it waits for a ReadIndex round, so a deposed leader never returns a stale end offset.
+ * read_committed sees no record at or after the last stable offset. Lookups include tiered records.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -37,7 +31,7 @@ const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;
-/** From which version each of the special timestamps may be asked. */
+/** The first API version that supports each special timestamp. */
 const SINCE: { readonly [timestamp: number]: number } = {
   [LATEST]: 1,
   [EARLIEST]: 1,
@@ -104,11 +98,11 @@ async function listOffset(
   }
 }
 
-/** Rejects if the bucket takes longer than clients wait for an answer. */
+/** Rejects if a lookup in the bucket takes longer than clients wait for a response. */
 function inTime<T>(lookup: T | Promise<T>, timers: Timers): T | Promise<T> {
   if (!(lookup instanceof Promise)) return lookup;
   return new Promise((resolve, reject) => {
-    const late = (): void => reject(new ObjectStoreError('unavailable', 'The bucket takes too long'));
+    const late = (): void => reject(new ObjectStoreError('unavailable', 'The offset lookup in the bucket timed out'));
     const timer = timers.after(LOOKUP_MS_MAX, late);
     lookup.then(resolve, reject).finally(() => timer.cancel());
   });

@@ -1,7 +1,6 @@
 /**
- * ListPartitionReassignments (46): partitions that are on their way to other brokers.
- *
- * Behaviour: as metadata knows it, and as new as what was answered before. Partitions at rest and unknown ones are left out. `replicas` are those that exist, the new ones first.
+ * ListPartitionReassignments (46). Refreshes metadata first, so it reflects every acknowledged change. Unknown
+ * partitions and those without a reassignment are omitted. `replicas` lists the target replicas first.
  */
 
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -25,7 +24,7 @@ export function listPartitionReassignmentsHandler({ cluster }: HandlerServices):
       });
       if (!context.isAllowed(CLUSTER.describe)) return failed(CLUSTER.describe.errorCode, null);
       if (!(await cluster.refresh(request.timeoutMs))) {
-        return failed(ErrorCode.REQUEST_TIMED_OUT, "The cluster's metadata has no leader that answers.");
+        return failed(ErrorCode.REQUEST_TIMED_OUT, 'The controller is not available.');
       }
       const known = cluster.image.topics;
       const asked =

@@ -1,4 +1,4 @@
-/** The brokers that clients of a listener are told of. */
+/** The brokers that are listed to a listener's clients. */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { HandlerServices } from './handler-services.ts';
 
@@ -9,12 +9,12 @@ export function listedBrokers(cluster: Cluster, listener: string) {
     const address = cluster.addressOf(brokerId, listener);
     return address === undefined ? [] : { brokerId, ...address };
   });
-  // Every broker forwards what is the controller's, so this one stands in while clients can reach none.
+  // Any broker forwards controller requests, so this one stands in if clients cannot reach the controller.
   const controller = brokers.find(({ brokerId }) => brokerId === cluster.controllerId);
   return { brokers, controllerId: controller?.brokerId ?? cluster.brokerId };
 }
 
-/** A new broker listens a moment before it is registered, and clients give up on a list without it. */
+/** A new broker starts listening just before it is registered, and clients fail on a broker list without it. */
 export function whenRegistered<T>({ cluster, timers }: HandlerServices, answer: () => T | Promise<T>): T | Promise<T> {
   const isRegistered = (): boolean => cluster.image.brokers.has(cluster.brokerId);
   if (isRegistered()) return answer();

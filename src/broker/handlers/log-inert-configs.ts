@@ -3,7 +3,7 @@ import { BROKER_PROPERTIES } from '../config/broker-properties.ts';
 import { withoutEffect } from '../config/config-effects.ts';
 import { TOPIC_CONFIGS } from '../config/topic-config.ts';
 
-/** One line for the configs that were just set and have no effect. `topic` is undefined for those of brokers. */
+/** Warns about newly set configs that have no effect. `topic` is undefined for broker configs. */
 export function logInertConfigs(
   log: Log,
   topic: string | undefined,

@@ -7,7 +7,7 @@ const DONE: CommandAnswer = { kind: 'done', result: { rows: 7 } };
 const LATER: CommandAnswer = { kind: 'done', result: { isDone: false } };
 
 describe('LongCommands', () => {
-  it('does what takes long once, for all who ask again, and anew for whoever asks later', async () => {
+  it('runs a long command once while it is polled, and again for a later request', async () => {
     const time = new SimulatedTime();
     const commands = new LongCommands(time);
     let begun = 0;

@@ -1,5 +1,6 @@
 /**
- * Commands that may take longer than clients wait for an answer. Those who ask again in the same words get the answer of the one that is under way, or the last one that nobody heard.
+ * Commands that may outlast a client's request timeout. Clients poll with an identical request, which joins the run in
+ * progress or collects its undelivered result.
  */
 
 import type { CommandAnswer } from '../../admin-api/serve.ts';
@@ -10,20 +11,20 @@ const ANSWER_KEPT_MS = 30_000;
 
 export class LongCommands {
   readonly #timers: Timers;
-  /** By what was asked. */
+  /** Keyed by request. */
   readonly #running = new Map<string, Promise<CommandAnswer>>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
   }
 
-  /** `{ isDone: false }` as a result: ask again. */
+  /** The result `{ isDone: false }` tells the client to poll again. */
   async answer(asked: string, execute: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
     let running = this.#running.get(asked);
     if (running === undefined) {
       running = execute();
       this.#running.set(asked, running);
-      // What was true then is not for somebody who asks later.
+      // An uncollected result expires, so that a later request does not get stale data.
       const forget = (): void => void this.#timers.after(ANSWER_KEPT_MS, () => this.#running.delete(asked));
       void running.then(forget);
     }

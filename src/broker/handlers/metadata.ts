@@ -1,13 +1,10 @@
 /**
- * Metadata (3): brokers, topics, partitions and who leads them.
+ * Metadata (3). Served from the local metadata image and leader announcements.
  *
- * Behaviour:
- *  - Answered from the local image and from what leaders announced; only an unknown topic makes this broker ask the metadata leader for the newest image and look again.
- *  - A topic that is still unknown is created if request and broker allow it and it was asked for by name; it is answered with its leaders, so that clients that do not retry work at once.
- *  - A leader that is not known is -1 with error 5, never a guess; one without the client's listener with 72.
- *  - Every requested topic has one entry; the list of all topics is without those that are being created.
- *
- * Version notes: 0: no topics = all of them; 1+: null = all, none = none. Before 4 auto-creation is implied. 10+ topic ids; 12: lookup by id.
+ * - An unknown topic triggers a refresh from the controller, and then auto-creation if allowed. The response includes
+ *   the new topic's leaders, so clients that do not retry work at once.
+ * - An unknown leader is -1 with LEADER_NOT_AVAILABLE, never a guess.
+ * - The list of all topics omits those that are still being created.
  */
 
 import { ZERO_UUID } from '../../kafka-protocol/byte-reader.ts';
@@ -31,11 +28,11 @@ type RequestedTopic = NonNullable<MetadataRequest['topics']>[number];
 
 const REFRESH_TIMEOUT_MS = 2000;
 const AUTO_CREATE_TIMEOUT_MS = 10_000;
-/** A creation that may yet succeed; clients know one code for that in the Metadata of a topic. */
+/** Creation errors that may be temporary. Clients retry only if Metadata reports LEADER_NOT_AVAILABLE. */
 const NOT_YET: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.NOT_CONTROLLER,
-  // It comes with a restore, if at all.
+  // The cluster is waiting for a restore, which may create the topic.
   ErrorCode.POLICY_VIOLATION,
 ]);
 const LISTENER_ERROR_FROM_VERSION = 6;
@@ -52,7 +49,7 @@ export function metadataHandler(services: HandlerServices): AnyHandler {
   });
 }
 
-/** No name has a space. */
+/** Topic names contain no spaces, so ids cannot collide with them. */
 function keyOf({ name, topicId }: RequestedTopic): string | null {
   return topicId === ZERO_UUID ? name : ` ${topicId}`;
 }
@@ -87,7 +84,7 @@ async function describeWithUnknown(
   services: HandlerServices,
   request: MetadataRequest,
   context: RequestContext,
-  /** Whether they exist is not even looked at. */
+  /** Neither refreshed nor created, so that their existence is not revealed. */
   forbidden: ReadonlySet<RequestedTopic>,
 ): Promise<MetadataResponse> {
   const { apiVersion } = context;
@@ -118,13 +115,13 @@ async function describeWithUnknown(
       const topic = findTopic(cluster, requested);
       const { topicId } = requested;
       const named = topic?.name ?? requested.name;
-      // ACLs may have come with newer metadata, and the name of an id.
+      // Check again: the refresh may have brought new ACLs, or the name of a topic id.
       if (forbidden.has(requested) || (named !== null && !context.isAllowed(TOPIC.describe, named))) {
         const name = requested.name ?? (apiVersion < NULL_NAME_FROM_VERSION ? '' : null);
         return unknownTopic(TOPIC.describe.errorCode, name, topicId);
       }
       if (topic !== undefined) return describeTopic(topic);
-      // A request may lack a name from 10 on, a response from 12 on only.
+      // The name is nullable from v10 in requests, but only from v12 in responses.
       const name = requested.name ?? (apiVersion < NULL_NAME_FROM_VERSION ? '' : null);
       if (topicId !== ZERO_UUID) return unknownTopic(ErrorCode.UNKNOWN_TOPIC_ID, name, topicId);
       if (requested.name === null) return unknownTopic(ErrorCode.INVALID_REQUEST, name, topicId);

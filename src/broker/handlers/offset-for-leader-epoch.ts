@@ -1,8 +1,7 @@
 /**
- * OffsetForLeaderEpoch (23): where an epoch of the log ends; how a reader finds out that what it read was cut off (KIP-320).
- *
- * Behaviour: the largest known epoch ≤ the given one and the offset where the next begins, or the log end; −1, −1 if there is none. Committed records are never cut off here, so for our
- * own epochs the answer never makes a reader go back.
+ * OffsetForLeaderEpoch (23), with which consumers detect truncation (KIP-320). Returns the largest known epoch up to
+ * the given one, and its end offset, or -1 for both. Committed records are never truncated, so an epoch from this
+ * cluster never makes a consumer rewind.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { offsetForLeaderEpochApi } from '../../kafka-protocol/messages/offset-for-leader-epoch.ts';
@@ -21,7 +20,7 @@ export function offsetForLeaderEpochHandler({ cluster, timers }: HandlerServices
     if (access.kind === 'error') return { partition, errorCode: access.errorCode };
     if (!(await untilReady(access.log, timers))) return { partition, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     const end = access.log.endOffsetForEpoch(wanted.leaderEpoch);
-    // "Never heard of it" makes a consumer start over: who says that must not be a deposed leader.
+    // An unknown epoch makes a consumer reset its offset, so a deposed leader must not report one.
     if (end.endOffset < 0 && !(await confirmed(access.log))) {
       return { partition, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     }

@@ -1,7 +1,4 @@
-/**
- * From a topic and partition in a request to the local replica, with the error code Kafka gives where there is none: unknown topic 3 (by id 100), led elsewhere 6, stale or future leader
- * epoch 74 / 75.
- */
+/** Resolves a requested partition to its local replica, or to Kafka's error code. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId } from '../../std/brands.ts';
@@ -17,16 +14,16 @@ export type PartitionAccess =
   | { readonly kind: 'found'; readonly log: PartitionLog }
   | { readonly kind: 'error'; readonly errorCode: ErrorCode };
 
-/** The local replica of a partition of a known topic, whether it leads or not. */
+/** The local replica, whether leader or follower. */
 export function localPartition(cluster: Cluster, topic: TopicImage | undefined, partition: number): PartitionAccess {
   if (topic?.partitions[partition] === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const log = cluster.partition(topic.name, partition);
-  // A replica of an earlier topic of that name may still be on its way out.
+  // A replica of a deleted topic with the same name may still exist.
   if (log === undefined || log.topicId !== topic.topicId) return failed(ErrorCode.NOT_LEADER_OR_FOLLOWER);
   return { kind: 'found', log };
 }
 
-/** {@link localPartition} that leads, with the leader epoch the client believes in checked (−1: not said). It may not be ready yet. */
+/** The local replica if it is the leader, ready or not. Checks the client's leader epoch, unless it is -1. */
 export function ledPartition(
   cluster: Cluster,
   topic: TopicImage | undefined,
@@ -41,7 +38,7 @@ export function ledPartition(
   return log.isLeader ? access : failed(ErrorCode.NOT_LEADER_OR_FOLLOWER);
 }
 
-/** Waits up to {@link NOT_READY_PARK_MS} for a leader to become ready; false if it did not or lost its leadership. */
+/** Resolves to false if the leader is not ready within {@link NOT_READY_PARK_MS}, or steps down. */
 export function untilReady(log: PartitionLog, timers: Timers): boolean | Promise<boolean> {
   if (log.isReady) return true;
   if (!log.isLeader) return false;
@@ -58,12 +55,12 @@ export function untilReady(log: PartitionLog, timers: Timers): boolean | Promise
   });
 }
 
-/** True once everything committed before the call is applied here and this broker was confirmed to lead afterwards. */
+/** True once a quorum has confirmed this leader, and everything committed before the call is applied. */
 export function confirmed(log: PartitionLog): Promise<boolean> {
   return new Promise((resolve) => log.group.readBarrier(resolve));
 }
 
-/** The new leader for the client's hint with errors 6 and 74 (KIP-951), if it is known. */
+/** The leader hint for NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH (KIP-951), if the leader is known. */
 export function leaderHint(
   cluster: Cluster,
   raft: RaftGroups,

@@ -1,16 +1,12 @@
 /**
- * Produce (0): appends one record batch to each of some partitions.
+ * Produce (0).
  *
- * Behaviour:
- *  - All partitions are handed to their logs in this call, synchronously: the order of requests of a connection is the order in the log, although requests are pipelined.
- *  - Answered when every partition has its result. acks 1 and -1 both wait for the quorum's flush. acks 0 is not answered, and a failure closes the connection, as in Kafka;
- *    such a request is served although its client has closed by the time it is its turn.
- *  - Never creates a topic.
- *  - A batch of a transaction waits until its partition knows that the transaction is open (partition/transactions/transaction-gate.ts).
- *
- * Version notes: 3 to 12 are served, 0 to 2 only advertised. 8+ names the records that a batch was
- * refused for: clients then blame no others. 10+ names the new leader with errors 6 and 74. 12 adds the
- * partition to the transaction of a batch.
+ * - Batches are handed to their logs synchronously, so a connection's pipelined requests keep their order.
+ * - acks=1 and acks=-1 both wait for a flush on a quorum. acks=0 gets no response, and a failure closes the connection,
+ *   as in Kafka.
+ * - A transactional batch waits until its partition knows that the transaction is open
+ *   (partition/transactions/transaction-gate.ts). v12 adds the partition to the transaction implicitly.
+ * - v8+ names the records that caused a rejection, so that clients do not blame the others.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { type ProduceRequest, type ProduceResponse, produceApi } from '../../kafka-protocol/messages/produce.ts';
@@ -30,7 +26,7 @@ type PartitionResponse = TopicResponse['partitionResponses'][number];
 
 const HINTED_FROM_VERSION = 10;
 
-/** Takes the batches of one request to their leaders, wherever they are. */
+/** Forwards the batches of one request to their leaders. */
 export interface ProduceRoute {
   add(
     topic: TopicImage,
@@ -53,7 +49,7 @@ export function produceHandler(services: HandlerServices, routeOf?: RouteProduce
     access: [TOPIC.write, TRANSACTIONAL_ID.write],
     isPipelined: true,
     handle(request, context) {
-      // A client that is gone repeats what it got no answer for, but not what it asked no answer for.
+      // A disconnected client retries its unanswered requests, except those with acks=0.
       if (context.isClosed && request.acks !== 0) return undefined;
       return new Promise((resolve) => produce(services, request, context, routeOf, resolve));
     },
@@ -83,7 +79,7 @@ function produce(
   const hinted = new Set<number>();
   const responses: { name: string; partitionResponses: PartitionResponse[] }[] = [];
   let failure: ProduceResult | undefined;
-  // One more than there are partitions, so that nothing is finished before all were handed over.
+  // Starts at 1, so that the request cannot complete before all partitions are handed over.
   let unanswered = 1;
   const answered = (): void => {
     if (--unanswered > 0) return;
@@ -122,7 +118,12 @@ function produce(
         done(failedProduce(refusal?.errorCode ?? ErrorCode.INVALID_REQUIRED_ACKS, refusal?.message));
       else if (access?.kind === 'error') done(failedProduce(access.errorCode));
       else if (topic!.isInternal)
-        done(failedProduce(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic ${name} is written by brokers only`));
+        done(
+          failedProduce(
+            ErrorCode.INVALID_TOPIC_EXCEPTION,
+            `Topic ${name} is internal and can only be written by brokers`,
+          ),
+        );
       else if (records === null) done(failedProduce(ErrorCode.INVALID_RECORD, 'Records are missing'));
       else if (access === undefined) route!.add(topic!, placement!, records, done);
       else access.log.produce(records, options, done);
@@ -132,7 +133,6 @@ function produce(
   answered();
 }
 
-/** Of a batch that was accepted. */
 function count(counters: RecordCounters, records: Uint8Array): void {
   counters.recordsIn += storedRecordCount(records, 0);
   counters.recordBytesIn += records.length;
@@ -160,7 +160,7 @@ function refusalOf(
   return undefined;
 }
 
-/** Clients do not repeat it, and Java's show the message. */
+/** Clients do not retry POLICY_VIOLATION, and Java clients show its message. */
 function refusalOfAll(services: HandlerServices): ReturnType<typeof refusalOf> {
   const message = services.recordRefusal();
   return message === undefined ? undefined : { errorCode: ErrorCode.POLICY_VIOLATION, message };

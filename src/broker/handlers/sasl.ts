@@ -1,10 +1,10 @@
-/** SaslHandshake (17) and SaslAuthenticate (36): hand over to the session of the connection. Where clients do not log in, the answer is error 34. */
+/** SaslHandshake (17) and SaslAuthenticate (36). Both delegate to the connection's SASL session. */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { saslAuthenticateApi } from '../../kafka-protocol/messages/sasl-authenticate.ts';
 import { saslHandshakeApi } from '../../kafka-protocol/messages/sasl-handshake.ts';
 import { defineHandler } from '../network/dispatch.ts';
 
-const NO_LOGIN = 'Clients of this listener do not log in';
+const NO_LOGIN = 'This listener does not use SASL';
 
 export const saslHandshakeHandler = defineHandler({
   api: saslHandshakeApi,

@@ -1,7 +1,6 @@
 /**
- * UnregisterBroker (64): takes a broker that is gone for good out of the cluster's metadata.
- *
- * Behaviour: refused with 42 and the reason while the broker lives, votes on metadata or holds replicas (Kafka does not look; here a partition would miss a vote for ever), with 102 if it is unknown.
+ * UnregisterBroker (64). Unlike in Kafka, it is rejected while the broker is online, is a metadata voter or holds
+ * replicas, because a Raft group would permanently lose a vote.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { unregisterBrokerApi } from '../../kafka-protocol/messages/unregister-broker.ts';
@@ -10,7 +9,7 @@ import { type AnyHandler, defineHandler } from '../network/dispatch.ts';
 import { CLUSTER } from '../security/rights.ts';
 import type { HandlerServices } from './handler-services.ts';
 
-/** The request names none. */
+/** The request has no timeout field. */
 const TIMEOUT_MS = 30_000;
 
 export function unregisterBrokerHandler({ cluster, audit }: HandlerServices): AnyHandler {

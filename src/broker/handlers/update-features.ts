@@ -1,10 +1,6 @@
 /**
- * UpdateFeatures (57): raises features, which raises the feature level of the cluster (cluster/features.ts).
- *
- * Behaviour:
- *  - A feature's version never goes down, whatever the request allows. What is there already succeeds.
- *  - One level for all: the highest that is asked for, or an error for each feature that needed it.
- *  - Error 95 names the broker that does not know the level.
+ * UpdateFeatures (57). Raises the cluster's single feature level (cluster/features.ts) to the highest that any update
+ * needs. If that fails, so does each update that needed a raise. Downgrades are always rejected.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../kafka-protocol/messages/update-features.ts';
@@ -43,7 +39,7 @@ export function updateFeaturesHandler({ cluster, audit }: HandlerServices): AnyH
   });
 }
 
-/** The feature level that an update takes, or why there is none. */
+/** The feature level that an update needs, or its error. */
 function neededLevel(
   update: { readonly feature: string; readonly maxVersionLevel: number; readonly upgradeType: number },
   featureLevel: number,
@@ -52,10 +48,10 @@ function neededLevel(
   const no = (reason: string): Outcome =>
     refuse(ErrorCode.INVALID_UPDATE_VERSION, `Invalid update version ${version} for feature ${name}. ${reason}`);
   const feature = FEATURES.find((each) => each.name === name);
-  if (feature === undefined) return no('Brokers do not know this feature');
+  if (feature === undefined) return no('The feature is unknown');
   const current = versionAt(feature, featureLevel);
   if (version === current) return featureLevel;
-  if (version < current) return no(`It is at ${current}, and features never go down`);
-  if (update.upgradeType !== UPGRADE) return no(`It is at ${current}, so this is no downgrade`);
-  return levelOf(feature, version) ?? no(`This version supports it up to ${Math.max(...feature.versions)}`);
+  if (version < current) return no(`The current version is ${current}, and downgrades are not supported`);
+  if (update.upgradeType !== UPGRADE) return no(`The current version is ${current}, so this is not a downgrade`);
+  return levelOf(feature, version) ?? no(`This broker supports versions up to ${Math.max(...feature.versions)}`);
 }

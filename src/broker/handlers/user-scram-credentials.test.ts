@@ -29,7 +29,7 @@ const describeUsers = (users: string[] | null) => {
 };
 
 describe('users', () => {
-  test('are kept without what they log in with', async () => {
+  test('are stored without their salted password', async () => {
     expect(await errorsOf({ upsertions: [upsertion] })).toEqual([['alice', 0]]);
     const [credential] = [...broker.security.credentials.values()];
     const { storedKey, serverKey } = keysOf(SHA256!, SALTED);
@@ -40,7 +40,7 @@ describe('users', () => {
     });
   });
 
-  test('are refused when no login could succeed', async () => {
+  test('are rejected if their credential is unusable', async () => {
     const upsertions = [
       { ...upsertion, name: 'short', saltedPassword: SALTED.subarray(1) },
       { ...upsertion, name: 'saltless', salt: new Uint8Array(0) },
@@ -57,7 +57,7 @@ describe('users', () => {
     ]);
   });
 
-  test('are described by name, and once', () => {
+  test('get errors when described by an unknown or duplicate name', () => {
     expect(describeUsers(['eve', 'bob', 'bob'])).toMatchObject({
       results: [
         { user: 'eve', errorCode: 91, credentialInfos: [] },

@@ -56,30 +56,30 @@ const ready = async () => {
 };
 
 describe('AdminHttp', () => {
-  test('is ready when every group of its own has a leader that counts it in', async () => {
+  test('is ready when every local replica has a leader and is in sync', async () => {
     addGroup(METADATA_GROUP_ID, 'leader', undefined);
     addGroup(7, 'follower', [1, 2]);
     expect(await ready()).toEqual([200, 'ready']);
   });
 
-  test('says why it is not ready, by the name of the topic, and what to do', async () => {
+  test('says why it is not ready, naming the topic and the fix', async () => {
     const { partitions } = broker.addTopic('orders', [2, 2]);
     const { groupId: id } = partitions[1]!;
     addGroup(id, 'follower', [2, 3]);
     expect(await ready()).toEqual([
       503,
-      'Partition 1 of topic orders is not caught up here: broker 2 sends what is missing, wait for it',
+      'Partition 1 of topic orders is not caught up here: wait while it replicates from broker 2',
     ]);
     leaders.clear();
     expect(await ready()).toEqual([
       503,
-      'Partition 1 of topic orders has no known leader: one is being elected, wait for it',
+      'Partition 1 of topic orders has no known leader: wait for the election to finish',
     ]);
     broker.live.delete(2);
     broker.live.delete(3);
     expect(await ready()).toEqual([
       503,
-      'Partition 1 of topic orders has no known leader: start brokers 2, 3, which do not run or cannot be reached',
+      'Partition 1 of topic orders has no known leader: start brokers 2, 3, which are offline or unreachable',
     ]);
     broker.brokers.delete(1);
     expect((await ready())[1]).toMatch(/^It is not registered in the cluster yet: /);
@@ -87,32 +87,32 @@ describe('AdminHttp', () => {
     expect(await ready()).toEqual([503, 'It is starting or stopping']);
   });
 
-  test('names the metadata, and a group that no topic has any more', async () => {
+  test('names the metadata group, and a group whose topic was deleted', async () => {
     addGroup(METADATA_GROUP_ID, 'follower', undefined);
-    expect((await ready())[1]).toMatch(/^The metadata of the cluster has no known leader: /);
+    expect((await ready())[1]).toMatch(/^The cluster metadata has no known leader: /);
     groups = [];
     addGroup(57, 'follower', undefined);
     expect((await ready())[1]).toMatch(/^Group 57, whose topic is not known here, has no known leader: /);
   });
 
-  test('is not ready while it only learns a partition, though it may learn metadata for life', async () => {
+  test('is not ready as a learner of a partition, but is as a permanent metadata learner', async () => {
     const members = { voters: [2, 3], learners: [1] };
     addGroup(METADATA_GROUP_ID, 'follower', [2, 3], members);
     expect(await ready()).toEqual([200, 'ready']);
     groups = [];
-    // Its lost store still has the vote.
+    // Its lost data directory is still a voter.
     addGroup(METADATA_GROUP_ID, 'follower', [1, 2, 3], { voters: [1, 2, 3], learners: [1] });
-    expect((await ready())[1]).toMatch(/^The metadata of the cluster is still being filled here/);
+    expect((await ready())[1]).toMatch(/^The cluster metadata is still being replicated to this broker/);
     groups = [];
     const { partitions } = broker.addTopic('orders', [2]);
     addGroup(partitions[0]!.groupId, 'follower', [2, 3], members);
     expect(await ready()).toEqual([
       503,
-      'Partition 0 of topic orders is still being filled here: wait for it before another broker is stopped',
+      'Partition 0 of topic orders is still being replicated to this broker: wait before stopping another broker',
     ]);
   });
 
-  test('lives in any case, and tells what it leads', async () => {
+  test('is always healthy, and reports how many groups it leads', async () => {
     isServing = false;
     expect((await admin.answer('/healthz')).status).toBe(200);
     addGroup(1, 'leader', undefined);
@@ -134,7 +134,7 @@ describe('AdminHttp', () => {
     });
   });
 
-  test('gives metrics, and 404 with what there is for anything else', async () => {
+  test('serves metrics, and 404 for unknown paths', async () => {
     expect(await admin.answer('/metrics')).toEqual({
       status: 200,
       contentType: 'text/plain; version=0.0.4',
@@ -143,7 +143,7 @@ describe('AdminHttp', () => {
     expect((await admin.answer('/')).status).toBe(404);
   });
 
-  test('tells of the search for damage, and begins one', async () => {
+  test('reports and starts scrubs', async () => {
     expect(JSON.parse((await admin.answer('/scrub')).body)).toEqual({ pass: 0, rows: [] });
     expect(JSON.parse((await admin.answer('/scrub/now')).body)).toEqual({ pass: 1, rows: [] });
   });

@@ -1,14 +1,4 @@
-/**
- * What a broker says about itself over HTTP:
- *
- *     /metrics   Prometheus
- *     /healthz   200: the process lives and its event loop turns
- *     /readyz    200: it serves: metadata known, registered, every group of its own has a leader that counts it as in sync; else 503 and the reason
- *     /status    JSON: {nodeId, version, session, clusterId, featureLevel, leaders, ready, reason, leaderless, openListeners}; session counts the starts of its store
- *     /events    server-sent events: elections, catch-ups, brokers that go and come back
- *     /scrub     JSON: {pass, isRunning, rows}: the last search for damage in partition files, or the one that runs
- *     /scrub/now begins one at full speed; answers when it is complete, as /scrub does. By POST; GET is for scripts only (refuse-http-request.ts)
- */
+/** The routes of the HTTP listener, documented in docs/http.md. */
 
 import type { HttpStatus } from '../../admin-api/doctor.ts';
 import type { RaftGroup, RaftGroups } from '../../raft/raft-group.ts';
@@ -22,23 +12,23 @@ import { whatElects } from '../cluster/what-elects.ts';
 
 export interface Scrubs {
   readonly report: object;
-  /** Resolves at the end. */
+  /** Resolves when the scrub is complete. */
   scrubNow(): Promise<object>;
 }
 
 export interface AdminHttpOptions {
   readonly cluster: Cluster;
   readonly raft: RaftGroups;
-  /** How often its store was started. */
+  /** How many times a broker has started on this data directory. */
   readonly session: number;
-  /** False before the start is complete and from the begin of a graceful stop. */
+  /** False during startup and graceful shutdown. */
   isServing(): boolean;
   events(lastEventId: string | undefined, closed: AbortSignal): AsyncIterable<string>;
   scrub(): Scrubs | undefined;
   /** Text in Prometheus's exposition format. */
   metrics(): Promise<string>;
   readonly metricsContentType: string;
-  /** That other machines reach and that ask nobody who he is. */
+  /** Listeners that accept remote clients without authentication. */
   readonly openListeners: readonly string[];
 }
 
@@ -68,15 +58,15 @@ export class AdminHttp {
       case '/scrub':
       case '/scrub/now': {
         const scrub = this.#options.scrub();
-        if (scrub === undefined) return plain(503, 'It is starting');
+        if (scrub === undefined) return plain(503, 'The broker is starting');
         return json(path === '/scrub/now' ? await scrub.scrubNow() : scrub.report);
       }
       default:
-        return plain(404, 'Served are /metrics, /healthz, /readyz, /status, /events and /scrub');
+        return plain(404, 'Not found. Available paths: /metrics, /healthz, /readyz, /status, /events and /scrub');
     }
   }
 
-  /** Undefined when this broker serves everything it should. Otherwise what is missing, and after a colon what helps. */
+  /** Undefined if the broker is ready. Otherwise the problem and, after a colon, the fix. */
   reasonNotReady(): string | undefined {
     return this.#obstacle()?.reason;
   }
@@ -88,7 +78,7 @@ export class AdminHttp {
     if (!cluster.image.brokers.has(cluster.brokerId)) {
       return {
         reason:
-          'It is not registered in the cluster yet: most of the brokers in controller.quorum.voters have to run for that',
+          'It is not registered in the cluster yet: a majority of the brokers in controller.quorum.voters must be running',
       };
     }
     let lost: ReadonlySet<GroupId> | undefined;
@@ -99,21 +89,21 @@ export class AdminHttp {
       const what = (): string => groupName(cluster.image, groupId);
       const announced = raft.leaderOf(groupId);
       if (announced === undefined) {
-        // This broker serves everything else, and no restart or wait brings that partition back.
+        // A partition that has lost its majority does not block readiness: no restart or wait brings it back.
         lost ??= lostGroups(cluster.image);
         if (lost.has(groupId)) continue;
         return { reason: `${what()} has no known leader: ${this.#whatElects(group)}`, leaderless: what() };
       }
       if (isVoter && !announced.inSync.includes(cluster.brokerId)) {
         return {
-          reason: `${what()} is not caught up here: broker ${announced.leader} sends what is missing, wait for it`,
+          reason: `${what()} is not caught up here: wait while it replicates from broker ${announced.leader}`,
         };
       }
-      // Until it votes it replaces nobody: whoever replaces disks one by one has to wait for it. Metadata has learners for
-      // life, unless the vote of this broker's lost store waits for the new one.
+      // A learner adds no redundancy, so a rolling disk replacement must wait for it. Metadata learners are permanent,
+      // unless they are replacing the vote of this broker's lost data directory.
       const isLearner = membership.learners.some((learner) => learner.brokerId === cluster.brokerId);
       if (isLearner && (isVoter || groupId !== METADATA_GROUP_ID)) {
-        return { reason: `${what()} is still being filled here: wait for it before another broker is stopped` };
+        return { reason: `${what()} is still being replicated to this broker: wait before stopping another broker` };
       }
     }
     return undefined;
@@ -146,9 +136,9 @@ export class AdminHttp {
   }
 }
 
-/** As people know it. A partition that metadata does not have is about to be removed. */
+/** A readable name. A group that is missing from the metadata is about to be removed. */
 function groupName({ topics }: MetadataImage, groupId: GroupId): string {
-  if (groupId === METADATA_GROUP_ID) return 'The metadata of the cluster';
+  if (groupId === METADATA_GROUP_ID) return 'The cluster metadata';
   for (const { name, partitions } of topics.values()) {
     const placement = partitions.find((each) => each.groupId === groupId);
     if (placement !== undefined) return `Partition ${placement.partition} of topic ${name}`;

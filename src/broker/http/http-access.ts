@@ -1,4 +1,4 @@
-/** Who sees more on the HTTP port than whether the broker is well: where there is a token or certificates are asked for, only those who show one. */
+/** Authentication on the HTTP listener, by token or client certificate. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { HttpReply, HttpRequest } from '../../std/http.ts';
 import type { ListenerAddress } from '../../std/network.ts';
@@ -7,7 +7,7 @@ import { HTTP_LISTENER } from '../config/listener.ts';
 import { tlsSettingsOf } from '../config/listener-tls.ts';
 import { httpClientAuth } from '../config/open-listeners.ts';
 
-/** For load balancers and whatever starts brokers, which have neither. */
+/** Always open, for load balancers and process supervisors. */
 const FREE: ReadonlySet<string> = new Set(['/healthz', '/readyz']);
 
 export function httpAddress(config: BrokerConfig): ListenerAddress {
@@ -17,7 +17,7 @@ export function httpAddress(config: BrokerConfig): ListenerAddress {
     : address;
 }
 
-/** Undefined if the request may be answered. */
+/** Returns undefined if the request is allowed. */
 export function refuseStranger(
   { path, authorization, hasCertificate }: HttpRequest,
   config: BrokerConfig,
@@ -28,11 +28,14 @@ export function refuseStranger(
   if (takesCertificates && hasCertificate) return undefined;
   const [, shown] = /^Bearer +(\S+)$/i.exec(authorization ?? '') ?? [];
   if (token !== undefined && shown !== undefined && isEqual(shown, token.reveal())) return undefined;
-  const what = [token === undefined ? [] : ['the token of http.token'], takesCertificates ? ['a certificate'] : []];
+  const what = [
+    token === undefined ? [] : ['the bearer token (http.token)'],
+    takesCertificates ? ['a client certificate'] : [],
+  ];
   return { status: 401, contentType: 'text/plain', body: `${path} needs ${what.flat().join(' or ')}\n` };
 }
 
-/** Takes as long for a guess that is nearly right as for any other. */
+/** Compares in constant time. */
 function isEqual(left: string, right: string): boolean {
   const [first, second] = [left, right].map((text) => createHash('sha256').update(text).digest());
   return timingSafeEqual(first!, second!);

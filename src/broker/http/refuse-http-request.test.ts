@@ -40,15 +40,15 @@ describe('refuseHttpRequest()', () => {
   ])('lets a script on this machine use %s', (host) => expect(statusOf({ host })).toBe(200));
 
   test.each(['evil.example', 'evil.example:9292', '127.0.0.1.evil.example', 'localhost.evil.example', 'a b', ''])(
-    'refuses the name %j, which a web site may have',
+    'rejects the host name %j, which could belong to a web site',
     (host) => expect(statusOf({ host })).toBe(403),
   );
 
-  test('lets scripts of other machines use any name that leads here', () => {
+  test('lets remote scripts use any host name', () => {
     expect(statusOf({ isLocal: false, host: 'metrics.example.org:9292' })).toBe(200);
   });
 
-  test('refuses pages of other sites', () => {
+  test('rejects cross-site requests', () => {
     const page = { userAgent: CHROME };
     expect(statusOf({ ...page, fetchSite: 'cross-site' })).toBe(403);
     for (const origin of ['http://evil.example', 'http://127.0.0.1:3000', 'null']) {
@@ -59,7 +59,7 @@ describe('refuseHttpRequest()', () => {
     expect(statusOf({ ...page, origin: 'http://127.0.0.1:9292' })).toBe(200);
   });
 
-  test('starts work for scripts and for who types the address, not for what a page loads', () => {
+  test('starts a scrub for scripts and typed URLs, but not for page subresources', () => {
     const scrub = { path: '/scrub/now' };
     expect(statusOf(scrub)).toBe(200);
     expect(statusOf({ ...scrub, method: 'POST' })).toBe(200);
@@ -80,7 +80,7 @@ describe('refuseStranger()', () => {
   const status = (properties: string, request: Partial<HttpRequest>) =>
     refuseStranger({ ...SCRIPT, ...request }, parseBrokerConfig(base + properties).config)?.status ?? 200;
 
-  test('shows more than health only to who has the token or a certificate, where one is wanted', () => {
+  test('serves only health checks without the configured token or certificate', () => {
     const token = 'http.token=0123456789abcdef\n';
     const authorization = 'Bearer 0123456789abcdef';
     expect(status('', {})).toBe(200);

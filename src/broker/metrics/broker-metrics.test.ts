@@ -157,7 +157,7 @@ function setUp() {
 }
 
 describe('createMetricsRegistry()', () => {
-  test('tells when certificates end, and who comes in how', async () => {
+  test('reports certificate expiry and listener metrics', async () => {
     const { value } = setUp();
     expect(await value('certificate_expiry_seconds', '{listener="SSL"}')).toBe(8);
     expect(await value('certificate_expiry_seconds', '{listener="HTTP"}')).toBe(-0.5);
@@ -168,20 +168,20 @@ describe('createMetricsRegistry()', () => {
     expect([await value('connections_waiting'), await value('open_listeners')]).toEqual([3, 1]);
   });
 
-  test('counts what is wrong by code and severity', async () => {
+  test('counts problems by code and severity', async () => {
     const { value } = setUp();
     expect(await value('problems', '{code="certificate-refused",severity="warning"}')).toBe(1);
     expect(await value('problems', '{code="certificate-expires",severity="critical"}')).toBe(1);
   });
 
-  test('tells how long quotas held clients up, and who was closed because it did not log in again', async () => {
+  test('reports quota throttling and expired sessions', async () => {
     const { logins, value } = setUp();
     expect(await value('quota_wait_seconds_total', '{quota="produce"}')).toBe(1.5);
     logins.sessionEnded();
     expect(await value('sessions_expired_total')).toBe(1);
   });
 
-  test('describes every metric, and only by our names and those of Prometheus', async () => {
+  test('gives every metric a help text and a known prefix', async () => {
     const { registry } = setUp();
     const text = await registry.metrics();
     const types = [...text.matchAll(/^# TYPE (\S+) (\w+)/gm)];
@@ -211,7 +211,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('raft_groups', '{role="follower"}')).toBe(0);
   });
 
-  test('shows what memory is held for', async () => {
+  test('reports memory pools', async () => {
     const { value } = setUp();
     expect(await value('memory_pool_used_bytes', '{pool="requests"}')).toBe(3);
     expect(await value('memory_pool_limit_bytes', '{pool="tail"}')).toBe(40);
@@ -229,7 +229,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('raft_checksum_failures_total')).toBe(4);
   });
 
-  test('counts partitions that this broker leads, with what is missing', async () => {
+  test('counts led partitions and their missing replicas', async () => {
     const { broker, value } = setUp();
     broker.addTopic('t', [1, 1, 2]);
     const [first, second] = [broker.partition('t', 0), broker.partition('t', 1)];
@@ -248,7 +248,7 @@ describe('createMetricsRegistry()', () => {
     expect(await counts()).toEqual([0, 1, 1, 1]);
   });
 
-  test('counts what it holds while nobody leads it, and the whole cluster on the controller', async () => {
+  test('counts local leaderless partitions, and all of them on the controller', async () => {
     const { broker, value } = setUp();
     broker.addTopic('t', [2, undefined]);
     broker.partition('t', 1).append(70);
@@ -258,7 +258,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('partitions_under_replicated')).toBe(1);
     expect(await value('partitions_under_min_isr')).toBe(1);
     expect(await value('partitions_at_min_isr')).toBe(0);
-    // Elsewhere.
+    // A partition without a local replica.
     broker.addTopic('u', [undefined]);
     broker.partitions.delete('u/0');
     expect(await value('partitions_leaderless')).toBe(1);
@@ -267,7 +267,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('cluster_is_controller')).toBe(1);
   });
 
-  test('shows how far a broker is filled again', async () => {
+  test('reports the progress of a snapshot transfer', async () => {
     const { broker, value } = setUp();
     broker.addTopic('t', [2]);
     const log = broker.partition('t');
@@ -280,7 +280,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('replica_size_bytes', '{topic="t",partition="0"}')).toBe(42);
   });
 
-  test('counts brokers and voters, whether they live or not', async () => {
+  test('counts registered and live brokers and voters', async () => {
     const { broker, value } = setUp();
     broker.live.delete(2);
     broker.live.delete(3);
@@ -290,7 +290,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('cluster_live_metadata_voters')).toBe(1);
   });
 
-  test('says of the process what Prometheus says of every process', async () => {
+  test('reports the standard Prometheus process metrics', async () => {
     const { value, disk } = setUp();
     expect(await value('process_start_time_seconds')).toBe(1_700_000_000);
     expect(await value('process_open_fds')).toBe(17);
@@ -303,7 +303,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('ready')).toBe(0);
   });
 
-  test('shows what searches for damage did, and how long ago the last one ended', async () => {
+  test('reports scrub results and the age of the last scrub', async () => {
     const { value } = setUp();
     expect(await value('scrub_bytes_total')).toBe(7);
     expect(await value('scrub_ranges_verified_total')).toBe(6);
@@ -315,7 +315,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('replicas_replaced_total')).toBe(1);
   });
 
-  test('shows what compaction did, and how long it has been behind', async () => {
+  test('reports compaction work and lag', async () => {
     const { value } = setUp();
     expect(await value('producer_states')).toBe(12);
     expect(await value('log_cleaner_runs_total')).toBe(2);
@@ -324,7 +324,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('log_cleaner_behind_seconds')).toBe(2.5);
   });
 
-  test('says how far the own clock is off, as long as the others agree', async () => {
+  test('reports the clock offset while a majority of clocks agree', async () => {
     const { time, value } = setUp();
     expect(await value('cluster_time_disagreement_seconds')).toBe(0);
     expect(await value('clock_offset_seconds')).toBe(-1.5);
@@ -334,7 +334,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('clock_offset_seconds')).toBeUndefined();
   });
 
-  test('says when produce is refused or files are damaged, and escapes labels', async () => {
+  test('reports a full disk and corruption, and escapes labels', async () => {
     const { disk, value } = setUp();
     expect(await value('partitions_damaged')).toBe(0);
     disk.damaged = 2;
@@ -352,7 +352,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('consumer_group_offset', elsewhere)).toBe(9);
   });
 
-  test('shows the export of each table, by the names that operators of lakes know', async () => {
+  test('reports the export of each table', async () => {
     const { orders, value } = setUp();
     const table = 'table="kafka.orders"';
     expect(await value('offload_enabled', '{table="kafka.elsewhere"}')).toBe(1);
@@ -379,7 +379,7 @@ describe('createMetricsRegistry()', () => {
     expect(await value('offload_retained_limit_bytes')).toBe(1_000);
   });
 
-  test('cumulates histograms, in seconds', async () => {
+  test('reports cumulative histograms in seconds', async () => {
     const { walFlush, value } = setUp();
     for (const ms of [0.1, 0.25, 3, 100_000]) walFlush.observe(ms);
     expect(await value('wal_flush_duration_seconds_bucket', '{le="0.00025"}')).toBe(2);

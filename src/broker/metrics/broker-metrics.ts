@@ -1,4 +1,3 @@
-/** Every metric of a broker, in a registry of its own, by name, meaning and source. */
 import { Registry } from 'prom-client';
 import { errorName } from '../../kafka-protocol/error-codes.ts';
 import type { MemoryPool } from '../../std/memory-pool.ts';
@@ -38,7 +37,7 @@ export function createMetricsRegistry(sources: MetricSources): Registry {
   return registry;
 }
 
-/** Those of a broker that waits for others before it can be one. */
+/** The metrics of a broker that is still waiting to join its cluster. */
 export function createProcessRegistry(sources: ProcessSources): Registry {
   const registry = new Registry();
   registerProcessMetrics(registry, sources);
@@ -51,7 +50,7 @@ function registerRequests(registry: Registry, sources: MetricSources): void {
     registry,
     {
       name: 'request_duration_seconds',
-      help: 'Time from the last byte of a request to its response, by API',
+      help: 'Time from the dispatch of a request to its response, by API',
       watch: 'Produce latency; for Fetch, use `flotilla_fetch_duration_seconds`',
       scale: SECONDS_PER_MS,
     },

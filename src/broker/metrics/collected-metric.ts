@@ -1,6 +1,4 @@
-/**
- * Metrics whose values are read when they are scraped. prom-client's own counters cost a hash of labels per increment; these cost nothing until somebody asks.
- */
+/** Metrics that are read at scrape time. prom-client's own counters hash their labels on every increment. */
 import type { Metric, MetricValue, Registry } from 'prom-client';
 import type { HistogramView } from '../../std/histogram.ts';
 
@@ -11,7 +9,7 @@ export interface Sample {
   readonly value: number;
 }
 
-/** A module's metrics. docs/metrics.md has a table for each one that a file `src/modules/NAME/…-metrics.ts` exports. */
+/** A module's metrics. Each one exported by `src/modules/NAME/…-metrics.ts` gets a table in docs/metrics.md. */
 export interface MetricTable<Sources> {
   readonly title: string;
   register(registry: Registry, sources: Sources): void;
@@ -29,10 +27,9 @@ export interface Description {
 
 const PREFIX = 'flotilla_';
 
-/** Among the values of a metric that takes long to read: a scrape may let the event loop turn here. */
+/** A slow metric yields this between values, so that the scrape can yield to the event loop. */
 export const PAUSE: Sample & PromValue = { labels: {}, value: Number.NaN };
 
-/** A value that only grows, of one or more label sets. */
 export function registerCounter(
   registry: Registry,
   description: Description,
@@ -41,7 +38,6 @@ export function registerCounter(
   register(registry, description, 'counter', () => toValues(read()));
 }
 
-/** A value that goes up and down. */
 export function registerGauge(
   registry: Registry,
   description: Description,
@@ -50,7 +46,7 @@ export function registerGauge(
   register(registry, description, 'gauge', () => toValues(read()));
 }
 
-/** Histograms of one name; `scale` converts their unit to the one in the name (0.001: milliseconds to seconds). */
+/** `scale` converts to the unit in the metric's name (0.001: milliseconds to seconds). */
 export function registerHistogram(
   registry: Registry,
   description: Description & { readonly scale: number },
@@ -59,7 +55,7 @@ export function registerHistogram(
   const { scale } = description;
   register(registry, description, 'histogram', function* (name) {
     for (const { labels = {}, histogram } of read()) {
-      // A scrape may pause between two values, and those of one histogram have to agree.
+      // Copied, because a scrape may pause between values and a histogram must stay consistent.
       const [counts, sum] = [Array.from(histogram.counts), histogram.sum];
       let count = 0;
       for (let bucket = 0; bucket < counts.length; bucket++) {
@@ -76,10 +72,9 @@ export function registerHistogram(
 
 export type PromValue = MetricValue<string> & { metricName?: string };
 
-/** What a registry of ours holds. */
 export interface CollectedMetric extends Omit<Description, 'prefix'> {
   readonly type: 'counter' | 'gauge' | 'histogram';
-  /** Reads each value when it is asked for. */
+  /** Reads the values lazily. */
   values(): Iterable<PromValue>;
 }
 

@@ -1,6 +1,6 @@
 import type { Denial } from '../security/denial.ts';
 
-/** Counts requests for what clients may not do; the audit log has who and what. */
+/** Counts authorization failures. The audit log has the details. */
 export class DenialMetrics {
   /** By API. */
   readonly counts = new Map<string, number>();

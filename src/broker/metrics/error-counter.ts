@@ -1,6 +1,4 @@
-/**
- * Finds the error codes in responses. Where they are follows from the schema of the message, so that no handler has to report what it answered.
- */
+/** Finds the error codes in a response from its schema, so that handlers need not report them. */
 import type { AnyApi, Api } from '../../kafka-protocol/api.ts';
 import type { Fields, FieldType } from '../../kafka-protocol/schema.ts';
 

@@ -1,4 +1,4 @@
-/** Measures how late timers of the event loop are: the one number that shows that a broker of one core has more to do than it can. */
+/** Measures timer delay, which shows when the broker's event loop is overloaded. */
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import { Histogram } from '../../std/histogram.ts';
 

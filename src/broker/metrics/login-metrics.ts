@@ -1,4 +1,4 @@
-/** Counts logins, and tells the audit log of them. */
+/** Counts authentications and passes them to the audit log. */
 import type { AcceptedLogin, LoginObserver, RefusedLogin } from '../security/sasl/login-observer.ts';
 
 export class LoginMetrics implements LoginObserver {

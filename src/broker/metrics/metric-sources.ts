@@ -1,4 +1,4 @@
-/** Where metrics are read from: plain counters that the parts of the broker keep anyway. */
+/** The counters and state that metrics are read from. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import type { RaftDriverMetrics } from '../../raft/driver/raft-driver-metrics.ts';
@@ -18,7 +18,7 @@ import type { DenialMetrics } from './denial-metrics.ts';
 import type { LoginMetrics } from './login-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
 
-/** What the WAL counts (the broker does not import it). */
+/** Declared here because the broker core does not import the WAL. */
 export interface WalCounters {
   readonly flushes: number;
   readonly flushedBytes: number;
@@ -29,23 +29,20 @@ export interface WalCounters {
   readonly bytesLimit: number;
 }
 
-/** Facts about this process and its disk. */
 export interface ProcessFacts {
   readonly residentBytes: number;
   readonly heapUsedBytes: number;
   readonly externalBytes: number;
   readonly unaccountedBytes: number;
   readonly cpuSeconds: number;
-  /** Absent where lines of the log can not be lost. */
+  /** Absent if the log output cannot drop lines. */
   readonly logLinesDropped?: number;
   readonly isLogBlocked?: boolean;
-  /** Since 1970. */
+  /** Unix time. */
   readonly startTimeSeconds?: number;
-  /** Files and connections that may be open. */
   readonly descriptorsMax?: number;
-  /** Those that are; takes longer with each. Undefined where the machine does not say. */
+  /** Takes time linear in the count. Undefined if the OS does not report it. */
   openDescriptors?(): number | undefined;
-  /** Delays of the event loop. */
   readonly eventLoopDelayMs: HistogramView;
 }
 
@@ -55,16 +52,14 @@ export interface DiskFacts {
   readonly refusesProduce: boolean;
 }
 
-/** The search for damage in partition files, and its repair. */
 export interface ScrubFacts {
   readonly metrics: ScrubMetrics;
-  /** Replicas with damage that is not repaired yet. */
+  /** Replicas with unrepaired corruption. */
   readonly damagedReplicas: number;
-  /** Milliseconds since the last complete pass, or since the start. */
+  /** Time since the last complete pass, or since startup. */
   readonly ageMs: number;
 }
 
-/** Compaction of topics. */
 export interface CleanerFacts {
   readonly metrics: CleanerMetrics;
   readonly behindMs: number;
@@ -77,16 +72,15 @@ export interface ClusterTimeFacts {
   ownOffsetMs(): number | undefined;
 }
 
-/** Where clients come in. */
 export interface ListenerSources {
-  /** Of the listeners with TLS, now. */
+  /** The current certificates of the TLS listeners. */
   readonly certificates: readonly { readonly listener: string; readonly certificate: ListenerCertificate }[];
   readonly arrivals: {
     readonly handshakesDone: number;
     readonly handshakesFailed: number;
     readonly waitingCount: number;
   };
-  /** Those that other machines reach and that ask nobody who he is. */
+  /** Listeners that accept remote clients without authentication. */
   readonly openCount: number;
   wallMs(): number;
 }
@@ -102,14 +96,14 @@ type Counted =
   | 'unprotectedProduces'
   | 'logLinesDropped';
 
-/** Events within some time; what is absent did not happen. */
+/** Event counts for a time window. A missing count is 0. */
 export interface Activity {
   readonly counts: Readonly<Partial<Record<Counted, number>>>;
-  /** Batches that were refused for good, by the name of the error. */
+  /** Batches rejected with a non-retriable error, by error name. */
   readonly produceErrors: Readonly<Record<string, number>>;
 }
 
-/** What there is from the first moment of a broker on. */
+/** Available from the very start, before the broker has joined its cluster. */
 export interface ProcessSources {
   process(): ProcessFacts;
   disk(): DiskFacts;
@@ -136,7 +130,7 @@ export interface MetricSources extends ProcessSources {
   readonly walFlush: HistogramView;
   readonly walBatch: HistogramView;
   memoryPools(): Iterable<MemoryPool>;
-  /** Of any broker, as this one was told. */
+  /** As last reported to this broker. */
   isDiskFull(broker: BrokerId): boolean;
   isDiskStalled(): boolean;
   lastMinute(): Activity;
@@ -144,9 +138,9 @@ export interface MetricSources extends ProcessSources {
   scrub(): ScrubFacts | undefined;
   cleaner(): CleanerFacts | undefined;
   readonly producerBudget?: Pick<ProducerBudget, 'count' | 'limit' | 'crowding'> | undefined;
-  /** Replicas that lost something to a damaged disk and are not repaired yet. */
+  /** Quarantined replicas that are not yet repaired. */
   barredReplicas(): number;
-  /** Replicas that may have forgotten a vote and got a successor since the start. */
+  /** Replicas replaced since startup because they may have forgotten a vote. */
   replacedReplicas(): number;
   readonly time: ClusterTimeFacts;
 }

@@ -1,4 +1,3 @@
-/** The cluster as this broker sees it: who is there, who votes, what time it is. */
 import type { Registry } from 'prom-client';
 import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import { registerGauge } from './collected-metric.ts';

@@ -1,4 +1,3 @@
-/** What compaction does on this broker. */
 import type { Registry } from 'prom-client';
 import { registerCounter, registerGauge } from './collected-metric.ts';
 import type { MetricSources } from './metric-sources.ts';

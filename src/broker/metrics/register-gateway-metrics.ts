@@ -1,4 +1,3 @@
-/** What this broker does as the gateway of kafkajs clients. */
 import type { Registry } from 'prom-client';
 import { registerCounter } from './collected-metric.ts';
 import type { MetricSources } from './metric-sources.ts';

@@ -1,6 +1,6 @@
 /**
- * Partitions and consumer groups. A partition is counted by its leader; while it has none, by every broker that holds a
- * replica, so that no alarm goes quiet when a quorum is lost.
+ * A partition is counted by its leader. While it has none, every replica counts it, so that alerts keep firing when a
+ * quorum is lost.
  */
 import type { Registry } from 'prom-client';
 import type { PartitionLog } from '../partition/partition-log.ts';
@@ -15,7 +15,7 @@ export function registerPartitionMetrics(registry: Registry, sources: MetricSour
   registerLogs(registry, sources);
 }
 
-/** What this broker holds, whoever leads it. */
+/** Metrics for all local replicas, leaders or not. */
 function registerReplicas(
   registry: Registry,
   { cluster, raft, barredReplicas, replacedReplicas, producerBudget }: MetricSources,
@@ -75,7 +75,7 @@ function registerReplicas(
 }
 
 function registerAvailability(registry: Registry, { cluster, raft }: MetricSources): void {
-  /** `isCounted` gets how many replicas are in sync: none where nobody leads. */
+  /** `isCounted` receives the ISR size, which is 0 for a leaderless partition. */
   const count = (
     description: Description,
     isCounted: (inSync: number, log: PartitionLog) => boolean | undefined,

@@ -1,4 +1,4 @@
-/** What `flotilla doctor` says, as numbers. */
+/** The findings of `flotilla doctor`, as metrics. */
 import type { Registry } from 'prom-client';
 import type { Finding } from '../../admin-api/finding.ts';
 import { PAUSE, registerGauge } from './collected-metric.ts';

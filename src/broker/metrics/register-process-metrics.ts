@@ -1,4 +1,4 @@
-/** The process, its machine, and whether it serves: what a broker can tell from its first moment on. */
+/** Metrics that are available from the very start. */
 import type { Registry } from 'prom-client';
 import { VERSION } from '../../std/version.ts';
 import { registerCounter, registerGauge, registerHistogram, type Sample } from './collected-metric.ts';
@@ -100,7 +100,7 @@ export function registerProcessMetrics(registry: Registry, sources: ProcessSourc
   registerStandard(registry, sources);
 }
 
-/** Names that Prometheus gives every process, for dashboards that know nothing of Flotilla. */
+/** The standard Prometheus process metrics, for generic dashboards. */
 function registerStandard(registry: Registry, { process }: ProcessSources): void {
   const prefix = '';
   registerGauge(

@@ -35,7 +35,7 @@ export function registerSecurityMetrics(registry: Registry, { logins, denials, q
     registry,
     {
       name: 'sessions_expired_total',
-      help: 'Connections closed for not re-authenticating within connections.max.reauth.ms',
+      help: 'Connections closed for not re-authenticating within connections.max.reauth.ms, or before their token expired',
     },
     () => logins.sessionsEnded,
   );

@@ -1,4 +1,3 @@
-/** Counts what connections and handlers do. */
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 import { Histogram } from '../../std/histogram.ts';
 import type { RequestObserver } from '../network/request-observer.ts';
@@ -7,7 +6,7 @@ import { errorCodeVisitor, type VisitErrorCodes } from './error-counter.ts';
 export class ApiMetrics {
   readonly apiName: string;
   readonly latency = new Histogram();
-  /** Answers by error code: one per code in the response, so a response for three partitions counts three times. */
+  /** One count per error code field, so a response for three partitions counts three times. */
   readonly errorCounts = new Map<number, number>();
   readonly visitErrorCodes: VisitErrorCodes;
   readonly countErrorCode = (errorCode: number): void => {

@@ -5,7 +5,7 @@ import { PAUSE, registerCounter, registerGauge, registerHistogram } from './coll
 import { scrape } from './scrape.ts';
 
 it.each([0, 250, 10_000])(
-  'gives the text of prom-client for %i partitions, and lets the event loop turn',
+  "matches prom-client's output for %i partitions, and yields to the event loop",
   async (count) => {
     const registry = new Registry();
     let [nowMs, turnedMs, heldMsMax] = [0, 0, 0];

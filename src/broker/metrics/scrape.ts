@@ -1,9 +1,9 @@
-/** The text of a scrape, made in short steps: a broker that formats 10,000 partitions in one go misses its heartbeats. */
+/** Formats a scrape in short steps. Formatting 10,000 partitions at once would delay heartbeats. */
 import { Registry } from 'prom-client';
 import type { Clock, Timers } from '../../std/environment.ts';
 import { addMetric, type CollectedMetric, PAUSE, type PromValue } from './collected-metric.ts';
 
-/** After so long the event loop gets a turn. */
+/** The longest run before yielding to the event loop. */
 const STEP_MS = 5;
 const VALUES_AT_ONCE = 250;
 

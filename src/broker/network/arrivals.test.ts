@@ -16,7 +16,7 @@ const LIMITS: ArrivalLimits = {
 };
 const DOOR = { isTls: true, connectionsMax: 1_000, connectionsPerSecond: 1e9 };
 
-/** A client whose handshake takes until the test ends it. */
+/** A client whose handshake lasts until the test finishes it. */
 class FakeSocket implements Socket {
   readonly remoteAddress: string;
   handlers: SocketHandlers = { data() {}, closed() {} };
@@ -50,9 +50,9 @@ class FakeSocket implements Socket {
 let time: SimulatedTime;
 let arrivals: Arrivals;
 let door: Door;
-/** What the log has of clients. */
+/** The logged reasons. */
 let reasons: object[];
-/** Served connections of clients that have not logged in, by socket. */
+/** Connections that are served but not yet authenticated. */
 let served: Map<Socket, { isAuthenticated: boolean; received: number }>;
 
 beforeEach(() => {
@@ -101,7 +101,7 @@ const count = (sockets: readonly FakeSocket[], state: string) =>
   sockets.filter((socket) => socket.state === state).length;
 
 describe('Arrivals', () => {
-  test('begins so many handshakes a second, addresses in turns and the newest first', async () => {
+  test('limits the handshake rate, round-robin by address and newest first', async () => {
     open();
     const crowd = Array.from({ length: 40 }, () => arrive('10.0.0.1'));
     const single = arrive('10.0.0.2');
@@ -115,7 +115,7 @@ describe('Arrivals', () => {
     expect(count(crowd, 'connected')).toBe(0);
   });
 
-  test('closes who takes too long for handshake and login together, and leaves alone who is done', async () => {
+  test('closes clients that exceed the timeout for handshake plus authentication, and no others', async () => {
     open({ handshakesPerSecond: 1_000 });
     const [slow, late, done] = [arrive('a'), arrive('b'), arrive('c')];
     await time.runFor(3_000);
@@ -130,12 +130,12 @@ describe('Arrivals', () => {
     expect([slow.state, late.state, done.state]).toEqual(['closed', 'closed', 'securing']);
   });
 
-  test('lets no address fill the room for clients that nobody knows yet, and wastes no handshake of its own', async () => {
+  test('lets no address monopolize the unauthenticated slots or evict its own handshakes', async () => {
     open({ handshakesPerSecond: 1_000, unauthenticatedMax: 4 });
     const crowd = Array.from({ length: 6 }, () => arrive('10.0.0.2'));
     await time.runFor(100);
     expect(crowd.map(({ state }) => state)).toEqual([...Array(4).fill('securing'), 'connected', 'connected']);
-    // Another one finds room, and the crowd pays for it.
+    // Another address gets a slot by evicting one from the crowd.
     const honest = arrive('10.0.0.1');
     await time.runFor(100);
     expect([honest.state, crowd[0]!.state, count(crowd, 'securing')]).toEqual(['securing', 'closed', 3]);
@@ -147,7 +147,7 @@ describe('Arrivals', () => {
     expect(count(crowd, 'connected')).toBe(0);
   });
 
-  test('counts by address, an IPv6 client by its /64, and lets others in when one left', () => {
+  test('limits connections per address or IPv6 /64, and frees the slot on disconnect', () => {
     open({ connectionsPerAddressMax: 2, addressLimits: new Map([['10.0.0.9', 0]]) });
     const first = arrive('2001:db8::1');
     expect([arrive('2001:db8::2').state, arrive('2001:db8::3').state]).toEqual(['connected', 'closed']);
@@ -156,7 +156,7 @@ describe('Arrivals', () => {
     expect(arrive('2001:db8::4').state).toBe('connected');
   });
 
-  test('has room for new clients rather than for those that have waited longest', () => {
+  test('evicts the longest-waiting client for a new one', () => {
     open({ connectionsMax: 3 });
     const [begun, old, other] = [arrive('a'), arrive('b'), arrive('c')];
     const fresh = arrive('d');
@@ -169,7 +169,7 @@ describe('Arrivals', () => {
     expect(arrivals.waitingCount).toBe(2);
   });
 
-  test('holds plain connections above the rate unread, and loses nothing that came all the same', async () => {
+  test('pauses plaintext connections above the rate, and keeps bytes that arrive anyway', async () => {
     open({}, { isTls: false, connectionsPerSecond: 2 });
     const sockets = Array.from({ length: 4 }, () => arrive('a', false));
     expect([served.size, sockets[3]!.isPaused]).toEqual([2, true]);
@@ -180,7 +180,7 @@ describe('Arrivals', () => {
     expect(served.size).toBe(4);
   });
 
-  test('forgets who failed, and closes who is on the way in when it closes', () => {
+  test('forgets failed handshakes, and closes pending connections on close', () => {
     open({ handshakesPerSecond: 1_000, connectionsMax: 2 });
     const [failed, securing] = [arrive('a'), arrive('b')];
     failed.handlers.closed();
@@ -203,14 +203,14 @@ describe('Arrivals', () => {
     expect(held.state).toBe('closed');
   });
 
-  test('keeps nothing of clients that left while they waited', () => {
+  test('forgets clients that disconnect while queued', () => {
     open();
     const [, ...waiting] = Array.from({ length: 5 }, () => arrive('a'));
     for (const socket of waiting) socket.handlers.closed();
     expect(door.line.isEmpty).toBe(true);
   });
 
-  test('does not let two busy addresses close the handshakes of each other', async () => {
+  test("does not let two busy addresses evict each other's handshakes", async () => {
     open({ handshakesPerSecond: 100, unauthenticatedMax: 5 });
     const sockets = Array.from({ length: 40 }, (_, index) => arrive(`10.0.0.${index % 2}`));
     await time.runFor(1_000);

@@ -1,10 +1,10 @@
 /**
- * The way in, from the moment that a client has connected until it is known who it is:
+ * Admission control, from accept until the client is authenticated:
  *
- *     counted → waits unread for its turn → TLS handshake → served → logged in
+ *     counted → queued, unread → TLS handshake → served → authenticated
  *
- * A handshake takes a millisecond of the event loop that also carries the heartbeats between brokers. So after a failure that ends ten thousand connections, clients come back one after the other, and nobody
- * can take up everything with connections that come to nothing.
+ * A handshake takes about 1 ms on the event loop that also sends Raft heartbeats. So reconnection storms are paced, and
+ * no address can fill all slots with connections that never authenticate.
  */
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 import type { Socket, SocketHandlers } from '../../std/network.ts';
@@ -14,11 +14,11 @@ import type { RateLimitedLog } from './rate-limited-log.ts';
 import type { RequestObserver } from './request-observer.ts';
 import { type Waiting, WaitingLine } from './waiting-line.ts';
 
-/** Clients give up before. */
+/** Clients time out sooner. */
 const WAIT_MS_MAX = 60_000;
-/** Of the handshakes of a second. Few, so that a broker that has more to do than its core can begins fewer. */
+/** The burst, as a fraction of the rate per second. It is small so that an overloaded broker starts fewer. */
 const HANDSHAKES_AT_ONCE = 0.05;
-/** Until it is looked again whether somebody has proved who he is. */
+/** How often to check for a free slot while the limit on unauthenticated connections is reached. */
 const FULL_RETRY_MS = 20;
 
 export interface ArrivalLimits {
@@ -38,7 +38,6 @@ export interface DoorOptions {
   readonly connectionsPerSecond: number;
 }
 
-/** A connection that is served, as far as this file knows it. */
 export interface Served extends SocketHandlers {
   readonly isAuthenticated: boolean;
   close(reason: string): void;
@@ -50,17 +49,17 @@ export interface ArrivalOptions {
   readonly timers: Timers;
   readonly log: RateLimitedLog;
   readonly observer: RequestObserver;
-  /** By its quota: how long a client has to wait that comes from this address; 0: it may come in. */
+  /** The throttle time from the address's connection quota; 0 admits the client. */
   quotaWaitMs?(host: string): number;
 }
 
-/** One listener. */
+/** The admission state of one listener. */
 export class Door {
   readonly isTls: boolean;
   readonly connectionsMax: number;
   readonly rate: RateLimit;
   readonly line = new WaitingLine<Visitor>();
-  /** Serves a client; undefined: it is refused, and was closed. */
+  /** Returns undefined if the client was rejected and its socket closed. */
   readonly serve: (visitor: Visitor) => Served | undefined;
   count = 0;
 
@@ -72,20 +71,20 @@ export class Door {
   }
 }
 
-/** A client on its way in; once it is served, what is left of it is its place in the counts. */
+/** A connection being admitted. Once it is served, this only holds its slot in the connection counts. */
 export class Visitor implements Waiting, SocketHandlers {
   readonly socket: Socket;
   readonly door: Door;
   readonly group: string;
   readonly arrivedMs: number;
   readonly #leave: (visitor: Visitor) => void;
-  /** What came although the socket was paused. */
+  /** Bytes that arrived although the socket was paused. */
   readonly pieces: Uint8Array[] = [];
-  /** Of its handshake or login. */
+  /** When its handshake or authentication began. */
   beganMs = 0;
   served: Served | undefined;
   isGone = false;
-  /** By us, and the log has it. */
+  /** Closed by the broker, so a handshake failure need not be logged. */
   isDropped = false;
 
   constructor(socket: Socket, door: Door, { nowMs, leave }: { nowMs: number; leave: (visitor: Visitor) => void }) {
@@ -114,7 +113,7 @@ export class Arrivals {
   readonly #counts = new Map<string, number>();
   /** The oldest first. */
   readonly #waiting = new Set<Visitor>();
-  /** Whose handshake or login has begun; the oldest first. Some may have finished since the last look. */
+  /** In handshake or authentication, oldest first. May include some that have just finished. */
   readonly #unproven = new Set<Visitor>();
   handshakesDone = 0;
   handshakesFailed = 0;
@@ -140,7 +139,7 @@ export class Arrivals {
     if (refusal !== undefined) {
       const { observer, log } = this.#options;
       observer.connectionRefused();
-      log.warn({ client: socket.remoteAddress, ...refusal }, 'Refusing a connection above the limit');
+      log.warn({ client: socket.remoteAddress, ...refusal }, 'Rejecting a connection above the limit');
       socket.destroy();
       return;
     }
@@ -164,16 +163,16 @@ export class Arrivals {
     this.#scheduleTurn();
   }
 
-  /** Not served, and closed late: a client that is refused at once comes again at once. */
+  /** Closes the connection only after a delay, because a rejected client reconnects immediately. */
   #hold(visitor: Visitor, heldMs: number): void {
     if (!visitor.door.isTls) visitor.socket.pause();
     this.#waiting.add(visitor);
     this.#options.timers.after(Math.min(heldMs, WAIT_MS_MAX), () => {
-      if (!visitor.isGone) this.#drop(visitor, 'Its address makes more connections than its quota allows');
+      if (!visitor.isGone) this.#drop(visitor, 'The address exceeded its connection_creation_rate quota');
     });
   }
 
-  /** The connection is gone; also called for those that were served. */
+  /** Call when any connection closes, served or not. */
   leave(visitor: Visitor): void {
     if (visitor.isGone) return;
     visitor.isGone = true;
@@ -186,20 +185,20 @@ export class Arrivals {
     else this.#counts.set(visitor.group, rest);
   }
 
-  /** Closes who takes too long. */
+  /** Closes connections that have timed out. */
   sweep(nowMs: number): void {
     for (const visitor of this.#waiting) {
       if (nowMs - visitor.arrivedMs <= WAIT_MS_MAX) break;
-      this.#drop(visitor, 'Others came in before it for too long');
+      this.#drop(visitor, 'Timed out in the admission queue');
     }
     this.#forgetProven();
     for (const visitor of this.#unproven) {
       if (nowMs - visitor.beganMs <= this.#options.limits.authenticationMs) break;
-      this.#drop(visitor, 'It took too long to prove who it is (connection.authentication.timeout.ms)');
+      this.#drop(visitor, 'Authentication timed out (connection.authentication.timeout.ms)');
     }
   }
 
-  /** Nobody comes in any more. */
+  /** Closes all connections that are not served yet. */
   close(): void {
     this.#nextTurn?.cancel();
     for (const visitor of [...this.#waiting, ...this.#unproven]) {
@@ -216,14 +215,14 @@ export class Arrivals {
     if ((this.#counts.get(group) ?? 0) >= perAddressMax) return { 'max.connections.per.ip': perAddressMax };
     if (door.count >= door.connectionsMax) return { connectionsMax: door.connectionsMax };
     if (this.#count < connectionsMax) return undefined;
-    // Who has waited longest has most likely left, which nobody sees as long as nothing is read.
+    // The oldest has most likely disconnected, which cannot be seen while its socket is not read.
     const [oldest] = this.#waiting;
     if (oldest === undefined) return { connectionsMax };
-    this.#drop(oldest, 'Others need its place');
+    this.#drop(oldest, 'Evicted from the admission queue by a newer connection (max.connections)');
     return undefined;
   }
 
-  /** Until the next client of a listener may begin. */
+  /** Time until the rate limits admit the listener's next client. */
   #waitMs(door: Door, nowMs: number): number {
     const handshakeMs = door.isTls ? this.#handshakes.waitMs(nowMs) : 0;
     return Math.max(this.#creations.waitMs(nowMs), door.rate.waitMs(nowMs), handshakeMs);
@@ -247,11 +246,11 @@ export class Arrivals {
         else this.#serve(visitor);
         return;
       }
-      // The reason often comes after the end of the connection.
+      // The failure is often reported after the socket has closed.
       if (failure !== '') {
         this.handshakesFailed++;
         const fields = { client: socket.remoteAddress, reason: failure };
-        if (!visitor.isDropped) this.#options.log.warn(fields, 'A client can not connect');
+        if (!visitor.isDropped) this.#options.log.warn(fields, 'The TLS handshake with a client failed');
       }
       this.leave(visitor);
     });
@@ -269,29 +268,29 @@ export class Arrivals {
     for (const piece of visitor.pieces.splice(0)) served.data(piece);
   }
 
-  /** Whose addresses have room for one more client that nobody knows yet. One that has fewer of them than another always has, see {@link #watch}. */
+  /** Which addresses may start another unauthenticated connection, if need be by eviction ({@link #watch}). */
   #whoMayBegin(): (group: string) => boolean {
     const { unauthenticatedMax } = this.#options.limits;
     if (this.#unproven.size >= unauthenticatedMax) this.#forgetProven();
     if (this.#unproven.size < unauthenticatedMax) return () => true;
     const groups = this.#unprovenByGroup();
     const most = Math.max(...Array.from(groups.values(), ({ length }) => length));
-    // Addresses that are one apart would take turns in closing each other's clients.
+    // Without the + 1, two addresses whose counts differ by one would keep evicting each other.
     return (group) => !groups.has(group) || groups.get(group)!.length + 1 < most;
   }
 
-  /** Puts a client on the clock. When there are too many, the address that has most of them gives its oldest up. */
+  /** Tracks an unauthenticated connection. At the limit, evicts the oldest from the address with the most. */
   #watch(visitor: Visitor): void {
     if (this.#unproven.size >= this.#options.limits.unauthenticatedMax) {
       const [oldest] = [...this.#unprovenByGroup().values()].reduce((most, group) =>
         group.length > most.length ? group : most,
       );
-      this.#drop(oldest!, 'Too many clients have not proved who they are (connections.unauthenticated.max)');
+      this.#drop(oldest!, 'Too many unauthenticated connections (connections.unauthenticated.max)');
     }
     this.#unproven.add(visitor);
   }
 
-  /** The oldest of each first. */
+  /** Oldest first within each group. */
   #unprovenByGroup(): ReadonlyMap<string, readonly Visitor[]> {
     const groups = new Map<string, Visitor[]>();
     for (const visitor of this.#unproven) {
@@ -310,13 +309,12 @@ export class Arrivals {
     visitor.isDropped = true;
     if (visitor.served !== undefined) visitor.served.close(reason);
     else {
-      this.#options.log.warn({ client: visitor.socket.remoteAddress, reason }, 'Closing the connection of a client');
+      this.#options.log.warn({ client: visitor.socket.remoteAddress, reason }, 'Closing a client connection');
       visitor.socket.destroy();
     }
     this.leave(visitor);
   }
 
-  /** Comes back when the next may come in. */
   #scheduleTurn(soonestMs = 1): void {
     if (this.#nextTurn !== undefined) return;
     const { clock, timers } = this.#options;
@@ -333,7 +331,7 @@ export class Arrivals {
     });
   }
 
-  /** Lets in who may come now. False: others have to prove first who they are. */
+  /** Admits queued clients. Returns false if the limit on unauthenticated connections blocked any. */
   #takeTurns(nowMs: number): boolean {
     let hasRoom = true;
     for (const door of this.#doors) {

@@ -1,4 +1,4 @@
-/** What the configuration says of the listeners, as {@link ClientListener} takes it. */
+/** Builds the options of {@link ClientListener} from the configuration. */
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type NamedEndpoint, securityOf } from '../config/listener.ts';
 import { listenerProperty } from '../config/listener-properties.ts';
@@ -27,12 +27,12 @@ export function clientAddress(
   return {
     ...common,
     tls: tlsSettingsOf(config, name),
-    // Where clients log in, that says who they are.
+    // With SASL, the principal does not come from the certificate.
     userOf: isSasl ? undefined : (subject) => mapping.nameOf(subject),
   };
 }
 
-/** `connectionsMax`: as many as the process has room for. */
+/** `connectionsMax` may be lowered to fit the file descriptor limit. */
 export function arrivalLimits(config: BrokerConfig, connectionsMax = config['max.connections']): ArrivalLimits {
   return {
     connectionsMax,

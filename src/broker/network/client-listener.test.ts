@@ -113,7 +113,7 @@ function begin(socket: FakeSocket, size: number, sent: number): void {
 }
 
 describe('ClientListener', () => {
-  test('turns away who comes above the limit, and lets the next in when one left', () => {
+  test('rejects connections above the limit until one closes', () => {
     expect(listener.port).toBe(9999);
     const [first] = [connect(), connect(), connect()];
     expect(connect().state).toBe('destroyed');
@@ -122,7 +122,7 @@ describe('ClientListener', () => {
     expect(listener.connectionCount).toBe(3);
   });
 
-  test('refuses whose certificate is nobody, and ends connections when their certificate does', async () => {
+  test('rejects unmapped certificates, and closes connections when their certificate expires', async () => {
     const expiresMs = time.wallMs() + 2_500;
     const [alice, eve] = [connect({ subject: 'CN=alice', expiresMs }), connect({ subject: 'CN=eve', expiresMs })];
     expect([alice.state, eve.state, listener.connectionCount]).toEqual(['open', 'destroyed', 1]);
@@ -132,7 +132,7 @@ describe('ClientListener', () => {
     expect(alice.state).toBe('ended');
   });
 
-  test('closes who is idle', async () => {
+  test('closes idle connections', async () => {
     const [idle, busy] = [connect(), connect()];
     await time.runFor(3_000);
     begin(busy, 100, 10);
@@ -140,7 +140,7 @@ describe('ClientListener', () => {
     expect([idle.state, busy.state]).toEqual(['destroyed', 'open']);
   });
 
-  test('gives up the largest unfinished request when they fill the memory and nothing gets on', async () => {
+  test('drops the largest incomplete request when request memory stays exhausted', async () => {
     const [small, large, idle] = [connect(), connect(), connect()];
     begin(small, 5_000, 300);
     begin(large, 5_000, 800);
@@ -157,7 +157,7 @@ describe('ClientListener', () => {
     expect(requestMemory.isExhausted).toBe(false);
   });
 
-  test('close() ends quiet connections at once and cuts the others off after its time', async () => {
+  test('close() ends idle connections at once, and destroys the rest after the timeout', async () => {
     const socket = connect();
     let isDone = false;
     void listener.close(1_000).then(() => {

@@ -1,5 +1,6 @@
 /**
- * The Kafka listeners: serve the clients that come in (`arrivals.ts`) and close those that are idle, do not read, hold memory without getting on, or whose certificate has ended.
+ * The Kafka listeners. They serve admitted clients (`arrivals.ts`), and close connections that are idle, do not read,
+ * hold memory without progress, or have an expired certificate.
  */
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Listener, ListenerAddress, ListenerCertificate, Network, Socket } from '../../std/network.ts';
@@ -10,14 +11,14 @@ import { type ArrivalLimits, Arrivals, Door, type DoorOptions, type Visitor } fr
 import { ClientConnection, type ConnectionEnvironment } from './connection.ts';
 
 const SWEEP_INTERVAL_MS = 1000;
-/** Sweeps in a row that find request memory used up, until the largest unfinished request is given up. */
+/** After this many consecutive sweeps without request memory, the largest incomplete request is dropped. */
 const SWEEPS_WITHOUT_MEMORY_MAX = 10;
 
 export interface ClientAddress extends ListenerAddress, Pick<DoorOptions, 'connectionsMax' | 'connectionsPerSecond'> {
   readonly name: string;
-  /** Who the owner of a certificate is; undefined: nobody. Absent where certificates say nothing. */
+  /** Maps a certificate subject to a user; undefined rejects it. Absent if certificates do not identify users. */
   readonly userOf?: ((subject: string) => string | undefined) | undefined;
-  /** Undefined: clients do not log in. */
+  /** Undefined if the listener does not use SASL. */
   readonly sasl?: SaslServer | undefined;
 }
 
@@ -27,7 +28,7 @@ export interface ClientListenerOptions {
   readonly addresses: readonly ClientAddress[];
   readonly limits: ArrivalLimits;
   readonly environment: Omit<ConnectionEnvironment, 'listener' | 'sasl'>;
-  /** A client came in whose certificate says who it is. */
+  /** Called when a client has authenticated with a certificate. */
   readonly onCertified?: (client: Client) => void;
 }
 
@@ -56,7 +57,7 @@ export class ClientListener {
     });
   }
 
-  /** The bound port of the first. */
+  /** The bound port of the first listener. */
   get port(): number {
     return this.#listeners[0]?.port ?? this.#options.addresses[0]!.port;
   }
@@ -65,14 +66,13 @@ export class ClientListener {
     return this.#connections.size;
   }
 
-  /** Of the listeners with TLS. */
   *certificates(): Generator<{ listener: string; certificate: ListenerCertificate }> {
     for (const [index, { certificate }] of this.#listeners.entries()) {
       if (certificate !== undefined) yield { listener: this.#options.addresses[index]!.name, certificate };
     }
   }
 
-  /** Rejects when an address can not be bound, or a certificate not be used. */
+  /** Rejects if an address cannot be bound or a certificate is unusable. */
   async open(): Promise<void> {
     const { network, addresses, environment } = this.#options;
     this.#listeners = await Promise.all(
@@ -87,7 +87,7 @@ export class ClientListener {
     this.#scheduleSweep();
   }
 
-  /** Stops accepting, answers what is in flight, and closes; what is not done after `timeoutMs` is cut off. */
+  /** Stops accepting, and closes connections once their requests are answered, or after `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     this.#sweepTimer?.cancel();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
@@ -108,16 +108,16 @@ export class ClientListener {
     });
   }
 
-  /** Serves nobody as long as it is told so. */
+  /** While suspended, all client connections are closed. */
   suspend(isSuspended: boolean): void {
     this.#isSuspended = isSuspended;
     if (!isSuspended) return;
     for (const connection of [...this.#connections.keys()]) {
-      connection.close('This broker does not hear from the others (authorizer.stale.max.ms)');
+      connection.close("This broker's users and ACLs may be stale (authorizer.stale.max.ms)");
     }
   }
 
-  /** Done every second; called when a user was deleted, whose connections have to end at once. */
+  /** Runs every second, and immediately when a user is deleted. */
   closeWhoMayNotStay(): void {
     const { clock } = this.#options.environment;
     const nowMs = clock.monotonicMs();
@@ -125,7 +125,7 @@ export class ClientListener {
     for (const [connection, { certificate }] of [...this.#connections]) {
       const reason = connection.reasonToClose(nowMs);
       if (reason !== undefined) connection.close(reason);
-      // Answers what was asked; the client comes again and shows its certificate, if it has a good one.
+      // Finish requests in flight. The client can reconnect with a valid certificate.
       else if (certificate !== undefined && certificate.expiresMs <= wallMs) connection.stop();
     }
   }
@@ -140,7 +140,10 @@ export class ClientListener {
     if (principal === undefined) {
       const { subject } = socket.certificate!;
       const fields = { client: socket.remoteAddress, subject };
-      environment.log.warn(fields, 'Refusing a client whose certificate is nobody by ssl.principal.mapping.rules');
+      environment.log.warn(
+        fields,
+        'Rejecting a client whose certificate matches no rule in ssl.principal.mapping.rules',
+      );
       socket.destroy();
       return undefined;
     }
@@ -172,17 +175,17 @@ export class ClientListener {
     if (this.#sweepsWithoutMemory >= SWEEPS_WITHOUT_MEMORY_MAX) this.#closeLargestUnfinished();
   }
 
-  /** Unfinished requests fill the memory and no one gets on: only the clients could end that, so the largest loses. */
+  /** Breaks the deadlock in which incomplete requests hold all the memory that they need to complete. */
   #closeLargestUnfinished(): void {
     let largest: ClientConnection | undefined;
     for (const connection of this.#connections.keys()) {
       if (connection.pendingBytes > (largest?.pendingBytes ?? 0)) largest = connection;
     }
-    largest?.close('Memory for requests is used up, and its request is the largest that does not arrive completely');
+    largest?.close('Request memory is exhausted, and this client has the largest incomplete request');
   }
 }
 
-/** Whom a certificate names; undefined: it names nobody who may come in. */
+/** Returns undefined if the certificate maps to no user. */
 function principalOf({ certificate }: Socket, { userOf }: ClientAddress): Principal | undefined {
   if (certificate === undefined || userOf === undefined) return ANONYMOUS;
   const user = userOf(certificate.subject);

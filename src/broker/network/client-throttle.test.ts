@@ -34,7 +34,7 @@ class FakeSocket implements Socket {
   destroy(): void {}
 }
 
-/** Handlers that answer at once; each of their requests keeps the event loop for `handlingMs`. */
+/** Handlers that respond at once, each using `handlingMs` of event loop time. */
 function setUp(limits: ClientQuota['limits'], handlingMs = 0, committed?: Promise<void>) {
   const time = new SimulatedTime();
   let spentMs = 0;
@@ -114,7 +114,7 @@ function fetch(socket: FakeSocket): void {
 }
 
 describe('a client above its quota', () => {
-  test('is answered at once, told how long to wait, and not served for that long', async () => {
+  test('gets an immediate response with a throttle time, and is muted for that long', async () => {
     const { time, handled, connect } = setUp([['producer_byte_rate', 1_000]]);
     const { socket, connection } = connect();
     produce(socket, 20_000);
@@ -122,7 +122,7 @@ describe('a client above its quota', () => {
     const waitMs = first!.throttleTimeMs;
     expect(waitMs).toBeGreaterThan(9_000);
     expect(socket.isPaused).toBe(true);
-    // What was on its way waits, too.
+    // Requests already in transit wait too.
     produce(socket, 10);
     produce(socket, 10);
     await time.runFor(waitMs - 10);
@@ -132,14 +132,14 @@ describe('a client above its quota', () => {
     expect([handled.length, socket.answers.length, socket.isPaused]).toEqual([3, 3, false]);
   });
 
-  test('is not read while the requests that took it there still wait for their commit', () => {
+  test('is muted before the requests that exceeded the quota are committed', () => {
     const { handled, connect } = setUp([['producer_byte_rate', 1_000]], 0, new Promise(() => {}));
     const { socket } = connect();
     for (let sent = 0; sent < 4; sent++) produce(socket, 6_000);
     expect([handled.length, socket.isPaused]).toEqual([2, true]);
   });
 
-  test('still has taken what it sent before it closed', () => {
+  test('still has the requests served that it sent before closing', () => {
     const { handled, connect } = setUp([['producer_byte_rate', 1_000]]);
     const { socket } = connect();
     for (const size of [20_000, 10, 10]) produce(socket, size, 0);
@@ -163,14 +163,14 @@ describe('a client above its quota', () => {
     expect(bodies(other)[1]).toMatchObject({ responses: [{ topic: 't' }] });
   });
 
-  test('waits for at most a second for the time that it took', () => {
+  test('is throttled for at most a second by the request quota', () => {
     const { connect } = setUp([['request_percentage', 1]], 500);
     const { socket } = connect();
     produce(socket, 10);
     expect(decodeResponse(produceApi, 9, socket.answers[0]!).body.throttleTimeMs).toBe(1000);
   });
 
-  test('is not there without quotas', () => {
+  test('is not throttled when no quotas are set', () => {
     const { handled, connect } = setUp([]);
     const { socket } = connect();
     for (let i = 0; i < 20; i++) produce(socket, 20_000);
@@ -178,7 +178,7 @@ describe('a client above its quota', () => {
     expect(decodeResponse(produceApi, 9, socket.answers[19]!).body.throttleTimeMs).toBe(0);
   });
 
-  test('is told a wait that fits into the response, however far above it is', () => {
+  test('gets a throttle time capped to fit the response field', () => {
     const { connect } = setUp([['producer_byte_rate', 1]]);
     const sockets = Array.from({ length: 30 }, () => connect().socket);
     for (const socket of sockets) produce(socket, 90_000);

@@ -1,20 +1,21 @@
 /**
- * What quotas make of the requests of one connection. As in Kafka (KIP-219) a client above its quota is answered at once, told how long it has to wait, and not read for that long.
+ * Applies quotas to one connection. As in Kafka (KIP-219), a client over its quota gets an immediate response with a
+ * throttle time, and is muted for that long.
  *
- * A response to Fetch that takes the client above its quota is sent, and the next one waits: so the largest batch comes through, however small the quota. Whoever is above it already, by other connections
- * of the same client, gets an empty response in its place.
+ * The Fetch response that exceeds the quota is still sent, so even the largest batch gets through a small quota. If the
+ * client's other connections have already exceeded it, the response is empty.
  */
 import { ApiKey } from '../../kafka-protocol/api-keys.ts';
 import type { ClientAccount, ClientQuotas } from '../security/client-quotas.ts';
 import type { Principal } from '../security/principal.ts';
 import type { InFlightRequest } from './in-flight-request.ts';
 
-/** Its thousandths, per cent of a second. */
+/** One millisecond, as a percentage of a second. */
 const PER_CENT_OF_MS = 0.1;
 
 export interface Wait {
   readonly ms: number;
-  /** The response must not be sent. */
+  /** The response is replaced by an empty one. */
   readonly isWithheld: boolean;
 }
 
@@ -29,22 +30,21 @@ export class ClientThrottle {
     this.#quotas = quotas;
   }
 
-  /** Most that one response to Fetch should have. */
   fetchBytesMax(request: InFlightRequest): number {
     if (!this.#quotas.isActive) return Number.POSITIVE_INFINITY;
     return this.#accountOf(request).consumer?.burst ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Counts a Produce request when it is handed over, and gives the wait before the next one. Its response comes too late
-   * for that: by then a client has pipelined all that it has.
+   * Charges a Produce request at dispatch, and returns the throttle time. Charging at response time would be too late,
+   * because the client would have pipelined everything by then.
    */
   admit(request: InFlightRequest, nowMs: number): number {
     if (!this.#quotas.isActive || request.handler.api.key !== ApiKey.Produce) return 0;
     return this.#accountOf(request).producer?.record(request.sizeBytes, nowMs) ?? 0;
   }
 
-  /** Counts a request that was answered with so many bytes; undefined: the client need not wait. */
+  /** Charges a completed request. Returns undefined if the client is not throttled. */
   settle(request: InFlightRequest, answerBytes: number, nowMs: number): Wait | undefined {
     if (!this.#quotas.isActive) return undefined;
     const { producer, consumer, requests } = this.#accountOf(request);
@@ -91,7 +91,6 @@ export class ClientThrottle {
   }
 }
 
-/** The response as a client gets it that has to wait. */
 export function throttledResponse(response: unknown, { ms, isWithheld }: Wait): unknown {
   const answered = isWithheld ? { errorCode: 0, sessionId: 0, responses: [] } : (response as object);
   return { ...answered, throttleTimeMs: ms };

@@ -61,7 +61,7 @@ const LIMITS: ConnectionLimits = {
   idleMs: 1_000,
 };
 
-/** A handler of Produce whose answers the test gives, and one of InitProducerId that answers at once or later. */
+/** Produce and InitProducerId handlers whose responses the test controls. */
 function setUp(
   limits: Partial<ConnectionLimits> = {},
   requestMemoryBytes = 100_000,
@@ -185,7 +185,7 @@ beforeEach(() => {
 });
 
 describe('ClientConnection', () => {
-  test('hands pipelined requests over at once, in order, and answers in that order however they finish', async () => {
+  test('dispatches pipelined requests at once and responds in order, whichever finishes first', async () => {
     it.socket.handlers.data(Buffer.concat([produceFrame(1), produceFrame(2), produceFrame(3)]));
     expect(it.handed.map((request) => request.correlationMark)).toEqual(['c1', 'c2', 'c3']);
     it.handed[2]!.answer(PRODUCED);
@@ -197,7 +197,7 @@ describe('ClientConnection', () => {
     expect(it.socket.correlationIds()).toEqual([1, 2, 3]);
   });
 
-  test('lets another API wait for all earlier answers, and later requests wait for it', async () => {
+  test('makes a non-pipelined request wait for earlier responses, and later requests wait for it', async () => {
     it.socket.handlers.data(Buffer.concat([produceFrame(1), initFrame(2), produceFrame(3)]));
     expect([it.handed.length, it.inits.length]).toEqual([1, 0]);
     it.handed[0]!.answer(PRODUCED);
@@ -219,7 +219,7 @@ describe('ClientConnection', () => {
     expect(it.environment.requestMemory.usedBytes).toBe(0);
   });
 
-  test('stops reading at the limit of requests in flight and goes on below it', async () => {
+  test('stops reading at the limit of requests in flight and resumes below it', async () => {
     it.socket.handlers.data(Buffer.concat([1, 2, 3, 4, 5].map((id) => produceFrame(id))));
     expect(it.handed.length).toBe(3);
     expect(it.socket.isPaused).toBe(true);
@@ -238,7 +238,7 @@ describe('ClientConnection', () => {
     expect(it.handed.length).toBe(2);
   });
 
-  test('does not serve a client that does not read its answers', async () => {
+  test('does not serve a client that does not read its responses', async () => {
     it.socket.reads = false;
     for (let id = 1; id <= 8; id++) {
       it.socket.handlers.data(initFrame(id));
@@ -260,7 +260,7 @@ describe('ClientConnection', () => {
     expect(it.environment.responseMemory.usedBytes).toBe(0);
   });
 
-  test('does not read while the memory of the broker is used up, but always lets a small request of another client in', () => {
+  test('pauses while request memory is exhausted, but admits a small request from another client', () => {
     it = setUp({ inFlightBytesMax: 10_000 }, 4_000);
     it.socket.handlers.data(produceFrame(1, 5_000));
     expect(it.handed.length).toBe(1);
@@ -288,15 +288,15 @@ describe('ClientConnection', () => {
   });
 
   test.each([
-    ['an unknown API', Buffer.from([0, 0, 0, 8, 0x7f, 0, 0, 0, 0, 0, 0, 1]), /API 32512\) version 0 is not served/],
+    ['an unknown API', Buffer.from([0, 0, 0, 8, 0x7f, 0, 0, 0, 0, 0, 0, 1]), /API 32512\) version 0 is not supported/],
     ['a version that is not served', Buffer.from([0, 0, 0, 8, 0, 0, 0, 2, 0, 0, 0, 1]), /Produce \(API 0\) version 2/],
     ['a frame without a header', Buffer.from([0, 0, 0, 1, 0]), /Closing/],
-    ['a negative size', Buffer.from([0xff, 0xff, 0xff, 0xff]), /Frame of -1 bytes/],
-    ['a frame above the limit', Buffer.from([0, 0, 0x40, 0]), /Frame of 16384 bytes/],
+    ['a negative size', Buffer.from([0xff, 0xff, 0xff, 0xff]), /Frame size -1 is not/],
+    ['a frame above the limit', Buffer.from([0, 0, 0x40, 0]), /Frame size 16384 is not/],
     ['a truncated body', Buffer.concat([Buffer.from([0, 0, 0, 12]), produceFrame(1).subarray(4, 16)]), /Produce v3/],
-    ['a TLS hello', Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]), /speaks TLS/],
-    ['an HTTP request', Buffer.from('GET /metrics HTTP/1.1\r\n\r\n'), /speaks HTTP/],
-  ])('closes on %s with one line and nothing held', (_, bytes, line) => {
+    ['a TLS hello', Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]), /is using TLS/],
+    ['an HTTP request', Buffer.from('GET /metrics HTTP/1.1\r\n\r\n'), /is using HTTP/],
+  ])('closes on %s, logging one line and releasing all memory', (_, bytes, line) => {
     it.socket.handlers.data(bytes);
     expect(it.socket.state).toBe('destroyed');
     expect(it.lines).toEqual([expect.stringMatching(line)]);
@@ -305,7 +305,7 @@ describe('ClientConnection', () => {
     expect(it.closedCount()).toBe(1);
   });
 
-  test('tells waiting requests that the client is gone, and holds nothing once they ended', async () => {
+  test('notifies waiting requests of a disconnect, and releases their memory when they end', async () => {
     it.socket.handlers.data(Buffer.concat([produceFrame(1), produceFrame(2).subarray(0, 20)]));
     let told = false;
     it.handed[0]!.context.onClosed(() => {
@@ -321,7 +321,7 @@ describe('ClientConnection', () => {
     expect(it.closedCount()).toBe(1);
   });
 
-  test('hands over every Produce that arrived before its client closed, and nothing else', async () => {
+  test('dispatches only the Produce requests that arrived before a disconnect', async () => {
     it.socket.handlers.data(Buffer.concat([...[1, 2, 3, 4].map((id) => produceFrame(id)), initFrame(5)]));
     it.socket.handlers.data(Buffer.concat([produceFrame(6), produceFrame(7).subarray(0, 20)]));
     it.socket.handlers.closed();
@@ -338,7 +338,7 @@ describe('ClientConnection', () => {
   test.each([
     ['a request fails', (request: RequestContext) => request.closeConnection('because')],
     ['the broker has no more time', () => it.connection.destroy()],
-  ])('drops what a closed client left when %s', async (_, end) => {
+  ])("drops a disconnected client's backlog when %s", async (_, end) => {
     it.socket.handlers.data(Buffer.concat([1, 2, 3, 4].map((id) => produceFrame(id))));
     it.socket.handlers.closed();
     end(it.handed[0]!.context);
@@ -371,7 +371,7 @@ describe('ClientConnection', () => {
     expect(it.lines[0]).toMatch(/because/);
   });
 
-  test('says when it is idle, but not while a request waits or an answer is on its way', async () => {
+  test('is not idle while a request or response is pending', async () => {
     expect(it.connection.reasonToClose(900)).toBeUndefined();
     expect(it.connection.reasonToClose(1_001)).toMatch(/idle/);
     it.socket.handlers.data(initFrame(1));
@@ -380,7 +380,7 @@ describe('ClientConnection', () => {
     it.inits[0]!.answer();
     await settle();
     expect(it.connection.reasonToClose(1_001)).toBeUndefined();
-    expect(it.connection.reasonToClose(70_000)).toMatch(/does not read/);
+    expect(it.connection.reasonToClose(70_000)).toMatch(/is not reading/);
   });
 
   test('stop() answers what is in flight, takes nothing more, and closes', async () => {
@@ -396,7 +396,7 @@ describe('ClientConnection', () => {
   });
 });
 
-describe('ClientConnection of a listener with logins', () => {
+describe('ClientConnection on a SASL listener', () => {
   const frame = (bytes: Uint8Array) => {
     const size = Buffer.alloc(4);
     size.writeInt32BE(bytes.length);
@@ -415,7 +415,7 @@ describe('ClientConnection of a listener with logins', () => {
     it = setUp({}, 100_000, new Map([['alice', 'secret']]));
   });
 
-  test('serves who logged in, under that name', async () => {
+  test('serves an authenticated client under its principal', async () => {
     it.socket.handlers.data(Buffer.concat([handshake(1), authenticate('\0alice\0secret')]));
     await settle();
     expect(it.connection.isAuthenticated).toBe(true);
@@ -423,7 +423,7 @@ describe('ClientConnection of a listener with logins', () => {
     expect(it.handed[0]!.context.principal).toBe('User:alice');
   });
 
-  test('takes tokens without a header after handshake 0, and answers in the same way', async () => {
+  test('exchanges raw tokens after SaslHandshake v0', async () => {
     it.socket.handlers.data(Buffer.concat([handshake(0), frame(Buffer.from('\0alice\0secret'))]));
     await settle();
     expect(it.socket.sent[1]).toEqual(Buffer.alloc(4));
@@ -432,7 +432,7 @@ describe('ClientConnection of a listener with logins', () => {
     expect(it.inits.length).toBe(1);
   });
 
-  test('tells who is refused, then closes', async () => {
+  test('reports a failed authentication, then closes', async () => {
     it.socket.handlers.data(Buffer.concat([handshake(1), authenticate('\0alice\0wrong'), produceFrame(3)]));
     await settle();
     expect(decodeResponse(saslAuthenticateApi, 2, it.socket.sent[1]!.subarray(4)).body.errorCode).toBe(58);
@@ -440,17 +440,17 @@ describe('ClientConnection of a listener with logins', () => {
   });
 
   test.each([
-    ['other requests', produceFrame(1), /asks for Produce/],
-    ['large ones', Buffer.from([0, 0, 4, 1]), /Frame of 1025 bytes/],
+    ['other requests', produceFrame(1), /Unexpected Produce/],
+    ['large ones', Buffer.from([0, 0, 4, 1]), /Frame size 1025 is not/],
     ['tokens without a handshake', authenticate('\0alice\0secret'), /SaslAuthenticate/],
-  ])('takes no %s before', (_, bytes, line) => {
+  ])('accepts no %s before authentication', (_, bytes, line) => {
     it.socket.handlers.data(bytes);
     expect([it.socket.state, it.handed.length]).toEqual(['destroyed', 0]);
     expect(it.lines).toEqual([expect.stringMatching(line)]);
     expect(it.environment.requestMemory.usedBytes).toBe(0);
   });
 
-  test('lets nobody in with damaged requests', async () => {
+  test('never authenticates corrupted requests', async () => {
     const right = Buffer.concat([handshake(1), authenticate('\0alice\0secret')]);
     const change = fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) });
     await fc.assert(
@@ -476,6 +476,6 @@ describe('RateLimitedLog', () => {
     expect(it.lines.length).toBe(5);
     it.clock.now = 2_000;
     it.environment.log.warn({}, 'line');
-    expect(it.lines.slice(5)).toEqual(['More lines like these were left out {"count":15}', 'line {}']);
+    expect(it.lines.slice(5)).toEqual(['Similar log lines were suppressed {"count":15}', 'line {}']);
   });
 });

@@ -1,14 +1,13 @@
 /**
- * One client: bytes → frames → requests in order → answers in order.
+ * One client connection.
  *
- * Promises:
- *  - Requests are handed to handlers in order of arrival and answered in that order. Only pipelined APIs (Produce) are handed over while earlier ones of the same kind wait for their
- *    commit; there is no await between the bytes of such a request and its handler, so arrival order is append order.
- *  - Memory follows limits, not clients: bytes of requests count against the connection and the broker from the moment they are read; above a limit, or while the client does not read its
- *    answers, the socket is not read.
- *  - Malformed bytes close this connection with one log line and touch nothing else.
- *  - A client that closes after sending has sent: pipelined requests that arrived whole are handed over all the same,
- *    as one that asks for no answer has no other way to know that they count.
+ * - Requests are dispatched and answered in order of arrival. Only pipelined APIs (Produce) are dispatched while
+ *   earlier pipelined requests are pending. Dispatch has no await, so arrival order is append order.
+ * - Request bytes count against the connection's and the broker's limits as soon as they are read. Reading pauses above
+ *   a limit, or while the client is not reading its responses.
+ * - Malformed input closes only this connection, with one log line.
+ * - Complete pipelined requests are dispatched even after the client closes, because an acks=0 producer has no response
+ *   to wait for.
  */
 import { ApiKey, apiName } from '../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -33,7 +32,7 @@ import type { RateLimitedLog } from './rate-limited-log.ts';
 import type { RequestObserver } from './request-observer.ts';
 
 const FRAME_SIZE_FIELD_BYTES = 4;
-/** A client that reads slower than this for longer than the grace is treated as gone. */
+/** After the grace period, a client that reads more slowly than this is disconnected. */
 const READ_RATE_MIN_BYTES_PER_MS = 64;
 const READ_GRACE_MS = 60_000;
 
@@ -45,15 +44,14 @@ export interface ConnectionLimits {
   readonly idleMs: number;
 }
 
-/** What all connections of a broker share. */
+/** Shared by all connections of a listener. */
 export interface ConnectionEnvironment {
   readonly handlers: HandlerTable;
   readonly requestMemory: MemoryBudget;
   readonly responseMemory: MemoryBudget;
   readonly limits: ConnectionLimits;
-  /** Name of the listener. */
   readonly listener: string;
-  /** Undefined: clients of this listener do not log in. */
+  /** Undefined if the listener does not use SASL. */
   readonly sasl?: SaslServer | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -72,7 +70,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   apiVersionsVersion: number | undefined;
   /** Address of the client, without its port. */
   readonly clientHost: string;
-  /** Where clients log in: ANONYMOUS until this one has. */
+  /** On a SASL listener, ANONYMOUS until the client has authenticated. */
   principal: Principal;
   readonly session: SaslSession | undefined;
   readonly throttle: ClientThrottle;
@@ -80,7 +78,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   readonly #environment: ConnectionEnvironment;
   readonly #onClosed: (connection: ClientConnection) => void;
   readonly #parser: FrameParser;
-  /** Frames that were read and not handed over yet, from #backlogHead on. */
+  /** Frames from #backlogHead on are read but not yet dispatched. */
   #backlog: Uint8Array[] = [];
   #backlogHead = 0;
   readonly #inFlight: InFlightRequest[] = [];
@@ -90,7 +88,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   #bufferedResponseBytes = 0;
   #oldestUnwrittenMs = 0;
   #lastActiveMs: number;
-  /** It has to wait for its quota, and is not read until then. */
+  /** The socket is not read until this time, because of a quota. */
   #mutedUntilMs = 0;
   #isMuted = false;
   #isPaused = false;
@@ -130,7 +128,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     return this.#environment.authorizer;
   }
 
-  /** Nothing is asked of the client before its requests are served. */
+  /** Always true on a listener without SASL. */
   get isAuthenticated(): boolean {
     return this.session === undefined || this.session.principal !== undefined;
   }
@@ -139,18 +137,17 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     return this.#isClosed;
   }
 
-  /** Before their logins all clients would share one account, and any of them could hold up the rest. */
+  /** Quotas start after authentication. Before it, all clients would share one and could throttle each other. */
   get #hasAccount(): boolean {
     return this.session === undefined || this.principal !== ANONYMOUS;
   }
 
-  /** Nobody sends much before it is known who it is. */
   get #frameBytesMax(): number {
     const { sasl, limits } = this.#environment;
     return sasl === undefined || this.isAuthenticated ? limits.frameBytesMax : sasl.requestBytesMax;
   }
 
-  /** Bytes of a request that has not arrived completely. */
+  /** Bytes received of an incomplete request. */
   get pendingBytes(): number {
     return this.#parser.pendingBytes;
   }
@@ -195,16 +192,16 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     this.#advance();
   }
 
-  /** Closes at once, with one line in the log. What was not handed over is dropped. */
+  /** Logs the reason and closes immediately, dropping undispatched requests. */
   close(reason: string): void {
     if (!this.#isClosed) {
       const client = this.#socket.remoteAddress;
-      this.#environment.log.warn({ client, reason }, 'Closing the connection of a client');
+      this.#environment.log.warn({ client, reason }, 'Closing a client connection');
     }
     this.destroy();
   }
 
-  /** Takes no further request; closes when those in flight were answered. */
+  /** Stops dispatching, and closes once the requests in flight are answered. */
   stop(): void {
     if (this.#isClosed) return;
     this.#isStopping = true;
@@ -222,26 +219,28 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     this.#forgetWhenDone();
   }
 
-  /** The listener lets go of a connection that is closed and has nothing left to hand over. */
+  /** Notifies the listener once the connection is closed and its backlog is empty. */
   #forgetWhenDone(): void {
     if (!this.#isClosed || this.#isForgotten || this.#backlogHead < this.#backlog.length) return;
     this.#isForgotten = true;
     this.#onClosed(this);
   }
 
-  /** Why this connection should not live on: its user was deleted, it is idle, or a reader too slow to be alive; undefined if it may. */
+  /** Returns a reason if the user was deleted, or the client is idle or reads too slowly. */
   reasonToClose(nowMs: number): string | undefined {
     const reason = this.session?.reasonToClose;
     if (reason !== undefined) return reason;
     if (this.#bufferedResponseBytes > 0) {
       const allowedMs = READ_GRACE_MS + this.#bufferedResponseBytes / READ_RATE_MIN_BYTES_PER_MS;
-      return nowMs - this.#oldestUnwrittenMs > allowedMs ? 'It does not read its responses' : undefined;
+      return nowMs - this.#oldestUnwrittenMs > allowedMs ? 'The client is not reading its responses' : undefined;
     }
     if (this.#inFlight.length > 0 || this.#isMuted) return undefined;
-    return nowMs - this.#lastActiveMs > this.#environment.limits.idleMs ? 'It was idle' : undefined;
+    return nowMs - this.#lastActiveMs > this.#environment.limits.idleMs
+      ? 'The connection was idle (connections.max.idle.ms)'
+      : undefined;
   }
 
-  /** Hands over what may be handed over now. */
+  /** Dispatches as much of the backlog as the limits allow. */
   #advance(): void {
     if (this.#isAdvancing) return;
     this.#isAdvancing = true;
@@ -273,14 +272,14 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     return this.#inFlight.length < limits.inFlightRequestsMax && this.#inFlightBytes < limits.inFlightBytesMax;
   }
 
-  /** False: the request has to wait for earlier ones. Throws {@link ProtocolError} for one that is malformed. */
+  /** Returns false if the request must wait for earlier ones. Throws {@link ProtocolError} if it is malformed. */
   #handOver(frame: Uint8Array): boolean {
     const isBareToken = this.session?.takesBareToken === true;
     const { apiKey, apiVersion, correlationId } = isBareToken ? BARE_TOKEN : decodeRequestPrefix(frame);
     const handler = this.#environment.handlers.find(apiKey, apiVersion);
     const earlier = this.#inFlight.at(-1);
     const isPipelined = handler?.isPipelined === true;
-    // Whose client is gone waits for no earlier answer.
+    // After a disconnect, there is no need to wait for earlier responses.
     if (!this.#isClosed && earlier !== undefined && !(earlier.handler.isPipelined && isPipelined)) return false;
     const refusal = this.session?.refuse(apiKey);
     if (refusal !== undefined) throw new ProtocolError(refusal);
@@ -296,7 +295,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     if (handler === undefined) {
       this.#environment.requestMemory.release(sizeBytes);
       if (apiKey === ApiKey.ApiVersions) this.#refuseApiVersions(correlationId);
-      else throw new ProtocolError(`${apiName(apiKey)} (API ${apiKey}) version ${apiVersion} is not served`);
+      else throw new ProtocolError(`${apiName(apiKey)} (API ${apiKey}) version ${apiVersion} is not supported`);
       return true;
     }
     this.#inFlightBytes += sizeBytes;
@@ -337,7 +336,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
 
   #fail(request: InFlightRequest, error: unknown): void {
     if (error instanceof ProtocolError) {
-      // First, or the responses to later requests would be sent in its place.
+      // Close first, or responses to later requests would be sent in this one's place.
       this.close(error.message);
       this.#answer(request, undefined);
     } else {
@@ -416,7 +415,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
     });
   }
 
-  /** KIP-511: a client that speaks a newer version is told our range in version 0, which everybody reads. */
+  /** KIP-511: a request with a newer version gets our range in v0, which every client can read. */
   #refuseApiVersions(correlationId: number): void {
     const { min, max } = apiVersionsApi.versions;
     this.#write(
@@ -430,7 +429,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
   #updateReading(): void {
     if (this.#isClosed) return;
     const { requestMemory } = this.#environment;
-    // Who holds nothing may always read one chunk, so that a few hoarders can not keep everybody else from small requests.
+    // A connection that holds no memory may read one chunk, so that large requests cannot starve small ones.
     const noMemory = requestMemory.isExhausted && this.#unservedBytes + this.#inFlightBytes > 0;
     const pause = this.#isStopping || this.#isMuted || noMemory || this.#backlogHead < this.#backlog.length;
     if (noMemory) requestMemory.wait(this.#memoryFreed);
@@ -442,7 +441,7 @@ export class ClientConnection implements SocketHandlers, ConnectionFacts {
 }
 
 const EMPTY = new Uint8Array(0);
-/** As what a token without a header is handled. */
+/** The implied header of a raw SASL token. */
 const BARE_TOKEN = { apiKey: ApiKey.SaslAuthenticate, apiVersion: 0, correlationId: 0, clientId: null };
 
 function sizeOf(pieces: readonly Uint8Array[]): number {
@@ -454,16 +453,18 @@ function sizeOf(pieces: readonly Uint8Array[]): number {
 function encodeAnswer({ handler, apiVersion, correlationId, isBareToken }: InFlightRequest, response: unknown) {
   if (!isBareToken) return encodeResponse(handler.api, apiVersion, correlationId, response as never);
   const { errorCode, authBytes } = response as Pick<SaslAuthenticateResponse, 'errorCode'> & { authBytes: Uint8Array };
-  // There is no way to say that it failed but to close.
+  // Closing the connection is the only way to report a failure.
   if (errorCode !== ErrorCode.NONE) return [];
   const size = Buffer.alloc(FRAME_SIZE_FIELD_BYTES);
   size.writeInt32BE(authBytes.length);
   return [size, authBytes];
 }
 
-/** Other protocols that people point at this port by mistake, by their first bytes. */
+/** Recognizes other protocols sent to this port by mistake. */
 function greetingOf(chunk: Uint8Array): string | undefined {
-  if (chunk[0] === 0x16 && chunk[1] === 0x03) return 'It speaks TLS, but this listener is PLAINTEXT';
+  if (chunk[0] === 0x16 && chunk[1] === 0x03) return 'The client is using TLS, but this listener is not';
   const start = Buffer.from(chunk.buffer, chunk.byteOffset, Math.min(8, chunk.length)).toString('latin1');
-  return /^(GET|POST|HEAD|PUT) \//.test(start) ? 'It speaks HTTP; metrics are served by http.listener' : undefined;
+  return /^(GET|POST|HEAD|PUT) \//.test(start)
+    ? 'The client is using HTTP; metrics are served by http.listener'
+    : undefined;
 }

@@ -1,8 +1,8 @@
 /**
- * The table of served APIs. It is what ApiVersions answers from, so that nothing can be advertised that has no handler.
+ * The handler table. ApiVersions is built from it, so every advertised API has a handler.
  *
- * A handler gets a decoded request and gives the response, or a promise of it, or undefined where the protocol has none (Produce with acks 0). It never throws for what a client can send:
- * refusals are error codes in the response. What it does throw is a broken invariant and stops the broker.
+ * A handler returns the response, a promise of it, or undefined for none (Produce with acks=0). It reports bad input
+ * with error codes. A thrown ProtocolError closes the connection; any other error stops the broker.
  */
 import type { AnyApi, RequestOf, ResponseOf } from '../../kafka-protocol/api.ts';
 import { includesVersion, type VersionRange } from '../../kafka-protocol/schema.ts';
@@ -19,30 +19,28 @@ export interface ConnectionFacts {
   readonly apiVersionsVersion: number | undefined;
 }
 
-/** Facts about one request besides its body. */
 export interface RequestContext extends Client {
   readonly apiVersion: number;
   readonly clientId: string | null;
-  /** What the client may do, for lists that leave out the rest. */
+  /** For filtering lists. Unlike `isAllowed`, it does not audit denials. */
   readonly rights: ClientRights;
-  /** Whom the broker that leads the metadata has to judge, too; undefined: the client needs no ACL. */
+  /** The client for the controller to authorize again; undefined if it needs no ACLs. */
   readonly asker: Client | undefined;
-  /** By which the client logs in; undefined on a listener where nobody does. */
+  /** Undefined if the listener does not use SASL. */
   readonly session?: SaslSession | undefined;
-  /** By quotas: most that a response to Fetch should have. */
+  /** The quota's limit on the size of a Fetch response. */
   readonly fetchBytesMax: number;
-  /** Unique in the life of the broker's process. */
+  /** Unique within the process. */
   readonly connectionId: number;
   readonly connection: ConnectionFacts;
-  /** True once the connection is gone: nobody waits for the answer any more. */
   readonly isClosed: boolean;
-  /** Whether the client may do what it asks for: `name` is that of the resource, the cluster has none. A refusal is noted for the operator. */
+  /** Checks a permission and audits a denial. `name` is the resource name, omitted for the cluster. */
   isAllowed(right: Right, name?: string): boolean;
-  /** Has the client wait before its next request, and tells it so. */
+  /** Throttles the client's next request, and sets the response's throttle time. */
   holdBack(waitMs: number): void;
-  /** Closes the connection instead of answering (Produce with acks 0 that failed). */
+  /** Closes the connection instead of responding. */
   closeConnection(reason: string): void;
-  /** Calls back when the connection ends before the request is answered; for requests that wait long. Returns the unsubscribe function. */
+  /** Calls `listener` if the connection closes before the response. Returns a function that unsubscribes. */
   onClosed(listener: () => void): () => void;
 }
 
@@ -50,17 +48,16 @@ export type HandlerResult<A extends AnyApi> = ResponseOf<A> | undefined | Promis
 
 export interface Handler<A extends AnyApi> {
   readonly api: A;
-  /** All rights that it may ask for (`RequestContext.isAllowed`), before it looks up what the request names. */
+  /** Every permission that the handler may check. It must check before looking a resource up. */
   readonly access: readonly Right[];
   /**
-   * True: requests of this API are handed over in order of arrival without waiting for the answers to earlier ones of the same kind (answers still leave in order). False: the request
-   * waits until every earlier one of its connection was answered, which is what clients of Kafka rely on.
+   * If true, requests are dispatched without waiting for earlier pipelined ones; responses stay in order. Otherwise a
+   * request waits for all earlier responses on its connection, as Kafka clients expect.
    */
   readonly isPipelined?: boolean;
   handle(request: RequestOf<A>, context: RequestContext): HandlerResult<A>;
 }
 
-/** A handler of any API, for the table. */
 export interface AnyHandler {
   readonly api: AnyApi;
   readonly access: readonly Right[];
@@ -68,7 +65,7 @@ export interface AnyHandler {
   handle(request: unknown, context: RequestContext): unknown;
 }
 
-/** Keeps the types of request and response together; the table forgets them. */
+/** Type-checks a handler against its API, then erases the types for the table. */
 export function defineHandler<A extends AnyApi>(handler: Handler<A>): AnyHandler {
   return {
     api: handler.api,
@@ -95,7 +92,7 @@ export class HandlerTable {
     this.#handlers.set(handler.api.key, handler);
   }
 
-  /** The handler that serves this version, undefined if the API or the version is not served. */
+  /** Returns undefined for an unsupported API or version. */
   find(apiKey: number, apiVersion: number): AnyHandler | undefined {
     const handler = this.#handlers.get(apiKey);
     return handler !== undefined && includesVersion(handler.api.versions, apiVersion) ? handler : undefined;
@@ -105,7 +102,7 @@ export class HandlerTable {
     return this.#handlers.values();
   }
 
-  /** What ApiVersions names, by key. */
+  /** The APIs that ApiVersions lists, sorted by key. */
   served(): readonly ServedApi[] {
     return [...this.#handlers.values()]
       .filter(({ api }) => !api.isPrivate)

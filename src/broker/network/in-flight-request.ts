@@ -15,7 +15,7 @@ interface RequestConnection extends ConnectionFacts, Client {
   close(reason: string): void;
 }
 
-/** A request that was handed over and is not answered yet. */
+/** A request between dispatch and response. */
 export class InFlightRequest implements RequestContext {
   readonly handler: AnyHandler;
   readonly apiVersion: number;
@@ -24,14 +24,14 @@ export class InFlightRequest implements RequestContext {
   readonly sizeBytes: number;
   readonly arrivedMs: number;
   readonly #connection: RequestConnection;
-  /** Encoded answer; empty: answered by nothing; undefined: not answered yet. */
+  /** The encoded response. Empty if there is none; undefined while pending. */
   answer: readonly Uint8Array[] | undefined;
-  /** Time that its handler had the event loop to itself, as far as that counts. */
+  /** The handler's synchronous run time, for the request quota. */
   handlingMs = 0;
-  /** That its handler imposed. */
+  /** Throttle time imposed by the handler. */
   waitMs = 0;
   closedListener: (() => void) | undefined;
-  /** It came without a header, and is answered without one. */
+  /** A raw SASL token: neither it nor its response has a header. */
   isBareToken = false;
 
   constructor(

@@ -1,6 +1,4 @@
-/**
- * A limit on bytes held for clients, shared by all connections of a broker. Takers that find it used up wait in line and are called in order when there is room again.
- */
+/** A byte limit shared by all connections. Waiters are called in order as memory is released. */
 import { assert } from '../../std/assert.ts';
 
 export class MemoryBudget {
@@ -24,7 +22,7 @@ export class MemoryBudget {
     return this.#usedBytes >= this.limitBytes;
   }
 
-  /** Takes what is needed even if that goes over the limit: whoever asks has the bytes already. Whether to go on is asked of {@link isExhausted}. */
+  /** May exceed the limit, since the caller already holds the bytes. Check {@link isExhausted} before reading more. */
   take(bytes: number): void {
     this.#usedBytes += bytes;
   }
@@ -39,7 +37,7 @@ export class MemoryBudget {
     }
   }
 
-  /** Calls back once when there is room; the same function waits only once. */
+  /** Calls `waiter` once when there is room. Adding it again has no effect. */
   wait(waiter: () => void): void {
     this.#waiting.add(waiter);
   }

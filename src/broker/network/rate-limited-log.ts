@@ -1,4 +1,4 @@
-/** Log lines that a client can cause: a few per interval, then a count of the rest, so that a hostile client can not fill the disk or the CPU with them. */
+/** Limits log lines that clients can trigger, so that they cannot exhaust disk or CPU. Counts the rest. */
 import type { Clock } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 
@@ -20,7 +20,7 @@ export class RateLimitedLog {
   warn(fields: object, message: string): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#intervalEndsMs) {
-      if (this.#suppressed > 0) this.#log.warn({ count: this.#suppressed }, 'More lines like these were left out');
+      if (this.#suppressed > 0) this.#log.warn({ count: this.#suppressed }, 'Similar log lines were suppressed');
       this.#intervalEndsMs = nowMs + INTERVAL_MS;
       this.#lines = 0;
       this.#suppressed = 0;

@@ -1,13 +1,13 @@
-/** What metrics learn from connections; called once per request, connection or write, never per record. */
+/** Metrics hooks, called once per request, connection or write, never per record. */
 import type { AnyApi } from '../../kafka-protocol/api.ts';
 
 export interface RequestObserver {
-  /** A request was answered (`response` undefined: by nothing), `latencyMs` after it had arrived completely. */
+  /** `response` is undefined if none is sent. `latencyMs` counts from the request's dispatch. */
   answered(api: AnyApi, response: unknown, latencyMs: number, requestBytes: number): void;
   /** Bytes handed to the socket. */
   sent(sizeBytes: number): void;
   connectionOpened(): void;
   connectionClosed(): void;
-  /** Above the limit. */
+  /** Rejected by a connection limit. */
   connectionRefused(): void;
 }

@@ -9,7 +9,7 @@ function configOf(lines: string) {
 }
 
 describe('SaslServers', () => {
-  test('takes over the users of a changed configuration, and leaves listeners alone that are no longer in it', () => {
+  test('reloads users from a changed configuration, keeping those of removed listeners', () => {
     const both = 'listeners=SASL_PLAINTEXT://127.0.0.1:9092,OLD://127.0.0.1:9093\nsasl.enabled.mechanisms=PLAIN\n';
     const map = 'listener.security.protocol.map=OLD:SASL_PLAINTEXT,NEW:SASL_PLAINTEXT\n';
     const usersOf = (listener: string, user: string) =>

@@ -1,4 +1,4 @@
-/** How clients log in on each listener, from the configuration and the users in the metadata. */
+/** Builds each listener's SASL server from the configuration and the users in the metadata. */
 import { SCRAM_MECHANISMS } from '../../kafka-protocol/sasl/scram-keys.ts';
 import { assert } from '../../std/assert.ts';
 import type { Clock, Random, Timers } from '../../std/environment.ts';
@@ -20,7 +20,7 @@ import { scramExchange } from '../security/sasl/scram-exchange.ts';
 import { type KnownUsers, ScramUsers } from '../security/sasl/scram-users.ts';
 import { TokenVerifier } from '../security/sasl/token-verifier.ts';
 
-/** Users that a new cluster begins with; undefined: nobody logs in here. */
+/** A new cluster's initial users. Undefined if there are none and no listener uses SASL. */
 export function firstUsersOf(config: BrokerConfig): readonly BootstrapUser[] | undefined {
   const given = config['sasl.bootstrap.credentials'];
   if (given !== undefined) return parseBootstrapUsers(given.reveal());
@@ -37,17 +37,17 @@ export interface SaslServersOptions {
   readonly random: Random;
   readonly observer: LoginObserver;
   readonly log: Log;
-  /** The bytes at an address of the configuration; undefined: OAUTHBEARER is not served here. */
+  /** Loads the JWKS. Undefined in environments without OAUTHBEARER support. */
   readonly readKeySet: ReadKeySet | undefined;
 }
 
 export class SaslServers {
   readonly #options: SaslServersOptions;
   readonly #scramUsers: ScramUsers;
-  /** Of this process, see {@link plainExchange}. */
+  /** A random per-process key for {@link plainExchange}. */
   readonly #key: Uint8Array;
   readonly #servers: ReadonlyMap<string, SaslServer>;
-  /** Of each listener with PLAIN: passwords by name. */
+  /** Listener → user → password. */
   #plainUsers: ReadonlyMap<string, ReadonlyMap<string, string>>;
 
   constructor(options: SaslServersOptions) {
@@ -64,12 +64,12 @@ export class SaslServers {
     this.#servers = new Map(listeners.map(({ name }) => [name, this.#create(name, refusals)]));
   }
 
-  /** Undefined: nobody logs in on this listener. */
+  /** Undefined if the listener does not use SASL. */
   of(listener: string): SaslServer | undefined {
     return this.#servers.get(listener);
   }
 
-  /** Takes over the users that stand in the configuration. Who is no longer among them may not stay. */
+  /** Reloads the PLAIN users. Sessions of removed users become invalid. */
   reloadUsers(config: BrokerConfig): void {
     this.#plainUsers = new Map(
       [...this.#plainUsers].map(([name, users]) => [name, plainUsersOf(config, name) ?? users]),
@@ -104,19 +104,19 @@ export class SaslServers {
   }
 }
 
-/** By name, with their passwords; undefined: the configuration says nothing of users on this listener. */
+/** Passwords by user; undefined if the listener has no JAAS config. */
 function plainUsersOf(config: BrokerConfig, listener: string): ReadonlyMap<string, string> | undefined {
   const users = listenerProperty(config, 'sasl.jaas.config', { listener, mechanism: 'PLAIN' });
   return users && parsePlainUsers(users.reveal());
 }
 
-/** It begins to read the keys, so that what is wrong with them is in the log before somebody logs in. */
+/** Loads the keys eagerly, so that problems are logged before the first client authenticates. */
 function tokenVerifierOf({ config, clock, log, readKeySet }: SaslServersOptions, listener: string): TokenVerifier {
   const address = listenerProperty(config, 'sasl.oauthbearer.jwks.endpoint.url', {
     listener,
     mechanism: 'OAUTHBEARER',
   });
-  assert(readKeySet !== undefined && address !== undefined, 'Tokens are only taken where keys can be read');
+  assert(readKeySet !== undefined && address !== undefined, 'OAUTHBEARER needs a JWKS URL and a way to read it');
   const rules = tokenRulesOf(config, listener);
   const sslOptions = providerSslOptions(config, listener);
   const verifier = new TokenVerifier({ rules, readKeys: () => readKeySet(address, sslOptions), clock, log });

@@ -1,13 +1,14 @@
 /**
- * Who waits to come in. Addresses take turns, so that one with a thousand clients does not keep the others out; of one address the newest goes first, because the oldest have given up.
+ * The admission queue. Addresses are served round-robin, so that a busy one cannot starve the rest. Within an address
+ * the newest client goes first, because the oldest have probably timed out.
  */
 export interface Waiting {
-  /** Of the address. */
+  /** See `addressGroup`. */
   readonly group: string;
 }
 
 export class WaitingLine<Client extends Waiting> {
-  /** In the order of their turns. */
+  /** In round-robin order. */
   readonly #groups = new Map<string, Client[]>();
 
   add(client: Client): void {
@@ -23,7 +24,7 @@ export class WaitingLine<Client extends Waiting> {
     if (group.length === 0) this.#groups.delete(client.group);
   }
 
-  /** Undefined: nobody waits whose address may come now. */
+  /** Returns undefined if no queued address passes `mayCome`. */
   next(mayCome: (group: string) => boolean): Client | undefined {
     for (const [name, clients] of this.#groups) {
       if (!mayCome(name)) continue;

@@ -1,8 +1,8 @@
-/** Finds ACLs, as DescribeAcls and DeleteAcls ask for them (`AclBindingFilter`). */
+/** The filters of DescribeAcls and DeleteAcls (Kafka's `AclBindingFilter`). */
 import { ANY, MATCH, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../kafka-protocol/acl-codes.ts';
 import { type Acl, ANY_NAME, aclKey } from './acl.ts';
 
-/** `null`, or {@link ANY} for a code, takes everything. */
+/** Null strings and the code {@link ANY} match everything. */
 export interface AclFilter {
   readonly resourceType: number;
   readonly patternType: number;
@@ -13,17 +13,17 @@ export interface AclFilter {
   readonly permission: number;
 }
 
-/** Why nothing can be found by it; undefined if something can. */
+/** Why the filter is invalid; undefined if it is valid. */
 export function filterProblem({ resourceType, patternType, operation, permission }: AclFilter): string | undefined {
   const isKnown = (codes: Readonly<Record<string, number>>, code: number): boolean =>
     code === ANY || Object.values(codes).includes(code);
-  if (!isKnown(RESOURCE_TYPE, resourceType)) return `Resource type ${resourceType} is not known`;
-  if (!isKnown({ ...PATTERN_TYPE, MATCH }, patternType)) return `Pattern type ${patternType} is not known`;
-  if (!isKnown(OPERATION, operation)) return `Operation ${operation} is not known`;
-  return isKnown(PERMISSION, permission) ? undefined : `Permission ${permission} is not known`;
+  if (!isKnown(RESOURCE_TYPE, resourceType)) return `Unknown resource type ${resourceType}`;
+  if (!isKnown({ ...PATTERN_TYPE, MATCH }, patternType)) return `Unknown pattern type ${patternType}`;
+  if (!isKnown(OPERATION, operation)) return `Unknown operation ${operation}`;
+  return isKnown(PERMISSION, permission) ? undefined : `Unknown permission type ${permission}`;
 }
 
-/** It names one ACL, with all that it has. */
+/** Whether the filter specifies exactly one ACL. */
 export function isExact(filter: AclFilter): filter is Acl {
   const { resourceType, patternType, name, principal, host, operation, permission } = filter;
   if (name === null || principal === null || host === null || patternType === MATCH) return false;

@@ -1,6 +1,6 @@
 /**
- * Some ACLs, by what they say of a resource. An effect is a number: the lower half has a bit for each operation that an ACL allows, the upper half one for each that an ACL denies, so that the effects of
- * all ACLs that fit a name are put together by "or".
+ * ACLs indexed by resource. An effect is a bit mask of allowed operations (low 16 bits) and denied operations (high 16
+ * bits), so the effects of all matching ACLs combine with bitwise OR.
  */
 import { OPERATION, PATTERN_TYPE, PERMISSION } from '../../kafka-protocol/acl-codes.ts';
 import { type Acl, ANY_NAME } from './acl.ts';
@@ -14,7 +14,7 @@ interface TypeRules {
   everyName: number;
   readonly literal: Map<string, number>;
   readonly prefixed: Map<string, number>;
-  /** Of the prefixes; a name is cut to each of them, however many ACLs there are. */
+  /** A lookup costs one probe per distinct prefix length, however many ACLs there are. */
   readonly prefixLengths: Set<number>;
 }
 
@@ -25,14 +25,14 @@ export class AclRules {
     for (const acl of acls) this.#add(acl);
   }
 
-  /** Of all ACLs that fit this name; 0: there is none. */
+  /** The combined effect of all matching ACLs; 0 if none matches. */
   effectOn(resourceType: number, name: string): number {
     const rules = this.#types.get(resourceType);
     if (rules === undefined) return 0;
     return rules.everyName | (rules.literal.get(name) ?? 0) | prefixEffect(rules, name);
   }
 
-  /** Whether there may be any name on which it is allowed. */
+  /** Whether the operation is allowed on at least one possible name. */
   allowsSomewhere(resourceType: number, operation: number): boolean {
     const rules = this.#types.get(resourceType);
     if (rules === undefined) return false;
@@ -42,7 +42,7 @@ export class AclRules {
     if (isAllowed(rules.everyName)) return true;
     for (const name of rules.literal.keys()) if (isAllowed(this.effectOn(resourceType, name))) return true;
     for (const [prefix, effect] of rules.prefixed) {
-      // A longer prefix, or a name, that is denied leaves others.
+      // Denying a longer prefix or a literal name still leaves other names allowed.
       if (isAllowed(effect & EVERY_OPERATION) && !isDenied(prefixEffect(rules, prefix))) return true;
     }
     return false;
@@ -66,7 +66,7 @@ export class AclRules {
   }
 }
 
-/** Bits of the operations that an effect allows: one DENY outweighs every ALLOW. */
+/** The allowed operations as a bit mask. DENY overrides ALLOW. */
 export function allowedBy(effect: number): number {
   let allowed = effect & EVERY_OPERATION;
   if (isIn(allowed, all)) allowed = EVERY_OPERATION;

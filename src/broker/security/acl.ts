@@ -2,10 +2,10 @@ import { codeName, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '..
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 
-/** One rule: who may, or may not, do what with which resources. Numbers are Kafka's codes. */
+/** The numbers are Kafka's codes. */
 export interface Acl {
   readonly resourceType: number;
-  /** 3: `name` is literal, `*` for all; 4: it is the beginning of names. */
+  /** 3: `name` is literal, or `*` for all. 4: it is a prefix. */
   readonly patternType: number;
   readonly name: string;
   /** As in `User:alice`; `User:*` is everybody. */
@@ -22,12 +22,11 @@ export const ANY_NAME = '*';
 export const ANY_HOST = '*';
 export const EVERYBODY = 'User:*';
 
-/** Equal for equal rules only. */
 export function aclKey({ resourceType, patternType, name, principal, host, operation, permission }: Acl): string {
   return JSON.stringify([resourceType, patternType, name, principal, host, operation, permission]);
 }
 
-/** For people: `User:alice from *: allow READ on TOPIC orders`. */
+/** For example `User:alice from *: allow READ on TOPIC orders`. */
 export function describeAcl({ resourceType, patternType, name, principal, host, operation, permission }: Acl): string {
   const shown = patternType === PATTERN_TYPE.prefixed ? `${name}...` : name;
   const does = permission === PERMISSION.deny ? 'deny' : 'allow';

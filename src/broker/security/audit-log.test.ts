@@ -15,7 +15,7 @@ function setUp() {
   return { time, lines, audit, deny };
 }
 
-test('AuditLog tells of a repeated denial once a minute, with its count', async () => {
+test('AuditLog logs a repeated denial once a minute, with its count', async () => {
   const { time, lines, audit, deny } = setUp();
   for (let i = 0; i < 5; i++) deny('User:eve', 'orders');
   await time.runFor(60_001);
@@ -29,7 +29,7 @@ test('AuditLog tells of a repeated denial once a minute, with its count', async 
   expect(lines.slice(2)).toMatchObject([{ repetitions: 0 }, { repetitions: 2 }]);
 });
 
-test('AuditLog has every command, but not the polls for its end', () => {
+test('AuditLog logs every command, but not the polls for its result', () => {
   const { lines, audit } = setUp();
   const admin = { principal: 'User:admin', clientHost: '10.0.0.1', listener: 'A' } as const;
   for (const command of ['drain', 'drain', 'undrain', 'drain', 'drain', 'undrain']) {
@@ -38,7 +38,7 @@ test('AuditLog has every command, but not the polls for its end', () => {
   expect(lines).toMatchObject(['drain', 'undrain', 'drain', 'undrain'].map((command) => ({ command })));
 });
 
-test('AuditLog is not filled by a client that makes up names, and still tells of others', () => {
+test('AuditLog limits a client that invents names, and still logs others', () => {
   const { lines, deny } = setUp();
   for (let i = 0; i < 1_000; i++) deny('User:eve', `topic-${i}`);
   deny('User:bob', 'orders');
@@ -48,7 +48,7 @@ test('AuditLog is not filled by a client that makes up names, and still tells of
   ]);
 });
 
-test('AuditLog neither writes nor remembers more than the beginning of what a stranger says', () => {
+test('AuditLog truncates client-supplied text before logging or storing it', () => {
   const { lines, audit } = setUp();
   for (const end of ['a', 'b']) {
     const text = 'x'.repeat(30_000) + end;

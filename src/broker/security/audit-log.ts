@@ -1,4 +1,7 @@
-/** Who logged in, who was refused, who was denied what, and who changed what: one line each, without secrets. What clients say of themselves is cut, and never the text of a line. */
+/**
+ * Logs authentications, denials and changes, one line each and without secrets. Client-supplied text is truncated and
+ * appears only in fields, never in the message. Texts and fields are a released format.
+ */
 import { CLUSTER_NAME } from '../../kafka-protocol/acl-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
@@ -9,7 +12,7 @@ import { describeRight } from './rights.ts';
 import type { AcceptedLogin, LoginObserver, RefusedLogin } from './sasl/login-observer.ts';
 import { shortened } from './shortened.ts';
 
-/** A command that comes again within this time is a poll for its end. */
+/** An identical command within this time is a poll for its result. */
 const POLL_MS_MAX = 60_000;
 const COMMANDERS_MAX = 1_000;
 
@@ -26,14 +29,14 @@ export class AuditLog implements LoginObserver {
     this.#repeated = new RepeatedEvents(clock, timers);
   }
 
-  /** Writes the counts that would be lost with the process. */
+  /** Writes pending repetition counts. Call it before exit. */
   flush(): void {
     this.#repeated.flush();
   }
 
   loggedIn({ user, isRenewal, ...facts }: AcceptedLogin): void {
     const fields = { audit: 'login', principal: shortened(`User:${user}`), ...facts };
-    // Of an open connection: it says nothing new.
+    // Re-authentication adds no information.
     if (isRenewal) this.#log.debug(fields, 'Logged in again');
     else this.#log.info(fields, 'Logged in');
   }
@@ -60,7 +63,7 @@ export class AuditLog implements LoginObserver {
     });
   }
 
-  /** A command of `flotilla` that changes something. Those that take long are sent again until they are done. */
+  /** Logs a `flotilla` command that changes something, but not the polls of a long one. */
   commanded(client: Client, what: string, command: object): void {
     const source = `${client.principal} ${client.clientHost} ${what}`;
     const [text, atMs, last] = [JSON.stringify(command), this.#clock.monotonicMs(), this.#lastCommands.get(source)];
@@ -70,13 +73,13 @@ export class AuditLog implements LoginObserver {
     this.changed(client, what, command);
   }
 
-  /** By a client that is no member of the group: a tool, or a consumer that assigns itself partitions and does it all the time. */
+  /** An offset commit by a non-member: a tool, or a manually assigned consumer that commits constantly. */
   movedOffsets(client: Client, group: string): void {
     const source = `offsets ${shortened(client.principal)} ${client.clientHost}`;
     this.#repeated.note(source, { moved: shortened(group) }, (told) => this.changed(client, 'offsets', told));
   }
 
-  /** `what`: a kind of thing, such as `users`. Every change gets its line. */
+  /** `what` is a category, such as `users`. Changes are not rate-limited. */
   changed({ principal, clientHost, listener }: Client, what: string, change: object): void {
     const fields = { audit: 'change', principal: shortened(principal), host: clientHost, listener, what, ...change };
     this.#log.info(fields, `Changed ${what}`);

@@ -35,7 +35,7 @@ function isAllowed(authorizer: AclAuthorizer, asked: Request): boolean {
   return authorizer.rightsOf({ ...asked, listener: 'SASL_SSL' }).has(right, asked.name);
 }
 
-/** As the manual has it, ACL by ACL. */
+/** A naive reference implementation of the documented rules. */
 function decide(acls: readonly Acl[], asked: Request, allowsUnnamed: boolean): boolean {
   const hosts: Record<string, readonly string[]> = {
     '10.0.0.1': ['*', '10.0.0.1', '::ffff:10.0.0.1', '10.0.0.0/8'],
@@ -62,7 +62,7 @@ function decide(acls: readonly Acl[], asked: Request, allowsUnnamed: boolean): b
 }
 
 describe('AclAuthorizer', () => {
-  test('decides as the rules say, also across changes of ACLs', () => {
+  test('agrees with the reference implementation, also as ACLs change', () => {
     fc.assert(
       fc.property(
         fc.array(fc.array(acl, { maxLength: 12 }), { minLength: 1, maxLength: 3 }),
@@ -84,7 +84,7 @@ describe('AclAuthorizer', () => {
     );
   });
 
-  test('never allows more with another ACL that denies', () => {
+  test('never allows more after a DENY is added', () => {
     fc.assert(
       fc.property(fc.array(acl, { maxLength: 12 }), acl, request, (acls, another, asked) => {
         const before = new AclAuthorizer({ ...OPTIONS, acls: () => mapOf(acls) });
@@ -118,7 +118,7 @@ describe('AclAuthorizer', () => {
     expect(authorizer.rightsOf(CLIENT).hasSomewhere(TOPIC.write)).toBe(expected);
   });
 
-  test('lets super users do everything, on the listeners where they are any', () => {
+  test('gives super users full access, but only on super.users.listeners', () => {
     const authorizer = new AclAuthorizer({
       acls: () => mapOf([]),
       superUsers: new Set(['User:alice']),

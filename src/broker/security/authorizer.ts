@@ -1,10 +1,9 @@
 /**
- * Who may do what, by the ACLs in the cluster's metadata (`StandardAuthorizer`).
+ * Authorizes by the ACLs in the metadata, like Kafka's `StandardAuthorizer`. Super users may do anything. Otherwise
+ * DENY overrides ALLOW, and the default is to deny, subject to allow.everyone.if.no.acl.found.
  *
- * The rule: super users may do everything. Else one ACL that denies outweighs all that allow, and without one that allows nothing is, except where no ACL of anybody fits the name and the configuration
- * allows that to everyone.
- *
- * What a client may do is worked out once for each name and kept until any ACL changes, which is one comparison of pointers. Names are the clients' choice, so what is kept has a limit.
+ * Results are cached per client and name until any ACL changes, which a pointer comparison detects. The caches are
+ * bounded, because clients choose the names.
  */
 import { CLUSTER_NAME } from '../../kafka-protocol/acl-codes.ts';
 import { type Acl, ANY_HOST, EVERYBODY } from './acl.ts';
@@ -18,30 +17,28 @@ const NAMES_KEPT_MAX = 4096;
 const KEPT_NAME_LENGTH_MAX = 256;
 const EVERY_OPERATION = 0xffff;
 
-/** A client, as far as ACLs know it. */
 export interface Client {
   readonly principal: Principal;
   /** Address without the port. */
   readonly clientHost: string;
-  /** Name of the listener that it came through. */
   readonly listener: string;
 }
 
 export interface ClientRights {
-  /** `name`: of the resource; the cluster has none. */
+  /** `name` is the resource name, omitted for the cluster. */
   has(right: Right, name?: string): boolean;
-  /** Whether it has the right on any resource of the type at all. */
+  /** Whether the client has the permission on any resource of its type. */
   hasSomewhere(right: Right): boolean;
   /** A bit for each operation that is allowed. */
   operationsOn(resourceType: number, name: string): number;
 }
 
 export interface Authorizer {
-  /** False: there are no ACLs, and everybody may do everything. */
+  /** If false, every client has full access. */
   readonly isEnabled: boolean;
-  /** Ask for them each time: they end with the next change of an ACL. */
+  /** Do not keep the result: it is stale after any ACL change. */
   rightsOf(client: Client): ClientRights;
-  /** Such a client needs no ACL, here or on the broker that leads the metadata. */
+  /** A super user needs no ACLs, here or on the controller. */
   isSuperUser(client: Client): boolean;
 }
 
@@ -58,20 +55,20 @@ export const NO_AUTHORIZER: Authorizer = {
   isSuperUser: () => true,
 };
 
-/** ACLs by a key of their own; an object that is never changed (`PersistentMap`). */
+/** An immutable map of ACLs (`PersistentMap`). */
 export interface AclMap {
   get(key: string): Acl | undefined;
   keys(): Iterable<string>;
   values(): Iterable<Acl>;
-  /** Keys that only one of both has, at least. */
+  /** Includes at least every key that was added or removed. */
   changedSince(previous: AclMap): Iterable<string>;
 }
 
 export interface AclAuthorizerOptions {
-  /** The newest. */
+  /** Returns the current ACLs. */
   acls(): AclMap;
   readonly superUsers: ReadonlySet<string>;
-  /** Listeners on which super users are any; undefined: all. */
+  /** The listeners on which `superUsers` applies; undefined: all. */
   readonly superUserListeners: ReadonlySet<string> | undefined;
   /** allow.everyone.if.no.acl.found */
   readonly allowsUnnamed: boolean;
@@ -82,9 +79,9 @@ export class AclAuthorizer implements Authorizer {
   readonly #options: AclAuthorizerOptions;
   #acls: AclMap | undefined;
   readonly #byPrincipal = new Map<string, Map<string, Acl>>();
-  /** Of everybody; made when it is needed. */
+  /** The ACLs of all principals, built lazily. */
   #everybodys: AclRules | undefined;
-  /** By address, by principal. */
+  /** Principal → address → permissions. */
   #clients = new Map<string, Map<string, AclRights>>();
   #clientCount = 0;
   #lastPrincipal: string | undefined;
@@ -115,7 +112,7 @@ export class AclAuthorizer implements Authorizer {
     return this.#last;
   }
 
-  /** Any ACL changed, or it is the first call. */
+  /** Updates the index and clears the caches. */
   #follow(acls: AclMap): void {
     const previous = this.#acls;
     for (const key of previous === undefined ? acls.keys() : acls.changedSince(previous)) {
@@ -159,7 +156,7 @@ export class AclAuthorizer implements Authorizer {
     return rights;
   }
 
-  /** No ACL of anybody fits the name, and then everybody may do everything with it. */
+  /** Whether allow.everyone.if.no.acl.found applies: it is on, and no principal's ACL matches the name. */
   #isUnnamed(resourceType: number, name: string): boolean {
     if (!this.#options.allowsUnnamed) return false;
     this.#everybodys ??= new AclRules(this.#acls!.values());
@@ -167,11 +164,11 @@ export class AclAuthorizer implements Authorizer {
   }
 }
 
-/** Of one principal at one address. */
+/** The permissions of one principal at one address. */
 class AclRights implements ClientRights {
   readonly #rules: AclRules;
   readonly #isUnnamed: (resourceType: number, name: string) => boolean;
-  /** Allowed operations by name, by resource type. */
+  /** Cache: resource type → name → allowed operations. */
   readonly #kept: (Map<string, number> | undefined)[] = [];
 
   constructor(rules: AclRules, isUnnamed: (resourceType: number, name: string) => boolean) {
@@ -184,7 +181,7 @@ class AclRights implements ClientRights {
   }
 
   hasSomewhere(right: Right): boolean {
-    // A name that no ACL is about: allowed if all names are, or if it needs no ACL.
+    // An arbitrary name covers wildcard ACLs and allow.everyone.if.no.acl.found.
     return this.has(right, 'hardcode') || this.#rules.allowsSomewhere(right.resourceType, right.operation);
   }
 

@@ -1,7 +1,7 @@
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 
-/** Whom a quota is for: by type (`user`, `client-id`, `ip`) the name, or null for all without a quota of their own. Sorted by type. */
+/** Pairs of type (`user`, `client-id`, `ip`) and name, sorted by type. A null name is the default entity. */
 export type QuotaEntity = readonly (readonly [type: string, name: string | null])[];
 
 export interface ClientQuota {
@@ -10,7 +10,6 @@ export interface ClientQuota {
   readonly limits: readonly (readonly [key: string, limit: number])[];
 }
 
-/** Equal for equal entities only. */
 export function quotaKey(entity: QuotaEntity): string {
   return JSON.stringify(entity);
 }
@@ -25,7 +24,7 @@ export function writeQuota(writer: ByteWriter, { entity, limits }: ClientQuota):
   writer.uvarint(limits.length);
   for (const [key, limit] of limits) {
     writer.compactString(key);
-    // The shortest text that gives the same number back.
+    // The shortest text that round-trips.
     writer.compactString(String(limit));
   }
 }

@@ -12,7 +12,7 @@ function quotaMap(quotas: readonly (readonly [QuotaEntity, number])[], key = 'pr
 }
 
 describe('Usage', () => {
-  test('lets a client that was quiet go ahead by a burst', () => {
+  test('allows an idle client a burst', () => {
     const usage = new Usage(0);
     usage.record(20_000, 1000, 50_000);
     expect(usage.waitMs(1000, BURST_MS, 50_000)).toBe(10_000);
@@ -20,7 +20,7 @@ describe('Usage', () => {
     expect(usage.waitMs(1000, BURST_MS, 59_000)).toBe(1_000);
   });
 
-  test('gives whoever keeps to the waits his limit, a burst and one request, and no more', () => {
+  test('limits a compliant client to its rate plus a burst and one request', () => {
     const request = fc.record({ bytes: fc.integer({ min: 0, max: 500_000 }), pauseMs: fc.nat(3000) });
     fc.assert(
       fc.property(fc.array(request, { minLength: 5, maxLength: 40 }), (requests) => {
@@ -54,7 +54,7 @@ describe('ClientQuotas', () => {
     [anyClient],
   ];
 
-  test('takes the most particular quota', () => {
+  test('uses the most specific quota', () => {
     for (let from = 0; from < precedence.length; from++) {
       const quotas = quotaMap(precedence.slice(from).map((entity, i) => [entity, from + i + 1]));
       const account = new ClientQuotas({ quotas: () => quotas, clock: { monotonicMs: () => 0 }, burstMs: BURST_MS });
@@ -62,21 +62,21 @@ describe('ClientQuotas', () => {
     }
   });
 
-  test('shares what is for a user between its programs, and what is for all users between nobody', () => {
+  test("shares a quota between a user's client ids, but not between users", () => {
     let quotas = quotaMap([[[anyUser], 1000]]);
     const all = new ClientQuotas({ quotas: () => quotas, clock: { monotonicMs: () => 0 }, burstMs: BURST_MS });
     const wait = (principal: 'User:a' | 'User:b', clientId: string) =>
       all.accountOf(principal, clientId).producer!.waitMs(0);
     all.accountOf('User:a', 'x').producer!.record(20_000, 0);
     expect([wait('User:a', 'x'), wait('User:a', 'y'), wait('User:b', 'x')]).toEqual([10_000, 10_000, 0]);
-    // A new limit counts at once, and what was used is not forgotten.
+    // A new limit applies at once, and past usage is kept.
     quotas = quotaMap([[[anyUser], 500]]);
     expect(wait('User:a', 'x')).toBe(30_000);
     quotas = new Map();
     expect(all.accountOf('User:a', 'x').producer).toBeUndefined();
   });
 
-  test('keeps a limited number of rates, whatever clients call themselves', () => {
+  test('tracks a bounded number of rates, however many client ids there are', () => {
     const quotas = quotaMap([[[anyClient], 1000]]);
     const all = new ClientQuotas({ quotas: () => quotas, clock: { monotonicMs: () => 0 }, burstMs: BURST_MS });
     for (let i = 0; i < 10_000; i++) all.accountOf('User:a', `${i}`);
@@ -85,7 +85,7 @@ describe('ClientQuotas', () => {
     expect(all.accountOf('User:a', '5').producer!.waitMs(0)).toBe(0);
   });
 
-  test('counts connections by address, in every spelling, and those of all others for themselves', () => {
+  test('counts connections per address in any notation, and applies the default per address', () => {
     const quotas = quotaMap(
       [
         [[['ip', '::FFFF:10.0.0.1']], 2],

@@ -1,8 +1,8 @@
 /**
- * What clients use of this broker, and how long they have to wait for it (`ClientQuotaManager`).
+ * Tracks client usage and computes throttle times (Kafka's `ClientQuotaManager`). Without quotas nothing is tracked.
  *
- * Without quotas nothing is counted. A client's account is looked up once and holds until any quota changes; what was used stays. How many accounts there are is up to the clients, who choose their ids, so
- * they have a limit: beyond it new ones share one account.
+ * Accounts are cached until any quota changes; usage survives the change. Clients choose their ids, so the number of
+ * tracked rates is bounded, and clients beyond the bound share one.
  */
 import type { Clock } from '../../std/environment.ts';
 import type { ClientQuota } from './client-quota.ts';
@@ -14,20 +14,20 @@ import { Usage } from './usage.ts';
 const USAGES_MAX = 10_000;
 const KEPT_KEY_LENGTH_MAX = 512;
 const IDLE_MS_MAX = 3_600_000;
-/** For time in the event loop, as in Kafka: whoever was slow once is not shut out for minutes. */
+/** As in Kafka, so that one slow request does not throttle a client for minutes. */
 const REQUEST_WAIT_MS_MAX = 1000;
-/** What fits into `throttle_time_ms`. */
+/** The largest `throttle_time_ms`. */
 const WAIT_MS_MAX = 2 ** 31 - 1;
 const EVERYBODY_ELSE = '\0';
 
-/** An object that is never changed (`PersistentMap`). */
+/** Immutable (`PersistentMap`). */
 export interface QuotaMap {
   readonly size: number;
   values(): Iterable<ClientQuota>;
   get(key: string): ClientQuota | undefined;
 }
 
-/** What one client may use, of one thing. */
+/** One client's usage against one limit. */
 export class QuotaMeter {
   readonly limit: number;
   readonly #usage: Usage;
@@ -41,12 +41,12 @@ export class QuotaMeter {
     this.#waitMsMax = waitMsMax;
   }
 
-  /** The most that can come at once, after a pause, without a wait. */
+  /** How much an idle client can use at once without being throttled. */
   get burst(): number {
     return (this.limit * this.#burstMs) / 1000;
   }
 
-  /** Gives the wait that follows from it. */
+  /** Returns the resulting throttle time. */
   record(amount: number, nowMs: number): number {
     this.#usage.record(amount, this.limit, nowMs);
     this.#usage.forgive((this.limit * (this.#burstMs + this.#waitMsMax)) / 1000);
@@ -58,48 +58,47 @@ export class QuotaMeter {
   }
 }
 
-/** Undefined: there is no limit. */
+/** An undefined meter means no limit. */
 export interface ClientAccount {
   /** Bytes of Produce requests. */
   readonly producer: QuotaMeter | undefined;
   /** Bytes of Fetch responses. */
   readonly consumer: QuotaMeter | undefined;
-  /** Per cent of the event loop. */
+  /** Percentage of event loop time. */
   readonly requests: QuotaMeter | undefined;
-  /** Partitions created and deleted; counts only where the metadata is led. */
+  /** Partitions created and deleted. Counted only on the controller. */
   readonly mutations: QuotaMeter | undefined;
 }
 
 export interface ClientQuotasOptions {
-  /** The newest. */
+  /** Returns the current quotas. */
   quotas(): QuotaMap;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** How much of their quota clients may use at once, as time. */
+  /** The burst size, as time at the quota's rate. */
   readonly burstMs: number;
 }
 
 export class ClientQuotas {
   readonly #options: ClientQuotasOptions;
   readonly #usages = new Map<string, Usage>();
-  /** Time that clients were made to wait. */
+  /** Total throttle time, for metrics. */
   readonly waitedMs = { produce: 0, fetch: 0, request: 0 };
   #quotas: QuotaMap | undefined;
   #ipQuotas: QuotaMap | undefined;
-  /** Connections a second by address; undefined: of all others. */
+  /** Connections per second by address. The key undefined holds the default. */
   #ipLimits = new Map<bigint | undefined, number>();
-  /** Those of `#quotas`. */
+  /** A cache, valid for `#quotas`. */
   #accounts = new Map<string, ClientAccount>();
 
   constructor(options: ClientQuotasOptions) {
     this.#options = options;
   }
 
-  /** False: nobody has to count anything. */
   get isActive(): boolean {
     return this.#options.quotas().size > 0;
   }
 
-  /** Ask again when it is another client, and after {@link version} changed. */
+  /** The result is valid until {@link version} changes. */
   accountOf(principal: Principal, clientId: string): ClientAccount {
     const quotas = this.#options.quotas();
     if (quotas !== this.#quotas || this.#accounts.size >= USAGES_MAX) {
@@ -123,7 +122,7 @@ export class ClientQuotas {
     return account;
   }
 
-  /** How long a new connection from an address has to wait; 0: it was counted. */
+  /** The throttle time for a new connection. If it is 0, the connection has been counted. */
   connectionWaitMs(host: string): number {
     const quotas = this.#options.quotas();
     if (quotas.size === 0) return 0;
@@ -141,7 +140,7 @@ export class ClientQuotas {
     return waitMs;
   }
 
-  /** Another object after each change of a quota. */
+  /** Its identity changes whenever a quota does. */
   get version(): unknown {
     return this.#options.quotas();
   }

@@ -3,11 +3,11 @@ import { shortened } from './shortened.ts';
 
 export interface FoundLimit {
   readonly limit: number;
-  /** Clients with the same one share it. */
+  /** Clients with the same key share the limit. */
   readonly share: string;
 }
 
-/** The limit that holds for a client of a user, from the most particular quota that has one (`DefaultQuotaCallback`). */
+/** Finds the most specific quota that sets `key` (Kafka's `DefaultQuotaCallback`). */
 export function findLimit(
   quotas: { get(key: string): ClientQuota | undefined },
   key: string,

@@ -10,12 +10,12 @@ describe('parseAddress()', () => {
     ['10.0.0.1', '::FFFF:a00:1'],
     ['fe80::1', 'fe80::1%eth0'],
     ['2001:db8::8:800:200c:417a', '2001:0db8:0:0:8:800:200C:417A'],
-  ])('knows %s in another spelling', (one, other) => {
+  ])('recognizes %s in another notation', (one, other) => {
     expect(parseAddress(one)).toBe(parseAddress(other));
     expect(parseAddress(one)).toBeDefined();
   });
 
-  test('takes what Node takes for an address, and nothing else', () => {
+  test('accepts exactly the addresses that Node accepts', () => {
     const likely = fc.string({ unit: fc.constantFrom('0', '1', 'f', ':', '::', '.', '255', '256', '10.0.0.1') });
     const any = fc.oneof(fc.ipV4(), fc.ipV6(), likely);
     fc.assert(
@@ -37,7 +37,7 @@ describe('parseAddressRange()', () => {
     ['::/0', '::1', true],
     ['fd00::/8', 'fdff::1', true],
     ['::1', '::1', true],
-  ])('%s has %s: %s', (range, address, expected) => {
+  ])('%s contains %s: %s', (range, address, expected) => {
     expect(isWithin(parseAddress(address)!, parseAddressRange(range)!)).toBe(expected);
   });
 

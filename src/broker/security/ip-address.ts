@@ -1,19 +1,19 @@
 /**
- * Addresses as numbers, because one has many spellings: Java writes `0:0:0:0:0:0:0:1` for `::1`, and a socket that takes both versions `::ffff:10.0.0.1` for `10.0.0.1`. Compared as
- * text, a rule that denies an address would never apply.
+ * IP addresses are compared as numbers, or a DENY rule could miss another notation: Java writes `0:0:0:0:0:0:0:1` for
+ * `::1`, and a dual-stack socket reports `::ffff:10.0.0.1` for `10.0.0.1`.
  */
 
 const BITS = 128;
 const IPV4_BITS = 32;
 const IPV4_MAPPED = 0xffffn << 32n;
 
-/** One address, or all that begin with the same bits. */
+/** A CIDR range or a single address. */
 export interface AddressRange {
   readonly first: bigint;
   readonly prefixLength: number;
 }
 
-/** 128 bits; IPv4 within `::ffff:0:0/96`. Undefined if it is no address. */
+/** Returns 128 bits, with IPv4 mapped into `::ffff:0:0/96`, or undefined if `text` is invalid. */
 export function parseAddress(text: string): bigint | undefined {
   const ipv4 = parseIpv4(text);
   if (ipv4 !== undefined) return IPV4_MAPPED | ipv4;
@@ -36,7 +36,7 @@ export function isWithin(address: bigint, { first, prefixLength }: AddressRange)
 }
 
 function parseIpv4(text: string): bigint | undefined {
-  // A zero in front would make it octal to some.
+  // Leading zeros are rejected, because some parsers read them as octal.
   if (!/^(0|[1-9]\d{0,2})(\.(0|[1-9]\d{0,2})){3}$/.test(text)) return undefined;
   const bytes = text.split('.').map(Number);
   return bytes.some((byte) => byte > 255) ? undefined : bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);

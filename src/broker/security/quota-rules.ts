@@ -1,10 +1,10 @@
-/** Which quotas there can be, for whom (`ClientQuotaControlManager`). */
+/** Validates quotas (Kafka's `ClientQuotaControlManager`). */
 import type { QuotaEntity } from './client-quota.ts';
 import { parseAddress } from './ip-address.ts';
 
 interface Limit {
   readonly isInteger: boolean;
-  /** For whom it counts. */
+  /** The kind of entity that it applies to. */
   readonly of: 'client' | 'ip';
 }
 
@@ -18,26 +18,26 @@ const LIMITS: Readonly<Record<string, Limit>> = {
 
 export const ENTITY_TYPES: ReadonlySet<string> = new Set(['user', 'client-id', 'ip']);
 
-/** Why there can be no quota for it; undefined if there can. */
+/** Why the entity is invalid; undefined if it is valid. */
 export function entityProblem(entity: QuotaEntity): string | undefined {
   const types = entity.map(([type]) => type);
-  if (types.length === 0) return 'It is not said for whom the quota is';
+  if (types.length === 0) return 'The quota entity is empty';
   const stray = types.find((type) => !ENTITY_TYPES.has(type));
-  if (stray !== undefined) return `Quotas are for a user, a client-id or an ip, not for a "${stray}"`;
-  if (new Set(types).size < types.length) return 'One type is given twice';
-  if (types.includes('ip') && types.length > 1) return 'A quota for an ip is for nothing else';
-  if (entity.some(([, name]) => name === '')) return 'A name is empty';
+  if (stray !== undefined) return `Unknown quota entity type "${stray}": use user, client-id or ip`;
+  if (new Set(types).size < types.length) return 'An entity type is given twice';
+  if (types.includes('ip') && types.length > 1) return 'The entity type ip cannot be combined with others';
+  if (entity.some(([, name]) => name === '')) return 'An entity name is empty';
   const address = entity.find(([type]) => type === 'ip')?.[1];
-  return address != null && parseAddress(address) === undefined ? `${address} is not an address` : undefined;
+  return address != null && parseAddress(address) === undefined ? `${address} is not an IP address` : undefined;
 }
 
-/** Why this can not be set; undefined if it can. `value` undefined: the limit is removed. */
+/** Why the change is invalid; undefined if it is valid. An undefined `value` removes the limit. */
 export function limitProblem(entity: QuotaEntity, key: string, value: number | undefined): string | undefined {
   const isIp = entity.some(([type]) => type === 'ip');
   const limit = Object.hasOwn(LIMITS, key) ? LIMITS[key] : undefined;
   if (limit === undefined || (limit.of === 'ip') !== isIp) {
     const keys = Object.keys(LIMITS).filter((each) => (LIMITS[each]!.of === 'ip') === isIp);
-    return `There is no quota ${key} here, only ${keys.join(', ')}`;
+    return `Quota ${key} is not valid for this entity. Allowed: ${keys.join(', ')}`;
   }
   if (value === undefined) return undefined;
   if (!(value > 0) || !Number.isFinite(value)) return `Quota ${key} must be greater than 0`;

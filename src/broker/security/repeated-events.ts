@@ -1,4 +1,4 @@
-/** Tells of an event the first time, and of its repetitions once a minute, with their number: what clients do must not fill a log. */
+/** Reports an event once, then a count of its repetitions every minute, so that clients cannot flood the log. */
 import type { Clock, TimerHandle, Timers } from '../../std/environment.ts';
 
 const INTERVAL_MS = 60_000;
@@ -16,11 +16,11 @@ interface Known {
 export class RepeatedEvents {
   readonly #clock: Clock;
   readonly #timers: Timers;
-  /** Runs while there are repetitions to tell. */
+  /** Runs while there are unreported repetitions. */
   #timer: TimerHandle | undefined;
-  /** By key, in the order in which they were told. */
+  /** Least recently reported first. */
   readonly #known = new Map<string, Known>();
-  /** In this interval, by source. */
+  /** Lines written in this interval, by source. */
   readonly #lines = new Map<string, number>();
   #intervalEndsMs = 0;
 
@@ -29,7 +29,7 @@ export class RepeatedEvents {
     this.#timers = timers;
   }
 
-  /** Tells of all repetitions that have no line yet: when a minute ends, and before the broker stops. */
+  /** Reports all pending repetitions. Called after a minute, and at shutdown. */
   flush(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -40,8 +40,8 @@ export class RepeatedEvents {
   }
 
   /**
-   * Calls `tell` if it is time, with the event and how often it came since it was told before. Once a source has caused
-   * many lines in a minute, its further events count as one, whatever they are about.
+   * Calls `tell` with the event and its repetition count, unless it was reported within the last minute. After {@link
+   * LINES_MAX} lines in a minute, all further events from a source are merged into one.
    */
   note(source: string, event: object, tell: (fields: object) => void): void {
     const nowMs = this.#clock.monotonicMs();

@@ -1,4 +1,4 @@
-/** What may be done with which kind of resource: Kafka's names, codes and errors. */
+/** The permissions on each resource type, with Kafka's names, codes and errors. */
 import { codeName, OPERATION, RESOURCE_TYPE } from '../../kafka-protocol/acl-codes.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 
@@ -7,7 +7,7 @@ type OperationName = keyof typeof OPERATION;
 export interface Right {
   readonly resourceType: number;
   readonly operation: number;
-  /** For whoever does not have it. */
+  /** Returned when the permission is denied. */
   readonly errorCode: ErrorCode;
 }
 

@@ -1,7 +1,7 @@
 import type { ByteReader } from '../../kafka-protocol/byte-reader.ts';
 import type { ByteWriter } from '../../kafka-protocol/byte-writer.ts';
 
-/** What proves the password of a user without being it. Bytes are in hex, as brokers tell each other in JSON. */
+/** Byte fields are hex, because brokers exchange credentials as JSON. */
 export interface ScramCredential {
   readonly user: string;
   /** Kafka's code: 1 is SCRAM-SHA-256, 2 is SCRAM-SHA-512. */
@@ -10,27 +10,27 @@ export interface ScramCredential {
   readonly salt: string;
   readonly storedKey: string;
   readonly serverKey: string;
-  /** Stays when the password changes: who logged in with a deleted one is found by it, whatever came after. */
+  /** Survives a password change but not a deletion, so sessions end even if the user is created again. */
   readonly id: string;
 }
 
-/** Weaker ones are guessed too fast; stronger ones cost clients too much. */
+/** Fewer iterations are too easy to brute-force, and more are too slow for clients. */
 const ITERATIONS = { min: 4_096, max: 16_384 };
 const NAME_LENGTH_MAX = 1_024;
-/** ACLs give these a meaning of their own. */
+/** Reserved names, which have a special meaning in ACLs. */
 const NOBODY: readonly string[] = ['', '*', 'ANONYMOUS'];
 
 export function isNobody(user: string): boolean {
   return NOBODY.includes(user);
 }
 
-/** Why there can be no such user; undefined if there can. */
+/** Why the user is invalid; undefined if it is valid. */
 export function userFlaw({ user, iterations }: Pick<ScramCredential, 'user' | 'iterations'>): string | undefined {
   if (user === '') return 'A user needs a name';
-  if (isNobody(user)) return `Nobody can have the name ${user}, which ACLs give a meaning of its own`;
-  if (user.length > NAME_LENGTH_MAX) return `The name of a user has more than ${NAME_LENGTH_MAX} characters`;
+  if (isNobody(user)) return `The user name ${user} is reserved for ACLs`;
+  if (user.length > NAME_LENGTH_MAX) return `The user name is longer than ${NAME_LENGTH_MAX} characters`;
   if (iterations >= ITERATIONS.min && iterations <= ITERATIONS.max) return undefined;
-  return `User ${user} has ${iterations} iterations, allowed are ${ITERATIONS.min} to ${ITERATIONS.max}`;
+  return `User ${user} has ${iterations} iterations, but must have ${ITERATIONS.min} to ${ITERATIONS.max}`;
 }
 
 export function credentialKey({ user, mechanism }: Pick<ScramCredential, 'user' | 'mechanism'>): string {

@@ -1,7 +1,8 @@
 /**
- * What was used and is not paid for yet: it is paid at the rate of the limit, and so much may be open at once as that pays in `burstMs`.
+ * A leaky bucket: usage drains at the rate of the limit, and `burstMs` worth of it may be outstanding.
  *
- * A client that was quiet waits exactly as long as with Kafka, which measures a rate over some windows. But nothing is forgotten when a window ends, so over a long time nobody gets more than the limit.
+ * A previously idle client is throttled exactly as long as by Kafka's windowed rate. But no usage is dropped at the end
+ * of a window, so the long-term rate never exceeds the limit.
  */
 export class Usage {
   #open = 0;
@@ -11,23 +12,23 @@ export class Usage {
     this.#paidUntilMs = nowMs;
   }
 
-  /** When something was counted last. */
+  /** When usage was last recorded. */
   get usedMs(): number {
     return this.#paidUntilMs;
   }
 
-  /** `limit`: in a second. */
+  /** `limit` is per second. */
   record(amount: number, limit: number, nowMs: number): void {
     this.#open = Math.max(0, this.#open - (limit * (nowMs - this.#paidUntilMs)) / 1000) + amount;
     this.#paidUntilMs = nowMs;
   }
 
-  /** Until no more is open than `burstMs` pay. */
+  /** Time until the outstanding usage has drained to the burst size. */
   waitMs(limit: number, burstMs: number, nowMs: number): number {
     return Math.max(0, (this.#open * 1000) / limit - (nowMs - this.#paidUntilMs) - burstMs);
   }
 
-  /** What is open beyond this need not be paid. */
+  /** Caps the outstanding usage. */
   forgive(mostOpen: number): void {
     if (this.#open > mostOpen) this.#open = mostOpen;
   }

@@ -1,4 +1,4 @@
-/** The value of `sasl.bootstrap.credentials`, in the grammar of `kafka-storage.sh format --add-scram`: `SCRAM-SHA-512=[name=admin,password="…"]`. */
+/** Parses `sasl.bootstrap.credentials`, which has the syntax of `kafka-storage.sh format --add-scram`. */
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../kafka-protocol/sasl/scram-keys.ts';
 import { userFlaw } from '../scram-credential.ts';
 import { SCRAM_ITERATIONS_DEFAULT } from './scram-users.ts';
@@ -13,11 +13,11 @@ export interface BootstrapUser {
 const USER = /\s*([A-Z0-9-]+)=\[((?:"(?:[^"\\]|\\.)*"|[^\]"])*)\]\s*(?:,|$)/y;
 const OPTION = /\s*(\w+)=(?:"((?:[^"\\]|\\.)*)"|([^,"]*))\s*(?:,|$)/y;
 
-/** Throws an error that shows no password. */
+/** Errors never include a password. */
 export function parseBootstrapUsers(text: string): readonly BootstrapUser[] {
   const users = [...matches(USER, text)].map(([, name, options]) => {
     const mechanism = SCRAM_MECHANISMS.find((each) => each.name === name);
-    if (mechanism === undefined) throw new Error(`There are no users for mechanism ${name}`);
+    if (mechanism === undefined) throw new Error(`${name} is not a SCRAM mechanism`);
     return userOf(mechanism, options!);
   });
   if (users.length === 0) throw new Error('It has no user');
@@ -32,7 +32,7 @@ function userOf(mechanism: ScramMechanism, text: string): BootstrapUser {
     ]),
   );
   const stray = [...options.keys()].find((name) => !['name', 'password', 'iterations'].includes(name));
-  if (stray !== undefined) throw new Error(`A user has the option ${stray}`);
+  if (stray !== undefined) throw new Error(`Unknown user option ${stray}`);
   const name = options.get('name') ?? '';
   const password = options.get('password') ?? '';
   const iterations = Number(options.get('iterations') ?? SCRAM_ITERATIONS_DEFAULT);
@@ -42,13 +42,13 @@ function userOf(mechanism: ScramMechanism, text: string): BootstrapUser {
   return { mechanism, name, password, iterations };
 }
 
-/** What `pattern` finds, one behind the other; throws if there is anything else. */
+/** Yields consecutive matches. Throws on any text that does not match. */
 function* matches(pattern: RegExp, text: string): Generator<RegExpExecArray> {
   const sticky = new RegExp(pattern);
   while (sticky.lastIndex < text.trimEnd().length) {
     const at = sticky.lastIndex;
     const match = sticky.exec(text);
-    if (match === null) throw new Error(`It cannot be read from character ${at + 1} on`);
+    if (match === null) throw new Error(`Syntax error at character ${at + 1}`);
     yield match;
   }
 }

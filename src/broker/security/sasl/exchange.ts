@@ -1,20 +1,20 @@
 /**
- * What a mechanism does with the tokens of a client: a pure function from each token to an answer and to the function
- * that takes the next one. No socket, no clock; whatever bytes come, a step is the only result.
+ * A SASL mechanism as a state machine, without sockets or clocks: each client token yields the next step. It never
+ * throws, whatever the input.
  */
 export type Exchange = (token: Uint8Array) => Step | Promise<Step>;
 
 export type Step =
   | { readonly kind: 'challenge'; readonly answer: Uint8Array; readonly next: Exchange }
   | { readonly kind: 'proven'; readonly answer: Uint8Array; readonly proof: Proof }
-  /** `user`: who it claimed to be, as far as it said. `cause` is for the audit log, never for the client. */
+  /** `user` is the claimed name, if known. `cause` is for the audit log, never for the client. */
   | { readonly kind: 'refused'; readonly user: string | undefined; readonly cause: string };
 
 export interface Proof {
   readonly user: string;
-  /** Wall clock; undefined: the proof itself has no end. */
+  /** Wall-clock time; undefined if the credential does not expire. */
   readonly expiresAtMs?: number;
-  /** False once the user was deleted. Undefined: nobody says so before the proof expires. */
+  /** False once the user is deleted. Absent if the credential cannot be revoked. */
   readonly isValid?: () => boolean;
 }
 

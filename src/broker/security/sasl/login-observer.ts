@@ -1,4 +1,4 @@
-/** What the audit log and metrics learn of logins. */
+/** Authentication events, for the audit log and metrics. */
 interface LoginAttempt {
   readonly mechanism: string;
   readonly host: string;
@@ -7,20 +7,20 @@ interface LoginAttempt {
 
 export interface AcceptedLogin extends LoginAttempt {
   readonly user: string;
-  /** Of a connection that was open already. */
+  /** Re-authentication on an open connection. */
   readonly isRenewal: boolean;
 }
 
 export interface RefusedLogin extends LoginAttempt {
-  /** Who it claimed to be, as far as it said. */
+  /** The claimed name, if known. */
   readonly user: string | undefined;
-  /** Never for the client. */
+  /** Never sent to the client. */
   readonly cause: string;
 }
 
 export interface LoginObserver {
   loggedIn(login: AcceptedLogin): void;
   refused(attempt: RefusedLogin): void;
-  /** A connection is closed because its client did not log in again. */
+  /** A connection is being closed because its client did not re-authenticate. */
   sessionEnded(): void;
 }

@@ -1,3 +1,3 @@
-/** What listeners can have in `sasl.enabled.mechanisms`. */
+/** The supported values of `sasl.enabled.mechanisms`. */
 export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
 export type MechanismName = (typeof MECHANISMS)[number];

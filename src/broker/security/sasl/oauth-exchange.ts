@@ -1,10 +1,10 @@
-/** OAUTHBEARER (RFC 7628): the client sends a token that somebody signed whom this broker trusts. */
+/** OAUTHBEARER (RFC 7628). */
 import type { Exchange } from './exchange.ts';
 import { refused } from './exchange.ts';
 
 export type VerifiedToken =
   | { readonly user: string; readonly expiresAtMs: number }
-  /** `user`: who it says it is for, if that much could be read. */
+  /** `user` is the claimed name, if it could be read. */
   | { readonly cause: string; readonly user?: string | undefined };
 
 export type VerifyToken = (token: string) => Promise<VerifiedToken>;
@@ -25,7 +25,7 @@ export function oauthExchange(verify: VerifyToken): Exchange {
   };
 }
 
-/** A header, perhaps with a user to act as, then pairs with a separator behind each, and one more. */
+/** The message is a header with an optional authzid, then key=value pairs, ending with two separators. */
 function readMessage(text: string): { authorizationId: string; token: string } | undefined {
   const [header = '', ...pairs] = text.split(SEPARATOR);
   const authorizationId = /^n,(?:a=([^,]*))?,$/.exec(header);

@@ -9,7 +9,7 @@ const PASSWORDS = new Map([
 const exchange = plainExchange({ passwordOf: (user) => PASSWORDS.get(user), key: Buffer.alloc(32, 7) });
 
 describe('plainExchange()', () => {
-  test.each(['\0alice\0s3cret, = " ø', 'alice\0alice\0s3cret, = " ø'])('takes the right password', (token) => {
+  test.each(['\0alice\0s3cret, = " ø', 'alice\0alice\0s3cret, = " ø'])('accepts the right password', (token) => {
     expect(exchange(Buffer.from(token))).toMatchObject({ kind: 'proven', proof: { user: 'alice' } });
   });
 
@@ -21,11 +21,11 @@ describe('plainExchange()', () => {
     ['a fourth part', '\0bob\0other\0', 'no PLAIN message'],
     ['two parts', 'bob\0other', 'no PLAIN message'],
     ['names of objects', '\0__proto__\0x', 'Unknown user'],
-  ])('refuses %s', (_, token, cause) => {
+  ])('rejects %s', (_, token, cause) => {
     expect(exchange(Buffer.from(token))).toMatchObject({ kind: 'refused', cause: expect.stringContaining(cause) });
   });
 
-  test('refuses whatever else comes, and never throws', () => {
+  test('rejects arbitrary input without throwing', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (token) => {
         expect(exchange(token)).toMatchObject({ kind: 'refused' });

@@ -1,12 +1,11 @@
-/** PLAIN: the client sends user and password. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { readPlainMessage } from '../../../kafka-protocol/sasl/plain-message.ts';
 import { type Exchange, refused } from './exchange.ts';
 
 export interface PlainUsers {
-  /** As it is now; undefined: there is no such user. */
+  /** The current password; undefined for an unknown user. */
   passwordOf(user: string): string | undefined;
-  /** Of this process. Passwords are compared by their digests, which have one length and say nothing. */
+  /** A per-process HMAC key. Comparing fixed-length digests reveals nothing about a password. */
   readonly key: Uint8Array;
 }
 
@@ -19,7 +18,7 @@ export function plainExchange(users: PlainUsers): Exchange {
     if (message === undefined) return refused(undefined, 'It sent no PLAIN message');
     const { authorizationId, user, password } = message;
     const expected = users.passwordOf(user);
-    // Of an unknown user the key itself, which nobody can know.
+    // An unknown user is compared against the secret key, so that it takes the same time.
     const isRight = timingSafeEqual(digest(key, password), digest(key, expected ?? key));
     if (expected === undefined) return refused(user, 'Unknown user');
     if (!isRight) return refused(user, 'Wrong password');

@@ -3,10 +3,10 @@ import { parseJaasConfig } from '../../../kafka-protocol/sasl/jaas-config.ts';
 const MODULE = 'PlainLoginModule';
 const PREFIX = 'user_';
 
-/** Passwords by user, from the `user_NAME="PASSWORD"` options of PLAIN's login module. Throws an error that shows none of them. */
+/** Parses the `user_NAME="PASSWORD"` options of PlainLoginModule. Errors never include a password. */
 export function parsePlainUsers(text: string): ReadonlyMap<string, string> {
   const { module, options } = parseJaasConfig(text);
-  if (module !== MODULE) throw new Error(`It is for ${module}, and not for ${MODULE}`);
+  if (module !== MODULE) throw new Error(`The login module must be ${MODULE}, not ${module}`);
   const users = [...options]
     .filter(([name]) => name.startsWith(PREFIX))
     .map(([name, password]) => [name.slice(PREFIX.length), password] as const);

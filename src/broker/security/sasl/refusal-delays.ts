@@ -1,6 +1,6 @@
 /**
- * How long a refused login waits for its answer: clients try again at once, and each attempt costs the broker more than
- * them. Every failure of the same address and name doubles the time. Nobody is ever locked out: that would be a weapon.
+ * Delays the response to a failed authentication, because clients retry at once and each attempt costs the broker more
+ * than them. The delay doubles per failure of an address and user. There is no lockout, as attackers could abuse it.
  */
 import type { Clock, Timers } from '../../../std/environment.ts';
 import { sleep } from '../../../std/sleep.ts';
@@ -8,7 +8,7 @@ import { shortened } from '../shortened.ts';
 
 const DELAY_MAX_MS = 5_000;
 const FORGET_AFTER_MS = 60_000;
-/** Answers that wait; above that they leave at once. */
+/** Above this many delayed responses, further ones are sent at once. */
 const WAITING_MAX = 1_000;
 const REMEMBERED_MAX = 10_000;
 
@@ -26,7 +26,7 @@ export interface RefusalDelaysOptions {
 
 export class RefusalDelays {
   readonly #options: RefusalDelaysOptions;
-  /** By address and name, the latest last. */
+  /** By address and user, oldest first. */
   readonly #failures = new Map<string, Failures>();
   #waiting = 0;
 
@@ -34,7 +34,7 @@ export class RefusalDelays {
     this.#options = options;
   }
 
-  /** Resolves when the client may be told. */
+  /** Resolves when the response may be sent. */
   async hold(host: string, user: string | undefined): Promise<void> {
     const { timers, firstMs } = this.#options;
     const count = this.#remember(`${host} ${shortened(user ?? '')}`);
@@ -45,7 +45,7 @@ export class RefusalDelays {
     this.#waiting--;
   }
 
-  /** Gives how often it failed lately, this time included. */
+  /** Returns the number of recent failures, including this one. */
   #remember(key: string): number {
     const nowMs = this.#options.clock.monotonicMs();
     const before = this.#failures.get(key);

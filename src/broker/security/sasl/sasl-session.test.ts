@@ -12,7 +12,7 @@ let lines: object[];
 let existing: Set<string>;
 let sessionMsMax: number;
 
-/** Whoever says a name has it. */
+/** Accepts the token as the user name. */
 const trusting: Exchange = (token) => {
   const user = Buffer.from(token).toString();
   if (user === 'eve') return refused(user, 'She is Eve');
@@ -54,7 +54,7 @@ beforeEach(() => {
 });
 
 describe('SaslSession', () => {
-  test('lets a client ask for everything once it has logged in', async () => {
+  test('allows all APIs after authentication', async () => {
     const session = newSession();
     expect([session.principal, session.refuse(ApiKey.SaslHandshake)]).toEqual([undefined, undefined]);
     expect(await logIn(session)).toMatchObject({ errorCode: 0, sessionLifetimeMs: 0 });
@@ -64,7 +64,7 @@ describe('SaslSession', () => {
     ]);
   });
 
-  test('takes nothing but a few requests before the login', () => {
+  test('allows only a few requests before authentication', () => {
     const session = newSession();
     const asked = (apiKey: number, times: number) => Array.from({ length: times }, () => session.refuse(apiKey));
     expect(asked(ApiKey.ApiVersions, 4)).toEqual([
@@ -81,11 +81,11 @@ describe('SaslSession', () => {
     expect(session.refuse(ApiKey.SaslAuthenticate)).toBeUndefined();
   });
 
-  test('names its mechanisms to whoever asks for another one', () => {
+  test('lists its mechanisms when an unsupported one is requested', () => {
     expect(newSession().handshake('GSSAPI', 1)).toEqual({ errorCode: 33, mechanisms: ['PLAIN', 'OTHER'] });
   });
 
-  test('says the same for every cause, and says it later each time', async () => {
+  test('returns the same error for every cause, with a growing delay', async () => {
     const tooks: number[] = [];
     const session = newSession();
     for (const user of ['eve', 'eve', 'eve', '*']) {
@@ -101,11 +101,11 @@ describe('SaslSession', () => {
     }
     expect(tooks).toEqual([100, 200, 400, 100]);
     expect([session.hasFailed, session.principal]).toEqual([true, undefined]);
-    // A repetition is counted and told later.
+    // Repetitions are counted and logged later.
     expect(lines).toMatchObject([{ audit: 'refusedLogin', user: 'eve', cause: 'She is Eve' }, { user: '*' }]);
   });
 
-  test('ends after its time unless the client logs in again, as the same user', async () => {
+  test('expires unless the client re-authenticates as the same user', async () => {
     sessionMsMax = 10_000;
     const session = newSession();
     expect(await logIn(session)).toMatchObject({ sessionLifetimeMs: 10_000 });
@@ -116,14 +116,14 @@ describe('SaslSession', () => {
     await time.runFor(9_000);
     expect(session.refuse(ApiKey.Produce)).toBeUndefined();
     await time.runFor(1_000);
-    expect(session.refuse(ApiKey.Produce)).toMatch(/session has ended/);
+    expect(session.refuse(ApiKey.Produce)).toMatch(/session expired/);
     expect(session.refuse(ApiKey.SaslHandshake)).toBeUndefined();
     const other = logIn(session, 'bob');
     await time.runFor(1_000);
     expect(await other).toMatchObject({ errorCode: 58 });
   });
 
-  test('does not outlive its credentials, and ends with its user', async () => {
+  test('ends when its credentials expire or its user is deleted', async () => {
     const session = newSession();
     expect(await logIn(session, 'token')).toMatchObject({ sessionLifetimeMs: 500 });
     expect(session.reasonToClose).toBeUndefined();
@@ -131,7 +131,7 @@ describe('SaslSession', () => {
     expect(session.reasonToClose).toBe('User token was deleted');
   });
 
-  test('refuses a user who was deleted between challenge and proof', async () => {
+  test('rejects a user who was deleted between challenge and proof', async () => {
     const session = newSession();
     const answer = logIn(session);
     existing.delete('alice');
@@ -139,7 +139,7 @@ describe('SaslSession', () => {
     expect([(await answer).errorCode, session.principal]).toEqual([58, undefined]);
   });
 
-  test('names a lifetime that fits into the response, however late the session ends', async () => {
+  test('caps the session lifetime in the response', async () => {
     sessionMsMax = 2 ** 63;
     expect(await logIn(newSession())).toMatchObject({ sessionLifetimeMs: 2 ** 31 - 1 });
   });

@@ -1,9 +1,8 @@
 /**
- * Who a client is, over the life of its connection: SaslHandshake chooses a mechanism, tokens prove the user, and from
- * then on the connection is open until the session ends. Then, or before, the client logs in again in the same way
- * (KIP-368), as the same user.
+ * The SASL state of one connection. SaslHandshake picks a mechanism, and a token exchange opens a session. The client
+ * renews it in the same way (KIP-368), as the same user.
  *
- * Before the first login only ApiVersions and the two requests of SASL may be decoded. Why a login is refused stays here.
+ * Before authentication, only ApiVersions and SASL requests are decoded. The client never learns why it was rejected.
  */
 import { ApiKey, apiName } from '../../../kafka-protocol/api-keys.ts';
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
@@ -19,11 +18,11 @@ import type { RefusalDelays } from './refusal-delays.ts';
 /** What all sessions of a listener share. */
 export interface SaslServer {
   readonly listener: string;
-  /** What begins an exchange, by mechanism, in the order in which clients are told of them. */
+  /** Exchange factories by mechanism, in the order advertised to clients. */
   readonly mechanisms: ReadonlyMap<string, () => Exchange>;
-  /** connections.max.reauth.ms; 0: for ever. */
+  /** connections.max.reauth.ms; 0: no limit. */
   readonly sessionMsMax: number;
-  /** sasl.server.max.receive.size: of a request before the login. */
+  /** sasl.server.max.receive.size, the request size limit before authentication. */
   readonly requestBytesMax: number;
   readonly clock: Clock;
   readonly refusals: RefusalDelays;
@@ -44,13 +43,13 @@ interface Login {
   readonly endsAtMs: number;
 }
 
-/** The same for every cause, so that it says nothing about users. */
+/** Identical for every cause, so that it does not reveal which users exist. */
 const REFUSAL = 'Authentication failed: these credentials are not accepted';
 /** franz-go asks twice. */
 const API_VERSIONS_MAX = 3;
 const HANDSHAKES_MAX = 2;
 const PAUSE_BETWEEN_LOGINS_MS = 1_000;
-/** Clients set a timer by it, and those of Node fire at once above this. */
+/** Clients set a timer to the lifetime, and Node's timers fire immediately above this value. */
 const TOLD_LIFETIME_MS_MAX = 2 ** 31 - 1;
 const NOTHING = new Uint8Array(0);
 
@@ -68,12 +67,12 @@ export class SaslSession {
     this.#host = host;
   }
 
-  /** Undefined before the first login. */
+  /** Undefined until authenticated. */
   get principal(): Principal | undefined {
     return this.#login?.principal;
   }
 
-  /** The client was refused, and has to be told before its connection ends. */
+  /** Authentication failed. The connection closes after the response. */
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
@@ -83,7 +82,7 @@ export class SaslSession {
     return this.#begun?.isBare === true;
   }
 
-  /** Why a request must not even be decoded now; undefined: it may be. */
+  /** Why a request must be rejected before decoding; undefined if it is allowed. */
   refuse(apiKey: number): string | undefined {
     const isSasl = apiKey === ApiKey.SaslHandshake || apiKey === ApiKey.SaslAuthenticate;
     if (this.#login !== undefined) {
@@ -92,7 +91,7 @@ export class SaslSession {
         return undefined;
       }
       this.#server.observer.sessionEnded();
-      return 'Its session has ended, and it did not log in again';
+      return 'The session expired without re-authentication';
     }
     const isExpected =
       this.#begun !== undefined
@@ -101,10 +100,9 @@ export class SaslSession {
           (apiKey === ApiKey.SaslHandshake && ++this.#handshakes <= HANDSHAKES_MAX);
     return isExpected
       ? undefined
-      : `It asks for ${apiName(apiKey)} where listener ${this.#server.listener} waits for a login`;
+      : `Unexpected ${apiName(apiKey)} request before SASL authentication on listener ${this.#server.listener}`;
   }
 
-  /** Why the connection should end; undefined if it may live on. */
   get reasonToClose(): string | undefined {
     return this.#login?.proof.isValid?.() === false ? `User ${this.#login.proof.user} was deleted` : undefined;
   }
@@ -126,7 +124,7 @@ export class SaslSession {
   async authenticate(token: Uint8Array): Promise<SaslAuthenticateResponse> {
     const begun = this.#begun;
     if (begun === undefined) {
-      const errorMessage = 'SaslHandshake has to come first';
+      const errorMessage = 'SaslHandshake must be sent first';
       return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, errorMessage, authBytes: NOTHING };
     }
     const step = this.#judge(await begun.next(token));
@@ -136,7 +134,7 @@ export class SaslSession {
     return { errorCode: ErrorCode.NONE, errorMessage: null, authBytes: step.answer, sessionLifetimeMs };
   }
 
-  /** A proof is not enough for everybody. */
+  /** Checks that apply to every mechanism. */
   #judge(step: Step): Step {
     if (step.kind !== 'proven') return step;
     const { user, expiresAtMs = Number.POSITIVE_INFINITY } = step.proof;
@@ -148,7 +146,7 @@ export class SaslSession {
     return before === undefined || before === user ? step : no(`It logged in as ${before} before`);
   }
 
-  /** Gives how long the session lasts, in the form of SaslAuthenticate: 0 is for ever. */
+  /** Returns the session lifetime for the response; 0 means unlimited. */
   #open(mechanism: string, proof: Proof): number {
     const { clock, sessionMsMax, observer } = this.#server;
     const atMs = clock.monotonicMs();

@@ -79,7 +79,7 @@ describe('scramExchange()', () => {
     expect(last).toMatchObject({ kind: 'proven', proof: { user: 'user' } });
   });
 
-  /** A right proof for whatever the client says in its messages. */
+  /** Computes a valid proof for arbitrary client messages. */
   async function prove(user: ScramUser, first: string, change: (final: string) => string = (final) => final) {
     const [, header = '', bare = ''] = /^(.*?,.*?,)(.*)$/.exec(first)!;
     const challenge = await begin(user)(Buffer.from(first));
@@ -91,7 +91,7 @@ describe('scramExchange()', () => {
     return challenge.next(Buffer.from(`${withoutProof},p=${Buffer.from(proof).toString('base64')}`));
   }
 
-  test('takes the nonce of the client twice, as old versions of librdkafka send it', async () => {
+  test('accepts the doubled client nonce that old librdkafka versions send', async () => {
     const twice = await prove(USER, 'n,,n=user,r=x', (final) => final.replace('r=x', 'r=xx'));
     expect(twice).toMatchObject({ kind: 'proven' });
     expect(await prove(USER, 'n,,n=user,r=x', (final) => final.replace('r=x', 'r=xy'))).toMatchObject({
@@ -120,16 +120,16 @@ describe('scramExchange()', () => {
       'another',
     ],
     ['another header', USER, 'n,,n=user,r=x', (text: string) => text.replace('biws', 'eSws'), 'another'],
-  ])('refuses %s', async (_, user, first, change, cause) => {
+  ])('rejects %s', async (_, user, first, change, cause) => {
     expect(await prove(user, first, change)).toMatchObject({ kind: 'refused', cause: expect.stringContaining(cause) });
   });
 
-  test('tells nobody in its answers who exists', async () => {
+  test('does not reveal whether a user exists', async () => {
     const [known, unknown] = await Promise.all([begin()(Buffer.from(FIRST)), begin(ABSENT)(Buffer.from(FIRST))]);
     expect(textOf(unknown)).toBe(textOf(known));
   });
 
-  test('lets in nobody with damaged or random tokens, and never throws', async () => {
+  test('rejects corrupted or random tokens without throwing', async () => {
     const bytes = fc.uint8Array({ maxLength: 200 });
     const change = fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) });
     await fc.assert(

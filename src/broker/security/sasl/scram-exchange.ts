@@ -1,6 +1,6 @@
 /**
- * SCRAM (RFC 5802): both sides prove that they know the password, and nobody on the way learns it. Stricter than Kafka:
- * the client has to repeat nonce and header exactly, and an unknown user fails at the end as a wrong password does.
+ * SCRAM (RFC 5802). Stricter than Kafka: the client must echo the nonce and header, and an unknown user fails only at
+ * the last step, like a wrong password.
  */
 import {
   isProof,
@@ -21,14 +21,14 @@ import { type Exchange, type Proof, refused, type Step } from './exchange.ts';
 export interface ScramUser extends ScramKeys {
   readonly salt: Uint8Array;
   readonly iterations: number;
-  /** Undefined: there is no such user, and this only looks like one. */
+  /** Undefined for the decoy of an unknown user. */
   readonly proof: Proof | undefined;
 }
 
 export interface ScramServer {
   readonly mechanism: ScramMechanism;
   find(user: string): ScramUser;
-  /** Printable, without a comma, never the same again. */
+  /** Unique, printable and without commas. */
   nonce(): string;
 }
 
@@ -53,7 +53,7 @@ function finish(mechanism: ScramMechanism, { first, sent, user }: Begun, token: 
   const final = readClientFinal(token);
   const no = (cause: string): Step => refused(first.user, cause);
   if (final === undefined) return no('It sent no final message of SCRAM');
-  // librdkafka before 2.6.1, and so kcat of many systems, puts its own nonce in front once more.
+  // librdkafka before 2.6.1, and so many kcat builds, prepends its own nonce a second time.
   const isNonce = final.nonce === sent.nonce || final.nonce === first.nonce + sent.nonce;
   if (!isNonce || final.header !== first.header) return no('It answers to another challenge');
   const signed = authMessage(first.bare, writeServerFirst(sent), final.withoutProof);

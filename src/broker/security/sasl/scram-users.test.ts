@@ -24,7 +24,7 @@ describe('ScramUsers', () => {
   );
   const known = { secret: 'ab', credentials };
 
-  test('shows a stranger as every broker does, and as one of the users', () => {
+  test('gives an unknown user the same plausible decoy on every broker', () => {
     const { salt, iterations, proof } = brokerOf(known, 1).find('eve');
     expect(brokerOf(known, 2).find('eve')).toEqual(brokerOf(known, 1).find('eve'));
     expect(brokerOf(known, 1).find('mallory').salt).not.toEqual(salt);
@@ -33,7 +33,7 @@ describe('ScramUsers', () => {
     for (const text of [salt, own.salt]) expect(Buffer.from(text).toString()).toMatch(/^[0-9a-z]{23,26}$/);
   });
 
-  test('knows each mechanism for itself, and who is there no more', () => {
+  test('keeps mechanisms separate, and notices deleted users', () => {
     const changing = { ...known, credentials: new Map(credentials) };
     const scram = new ScramUsers({ known: () => changing, random: new SeededRandom(1) });
     expect(scram.server(SHA512).find('a').proof).toBeUndefined();
@@ -47,13 +47,13 @@ describe('ScramUsers', () => {
 describe('parseBootstrapUsers()', () => {
   test.each([
     ['', 'no user'],
-    ['PLAIN=[name=a,password=s3cret]', 'no users for mechanism PLAIN'],
+    ['PLAIN=[name=a,password=s3cret]', 'PLAIN is not a SCRAM mechanism'],
     ['SCRAM-SHA-512=[name=a]', 'User a has no password'],
     ['SCRAM-SHA-512=[password=s3cret]', 'needs a name'],
     ['SCRAM-SHA-512=[name=a,password=s3cret,iterations=1]', '1 iterations'],
-    ['SCRAM-SHA-512=[name=a,password=s3cret', 'character 1 on'],
+    ['SCRAM-SHA-512=[name=a,password=s3cret', 'Syntax error at character 1'],
     ['SCRAM-SHA-512=[name=ANONYMOUS,password=s3cret]', 'ANONYMOUS'],
-  ])('refuses %j without showing a password', (text, message) => {
+  ])('rejects %j without showing a password', (text, message) => {
     expect(() => parseBootstrapUsers(text)).toThrow(message);
     expect(() => parseBootstrapUsers(text)).not.toThrow('s3cret');
   });

@@ -1,6 +1,6 @@
 /**
- * The SCRAM users of the cluster, and for every other name a user who is not there and looks like one of them: same
- * salt whenever it is asked for, iterations as most have. So nobody learns from a broker who exists.
+ * Looks up SCRAM users. An unknown name gets a decoy with a stable salt and the most common iteration count, so that
+ * clients cannot discover which users exist.
  */
 import { createHmac } from 'node:crypto';
 import { PRINTABLE_RANDOM_BYTES, printableRandom } from '../../../kafka-protocol/sasl/printable-random.ts';
@@ -19,14 +19,14 @@ export interface KnownUsers {
 }
 
 export interface ScramUsersOptions {
-  /** As they are now. */
+  /** Returns the current users. */
   readonly known: () => KnownUsers;
   readonly random: Random;
 }
 
 export class ScramUsers {
   readonly #options: ScramUsersOptions;
-  /** Until the cluster has one. */
+  /** Used until the cluster has a secret. */
   readonly #ownSecret: Uint8Array;
   #counted: KnownUsers['credentials'] | undefined;
   #usualIterations = new Map<number, number>();
@@ -36,7 +36,6 @@ export class ScramUsers {
     this.#ownSecret = options.random.bytes(32);
   }
 
-  /** What an exchange of this mechanism needs. */
   server(mechanism: ScramMechanism): ScramServer {
     return {
       mechanism,
@@ -46,7 +45,7 @@ export class ScramUsers {
   }
 
   #find(mechanism: ScramMechanism, user: string): ScramUser {
-    // Made in any case, so that both take the same time.
+    // Always computed, so that known and unknown users take the same time.
     const absent = this.#absentUser(mechanism, user);
     const key = credentialKey({ user, mechanism: mechanism.code });
     const credential = this.#options.known().credentials.get(key);
@@ -84,7 +83,7 @@ export class ScramUsers {
   }
 }
 
-/** By mechanism. */
+/** The most common iteration count of each mechanism. */
 function usualIterations(credentials: Iterable<ScramCredential>): Map<number, number> {
   const users = new Map<string, number>();
   const usual = new Map<number, number>();

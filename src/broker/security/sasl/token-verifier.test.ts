@@ -58,7 +58,7 @@ function logIn(token: string, header = 'n,,'): Promise<Step> | Step {
 }
 
 describe('OAUTHBEARER', () => {
-  test('takes a token for this cluster until it ends', async () => {
+  test('accepts a valid token until it expires', async () => {
     const expiresAtMs = (nowSeconds() + 600) * 1000;
     const proven = { kind: 'proven', proof: { user: 'alice', expiresAtMs } };
     expect(await logIn(await tokenOf())).toMatchObject(proven);
@@ -73,11 +73,11 @@ describe('OAUTHBEARER', () => {
     ['is for everybody', { aud: undefined }, /aud/],
     ['is of another issuer', { iss: 'https://evil.example' }, /iss/],
     ['names nobody', { sub: undefined }, /sub/],
-  ])('refuses one that %s', async (_, claims, cause) => {
+  ])('rejects a token that %s', async (_, claims, cause) => {
     expect(await logIn(await tokenOf(claims))).toMatchObject({ kind: 'refused', cause: expect.stringMatching(cause) });
   });
 
-  test('refuses one that nobody signed, or with a secret, and one that is no token', async () => {
+  test('rejects unsigned, HMAC-signed and malformed tokens', async () => {
     const [, payload] = (await tokenOf()).split('.');
     const none = Buffer.from('{"alg":"none"}').toString('base64url');
     const secret = await new SignJWT({ sub: 'alice' })
@@ -90,7 +90,7 @@ describe('OAUTHBEARER', () => {
     expect(await logIn('', '')).toMatchObject({ cause: 'It sent no OAUTHBEARER message' });
   });
 
-  test('tries each key that fits for a token that names none', async () => {
+  test('tries every matching key for a token without a key id', async () => {
     published = { first, second };
     const signed = async ({ privateKey }: Keys, aud = 'kafka') => {
       const claims = { sub: 'alice', iss: RULES.issuer, aud, iat: nowSeconds(), exp: nowSeconds() + 600 };
@@ -101,7 +101,7 @@ describe('OAUTHBEARER', () => {
     expect(await signed(await generateKeyPair('ES256'))).toEqual({ cause: expect.stringContaining('signature') });
   });
 
-  test('learns of new keys when a token names one, and not for every token', async () => {
+  test('reloads the keys for an unknown key id, at a limited rate', async () => {
     expect(await logIn(await tokenOf())).toMatchObject({ kind: 'proven' });
     published = { first, second };
     const next = await tokenOf({}, { keys: second, kid: 'second' });
@@ -113,7 +113,7 @@ describe('OAUTHBEARER', () => {
     expect(reads).toBe(2);
   });
 
-  test('goes on with old keys for a day while the provider is away', async () => {
+  test('keeps using old keys for a day while the provider is unavailable', async () => {
     expect(await logIn(await tokenOf())).toMatchObject({ kind: 'proven' });
     published = {};
     await time.runFor(23 * 3_600_000);
@@ -124,7 +124,7 @@ describe('OAUTHBEARER', () => {
     expect(reads).toBe(3);
   });
 
-  test('refuses a token that names a key of the provider which cannot be used', async () => {
+  test('rejects a token that names an unusable key', async () => {
     const short = generateKeyPairSync('rsa', { modulusLength: 1024 }).publicKey.export({ format: 'jwk' });
     const keys = [
       { ...short, kid: 'RS256' },
@@ -138,7 +138,7 @@ describe('OAUTHBEARER', () => {
     }
   });
 
-  test('does not take a key that was withdrawn while nobody logged in', async () => {
+  test('rejects a key that was withdrawn while the verifier was idle', async () => {
     await logIn(await tokenOf());
     published = { second };
     await time.runFor(3 * RULES.refreshMs);
@@ -150,7 +150,7 @@ describe('OAUTHBEARER', () => {
     expect(await logins).toMatchObject([{ kind: 'refused' }, { kind: 'refused' }]);
   });
 
-  test('lets others in while tokens with unknown keys wait for a provider that hangs', async () => {
+  test('accepts known keys while unknown ones are waiting for a hung provider', async () => {
     await logIn(await tokenOf());
     await time.runFor(30_000);
     answerDelay = () => new Promise(() => {});

@@ -1,6 +1,6 @@
 /**
- * Who a signed token (JWT) is for. Keys come from where the configuration says and from no address in a token; they are read
- * again when they are old or a token names an unknown one, and go on to count for a day if that fails.
+ * Verifies JWTs. Keys come only from the configured URL, never from one in a token. They are reloaded when they are old
+ * or a token names an unknown key. If reloading fails, they stay valid for a day.
  */
 import type { createLocalJWKSet, JSONWebKeySet, JWTPayload } from 'jose';
 import type { Clock } from '../../../std/environment.ts';
@@ -11,7 +11,6 @@ import type { VerifiedToken } from './oauth-exchange.ts';
 export interface TokenRules {
   readonly issuer: string;
   readonly audiences: readonly string[];
-  /** Names the user. */
   readonly userClaim: string;
   readonly skewSeconds: number;
   readonly refreshMs: number;
@@ -27,7 +26,7 @@ export interface TokenVerifierOptions {
 
 type Keys = ReturnType<typeof createLocalJWKSet>;
 
-/** Signed with a private key. A secret that is shared, or nothing, proves nobody. */
+/** Asymmetric algorithms only. A shared secret or `none` does not prove who issued a token. */
 const ALGORITHMS = [
   'RS256',
   'RS384',
@@ -43,7 +42,7 @@ const ALGORITHMS = [
 ];
 const READ_AGAIN_MS = 30_000;
 const KEEP_MS = 86_400_000;
-/** Signatures are checked on threads that flushes of the WAL need, too. */
+/** Signatures are verified in the thread pool that WAL flushes also use. */
 const AT_A_TIME = 2;
 
 export class TokenVerifier {
@@ -52,7 +51,7 @@ export class TokenVerifier {
   #readMs = Number.NEGATIVE_INFINITY;
   #triedMs = Number.NEGATIVE_INFINITY;
   #reading: Promise<void> | undefined;
-  /** A reading that logins wait for. */
+  /** A reload that authentications must wait for. */
   #overdue: Promise<void> | undefined;
   #running = 0;
   readonly #waiting: (() => void)[] = [];
@@ -61,7 +60,7 @@ export class TokenVerifier {
     this.#options = options;
   }
 
-  /** Reads the keys if they are old or `isMissing` one. Never rejects. */
+  /** Reloads the keys if they are old or one is missing. Never rejects. */
   refresh(isMissing = false): Promise<void> {
     const { clock, rules } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -75,10 +74,10 @@ export class TokenVerifier {
     return this.#reading ?? Promise.resolve();
   }
 
-  /** Never rejects: anybody can send a token. */
+  /** Never rejects, since the token is untrusted input. */
   async verify(token: string): Promise<VerifiedToken> {
     const { clock, rules } = this.#options;
-    // After a long time without logins, the provider may have withdrawn these keys long ago.
+    // After a long idle period, the provider may have withdrawn the cached keys.
     const isOutdated = clock.monotonicMs() - this.#triedMs >= 2 * rules.refreshMs;
     const refreshed = this.refresh();
     if (isOutdated) this.#overdue = refreshed;
@@ -126,7 +125,7 @@ export class TokenVerifier {
       if (payload.iat! * 1000 > clock.wallMs() + skewSeconds * 1000) return { user, cause: 'It is of the future' };
       return { user, expiresAtMs: payload.exp! * 1000 };
     } catch (error) {
-      // Not only errors of jose: a token may name a key that is too short or malformed.
+      // Also catches non-jose errors: a token may name a key that is too short or malformed.
       return { cause: `Its token does not count: ${messageOf(error)}` };
     }
   }
@@ -154,7 +153,7 @@ export class TokenVerifier {
       if (clock.monotonicMs() - this.#readMs > KEEP_MS) this.#keys = undefined;
       log.warn(
         { reason, hasOld: this.#keys !== undefined },
-        'The keys for tokens can not be read (sasl.oauthbearer.jwks.endpoint.url)',
+        "Cannot load the identity provider's keys (sasl.oauthbearer.jwks.endpoint.url)",
       );
     }
   }
