@@ -1,4 +1,4 @@
-/** Kafka's numbers for what an ACL says, without those that only filters have. */
+/** Kafka's ACL codes. The tables omit those that are valid only in filters. */
 export const OPERATION = {
   all: 2,
   read: 3,
@@ -28,12 +28,12 @@ export const RESOURCE_TYPE = {
 export const PATTERN_TYPE = { literal: 3, prefixed: 4 } as const;
 export const PERMISSION = { deny: 2, allow: 3 } as const;
 
-/** In filters: whatever it is. */
+/** In filters: matches any code. */
 export const ANY = 1;
 /** In filters, as a pattern type: every ACL that would apply to the name. */
 export const MATCH = 2;
 
-/** The one resource of its type. */
+/** The name of the only cluster resource. */
 export const CLUSTER_NAME = 'kafka-cluster';
 
 /** A code as Kafka writes it: `DESCRIBE_CONFIGS`. */

@@ -1,4 +1,4 @@
-/** Every API that this folder can speak, by key. What a broker serves is what it has handlers for. */
+/** Every Kafka API that has a schema. A broker serves only those with a handler. */
 import type { AnyApi } from './api.ts';
 import { backupApi, doctorApi, lakeApi, placementApi, recoveryApi, restoreApi } from './command-api.ts';
 import { addOffsetsToTxnApi } from './messages/add-offsets-to-txn.ts';
@@ -103,7 +103,6 @@ export const ALL_APIS: readonly AnyApi[] = [
   listTransactionsApi,
 ];
 
-/** Kafka's API keys by name. */
 export const ApiKey = {
   Produce: 0,
   Fetch: 1,

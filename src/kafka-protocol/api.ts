@@ -1,4 +1,3 @@
-/** One Kafka API: its key, its versions and its two messages. Handlers are registered by it and typed by it. */
 import { Message } from './codec.ts';
 import { type Decoded, type Encodable, type Fields, parseVersions, type VersionRange } from './schema.ts';
 
@@ -10,7 +9,7 @@ export interface Api<Request extends Fields = Fields, Response extends Fields = 
   readonly versions: VersionRange;
   /** Versions that ApiVersions names; differs from `versions` for Produce only. */
   readonly advertised: VersionRange;
-  /** Ours and not Kafka's: ApiVersions does not name it, and who asks knows that the broker has it. */
+  /** Flotilla's own API, which ApiVersions does not list. */
   readonly isPrivate: boolean;
   readonly request: Message<Request>;
   readonly response: Message<Response>;
@@ -24,11 +23,11 @@ export type AnyApi = Pick<Api, 'key' | 'name' | 'versions' | 'advertised' | 'isP
 
 /** The decoded request, as a handler gets it. */
 export type RequestOf<A> = A extends Api<infer Request, Fields> ? Decoded<Request> : never;
-/** The response, as a handler gives it. */
+/** The response as a handler returns it. */
 export type ResponseOf<A> = A extends Api<Fields, infer Response> ? Encodable<Response> : never;
 /** The response as a client decodes it. */
 export type DecodedResponseOf<A> = A extends Api<Fields, infer Response> ? Decoded<Response> : never;
-/** The request as a client gives it. */
+/** The request as a client passes it to the encoder. */
 export type EncodableRequestOf<A> = A extends Api<infer Request, Fields> ? Encodable<Request> : never;
 
 interface ApiDefinition<Request extends Fields, Response extends Fields> {

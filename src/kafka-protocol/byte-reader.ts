@@ -1,8 +1,6 @@
 /**
- * A cursor over bytes from the wire, with the protocol's primitive encodings (big-endian).
- *
- * Promises: reads nothing beyond the end it was given, allocates nothing a length field asks for before that length was
- * checked against the bytes that are there, and throws {@link ProtocolError} and nothing else.
+ * Reads the protocol's big-endian primitives. It never reads past `end`, checks each length against the remaining bytes
+ * before allocating, and throws only {@link ProtocolError}.
  */
 import { isUtf8 } from 'node:buffer';
 import { ProtocolError } from './protocol-error.ts';
@@ -10,8 +8,8 @@ import { ProtocolError } from './protocol-error.ts';
 /** Kafka's limit for any string on the wire, compact ones included. */
 export const STRING_BYTES_MAX = 0x7fff;
 /**
- * Objects and strings one message may decode to. A struct of two empty fields is three bytes on the wire and fifty times
- * that on the heap: without this limit a frame of 100 MB could take all memory of the broker.
+ * The most objects and strings that one message may decode to. A three-byte struct takes fifty times that on the heap,
+ * so without this limit a 100 MB frame could exhaust the broker's memory.
  */
 export const ELEMENTS_MAX = 1 << 18;
 /** The zero UUID, which stands for "none", in Kafka's base64url form. */
@@ -71,7 +69,7 @@ export class ByteReader {
     return this.#view.getFloat64(this.#take(8));
   }
 
-  /** A 64-bit integer, cut to the safe integers. */
+  /** A 64-bit integer, clamped to the safe range. */
   bound64(): number {
     const at = this.#take(8);
     const value = this.#view.getInt32(at) * 0x1_0000_0000 + this.#view.getUint32(at + 4);
@@ -100,14 +98,13 @@ export class ByteReader {
     throw new ProtocolError('Varint longer than 32 bits');
   }
 
-  /** `length` bytes as a view, not a copy: it lives as long as the frame does. */
+  /** Returns a view of the frame, not a copy. */
   view(length: number): Uint8Array {
     if (length === 0) return EMPTY;
     const at = this.#take(length);
     return this.bytes.subarray(at, at + length);
   }
 
-  /** A string of `length` bytes of UTF-8. */
   utf8(length: number): string {
     if (length === 0) return '';
     if (length > STRING_BYTES_MAX)
@@ -137,14 +134,14 @@ export class ByteReader {
     return this.#checkedLength(this.uvarint() - 1);
   }
 
-  /** What {@link ByteWriter.compactString} wrote; not null. */
+  /** Throws on null. */
   compactString(): string {
     const length = this.compactLength();
     if (length < 0) throw new ProtocolError('A string is null');
     return this.utf8(length);
   }
 
-  /** Classic array count, −1 is null; refused if that many elements of `elementBytesMin` cannot be there. */
+  /** Classic array count; −1 is null. Throws if that many elements cannot fit in the remaining bytes. */
   arrayCount(elementBytesMin: number): number {
     return this.#checkedCount(this.int32(), elementBytesMin);
   }
@@ -160,7 +157,6 @@ export class ByteReader {
     if (this.#elementsLeft < 0) throw new ProtocolError(`More than ${this.#elementsMax} elements in one message`);
   }
 
-  /** Skips a section of tagged fields none of which is known here. */
   skipTaggedFields(): void {
     let previous = -1;
     for (let left = this.uvarint(); left > 0; left--) {
@@ -169,7 +165,7 @@ export class ByteReader {
     }
   }
 
-  /** Next tag of a section; tags ascend, so none can come twice. */
+  /** Tags must ascend, which also rules out duplicates. */
   tag(previous: number): number {
     const tag = this.uvarint();
     if (tag <= previous) throw new ProtocolError(`Tagged field ${tag} after ${previous}`);

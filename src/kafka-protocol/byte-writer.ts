@@ -1,6 +1,6 @@
 /**
- * Builds a message as a list of buffers: small fields are packed, large byte strings (record batches on their way out) are
- * referenced and never copied, so whoever sends the list must not change them until they are sent.
+ * Builds a message as a list of buffers. Small fields are packed. Large byte strings, such as record batches, are
+ * referenced instead of copied, so they must not change until they are sent.
  */
 import { assert } from '../std/assert.ts';
 import { STRING_BYTES_MAX } from './byte-reader.ts';
@@ -8,7 +8,7 @@ import { ProtocolError } from './protocol-error.ts';
 
 const BUFFER_BYTES_FIRST = 512;
 const BUFFER_BYTES_MAX = 64 * 1024;
-/** Byte strings from this size on are referenced; below it a copy is cheaper than one more buffer for the socket. */
+/** Below this size, a copy is cheaper than another buffer for the socket. */
 const REFERENCE_BYTES_MIN = 1024;
 
 const FLOAT = new DataView(new ArrayBuffer(8));
@@ -28,7 +28,6 @@ export class ByteWriter {
     this.#buffer = Buffer.allocUnsafe(sizeHintBytes);
   }
 
-  /** Bytes written so far. */
   get sizeBytes(): number {
     return this.#chunkBytes + this.#position - this.#start;
   }
@@ -149,7 +148,7 @@ export class ByteWriter {
     buffer[at + 3] = value;
   }
 
-  /** Makes room for `length` bytes and gives their position in `#buffer`, which may be another one from here on. */
+  /** Reserves `length` bytes and returns their position. May replace `#buffer`. */
   #take(length: number): number {
     let at = this.#position;
     if (at + length > this.#buffer.length) {

@@ -58,7 +58,7 @@ describe('Message', () => {
     expect(() => sample.encode({ name: 'x'.repeat(32_768), parts: [] }, 1)).toThrow('String of 32768 bytes');
   });
 
-  it('cuts what is for people instead of failing on what it quotes', () => {
+  it('truncates long error messages instead of failing', () => {
     const failure = new Message('Failure', parseVersions('0-1'), parseVersions('1+'), {
       message: text('0+', { nullable: '0+' }),
     });
@@ -103,19 +103,19 @@ describe('Message', () => {
     ['an element that is cut', '0000 00000001 05 00000001 0003', 0, 'Length 3 with 0 bytes left in parts[0].tags[0]'],
   ];
   for (const [what, input, version, message] of malformed) {
-    it(`refuses ${what}`, () => {
+    it(`rejects ${what}`, () => {
       expect(() => sample.decode(from(input), version)).toThrow(ProtocolError);
       expect(() => sample.decode(from(input), version)).toThrow(message);
     });
   }
 
-  it('refuses more elements than a broker has memory for, however short they are', () => {
+  it('limits the number of elements, however short they are', () => {
     const short = new Message('Short', parseVersions('0'), parseVersions('0+'), { names: array('0+', 'string') });
     const encoded = (count: number) => Buffer.concat(short.encode({ names: new Array<string>(count).fill('') }, 0));
     expect(short.decode(encoded(ELEMENTS_MAX), 0).names.length).toBe(ELEMENTS_MAX);
     const tooMany = encoded(ELEMENTS_MAX + 1);
     expect(() => short.decode(tooMany, 0)).toThrow(`More than ${ELEMENTS_MAX} elements in one message`);
-    // A checkpoint of our own has to be read whatever its size.
+    // The broker's own checkpoints must be readable at any size.
     expect(short.decodeOwn(tooMany, 0).names.length).toBe(ELEMENTS_MAX + 1);
   });
 

@@ -1,7 +1,4 @@
-/**
- * Turns a schema into a decoder and an encoder for one version: closures built once per (message, version), so that the
- * path of a record does not interpret the schema.
- */
+/** Compiles a schema into closures, once per message and version, so that the hot path does not interpret it. */
 import { assert } from '../std/assert.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -19,7 +16,7 @@ import {
   type VersionRange,
 } from './schema.ts';
 
-/** Of a text for people, in UTF-16 units: long enough for every sentence that we write and for what it quotes. */
+/** The limit for `text` fields, in UTF-16 units. */
 const TEXT_LENGTH_MAX = 1000;
 /** V8 hashes a longer string by its length alone, so a Map with thousands of them takes minutes to fill. */
 const HASHED_LENGTH_MAX = 16_383;
@@ -41,18 +38,18 @@ interface Context {
   readonly isRequest: boolean;
 }
 
-/** One message: all of its versions behind one pair of functions. */
+/** Encodes and decodes all versions of one message. */
 export class Message<F extends Fields> {
   readonly name: string;
   readonly fields: F;
   readonly versions: VersionRange;
   /** Versions with compact lengths and tagged fields. */
   readonly flexible: VersionRange;
-  /** Memo of what `compile` gives; filled on first use of a version. */
+  /** By version, compiled on first use. */
   readonly #codecs: Codec[] = [];
   readonly #isRequest: boolean;
 
-  /** A request has stricter limits on its elements, as a broker does something for each of them. */
+  /** Requests have stricter element limits, because each element costs the broker work. */
   constructor(name: string, versions: VersionRange, flexible: VersionRange, fields: F, isRequest = false) {
     this.#isRequest = isRequest;
     this.name = name;
@@ -65,22 +62,22 @@ export class Message<F extends Fields> {
     return includesVersion(this.flexible, version);
   }
 
-  /** Reads one message at the reader's position and leaves the reader behind it. Throws {@link ProtocolError}. */
+  /** Reads one message and advances the reader. Throws {@link ProtocolError}. */
   read(reader: ByteReader, version: number): Decoded<F> {
     return this.#codec(version).read(reader) as Decoded<F>;
   }
 
-  /** Decodes a message that starts at `position`. Bytes behind it are ignored, as Kafka does. */
+  /** Ignores trailing bytes, as Kafka does. */
   decode(bytes: Uint8Array, version: number, position = 0): Decoded<F> {
     return this.read(new ByteReader(bytes, position), version);
   }
 
-  /** Decodes what {@link encode} of a broker gave, from its own log or checkpoint: as many elements as there are. */
+  /** Decodes trusted bytes from the broker's own log or checkpoint, without the element limit. */
   decodeOwn(bytes: Uint8Array, version: number): Decoded<F> {
     return this.read(new ByteReader(bytes, 0, bytes.length, Number.POSITIVE_INFINITY), version);
   }
 
-  /** Throws an invariant error for a value that this version cannot carry: what we send is our own doing. */
+  /** Fails an assertion if the version cannot represent the value, since that is the caller's bug. */
   write(writer: ByteWriter, value: Encodable<F>, version: number): void {
     this.#codec(version).write(writer, value);
   }
@@ -180,7 +177,7 @@ function stringCodec(nullable: boolean, flexible: boolean, isRequest = false): C
   };
 }
 
-/** A string that the encoder cuts: what it says is for people, and a message must not fail because it quotes a long name. */
+/** Truncates on encoding, so that an error message that quotes a long name cannot fail a response. */
 function textCodec(nullable: boolean, flexible: boolean): Codec {
   const { bytesMin, read, write } = stringCodec(nullable, flexible);
   return { bytesMin, read, write: (writer, value) => write(writer, cut(value as string | null)) };
@@ -215,7 +212,7 @@ function bytesCodec(nullable: boolean, flexible: boolean): Codec {
 
 function arrayCodec(element: Codec, counted: boolean, nullable: boolean, { flexible }: Context): Codec {
   const { read, write } = element;
-  // An element without bytes would let a count cost nothing; no message has one.
+  // A zero-size element would defeat the count check. No message has one.
   const elementBytesMin = Math.max(1, element.bytesMin);
   return {
     bytesMin: flexible ? 1 : 4,

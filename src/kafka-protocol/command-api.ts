@@ -1,6 +1,6 @@
 /**
- * The APIs that carry Flotilla's own commands (src/admin-api). ApiVersions leaves them out, so that no client meets a
- * key that it does not know. Options and results are JSON, sent as bytes because a string may be too short for them.
+ * The APIs for Flotilla's own commands (src/admin-api). ApiVersions omits them, so that clients see no unknown keys.
+ * Options and results are JSON, sent as bytes because they can exceed the string limit.
  */
 import { type Api, defineApi } from './api.ts';
 import { bytes, int16, int32, string, text } from './schema.ts';

@@ -46,7 +46,7 @@ const ZEROES = new Uint8Array(10_000_000);
 
 describe('decompress()', () => {
   for (const [name, codec, encode] of encoders) {
-    it(`undoes ${name}`, () => {
+    it(`decompresses ${name}`, () => {
       fc.assert(
         fc.property(compressible, (input) => {
           const output = decompress(codec, encode(input), input.length + 1);
@@ -56,19 +56,19 @@ describe('decompress()', () => {
       );
     });
 
-    it(`undoes ${name} of several blocks`, () => {
+    it(`decompresses ${name} with several blocks`, () => {
       const input = Buffer.from(Array.from({ length: 60_000 }, (_, at) => `${at * 7919} `).join(''));
       expect(Buffer.compare(decompress(codec, encode(input), input.length), input)).toBe(0);
     });
 
-    it(`refuses a bomb of ${name} without the memory it asks for`, () => {
+    it(`rejects a ${name} bomb without allocating its size`, () => {
       const bomb = encode(ZEROES);
       const before = process.memoryUsage().arrayBuffers;
       expect(() => decompress(codec, bomb, 200_000)).toThrow(ProtocolError);
       expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2_000_000);
     });
 
-    it(`gives a result within the limit or a ProtocolError for damaged ${name}`, () => {
+    it(`returns bounded output or throws ProtocolError for corrupt ${name}`, () => {
       fc.assert(
         fc.property(
           compressible,
@@ -97,7 +97,7 @@ describe('decompress()', () => {
     expect(() => decompress(7, input, 3)).toThrow('Unknown compression codec 7');
   });
 
-  it('undoes an lz4 frame whose blocks refer to each other', () => {
+  it('decompresses an lz4 frame with linked blocks', () => {
     // Two blocks: six literals "abcdef"; then a match of 4 bytes six back and the literals "!" twice.
     const header = '04224d18' + '40' + '40' + 'c0';
     const first = '07000000' + '60' + '616263646566';
@@ -109,7 +109,7 @@ describe('decompress()', () => {
     expect(() => decompress(Codec.lz4, independent, 100)).toThrow('a match 6 back');
   });
 
-  it('believes no length of snappy that its bytes cannot fill', () => {
+  it('rejects a snappy length that the input cannot produce', () => {
     expect(() => decompress(Codec.snappy, Buffer.from('ffffffff0f00', 'hex'), 2 ** 32)).toThrow(ProtocolError);
   });
 });
@@ -124,10 +124,10 @@ describe('zstdOutputBytesMax()', () => {
     const frame = Buffer.from(`28b52ffd0058${'421f00'}78${'190000'}616263`, 'hex');
     expect(zstdOutputBytesMax(frame)).toBe(1003);
     expect(decompress(Codec.zstd, frame, 1003).length).toBe(1003);
-    expect(() => decompress(Codec.zstd, frame, 1002)).toThrow('allowed are 1002');
+    expect(() => decompress(Codec.zstd, frame, 1002)).toThrow('the limit is 1002');
   });
 
-  it('refuses a declared size that the blocks cannot give', () => {
+  it('rejects a declared size that the blocks cannot produce', () => {
     const frame = Buffer.from(`28b52ffda0${'00000040'}${'190000'}616263`, 'hex');
     expect(() => zstdOutputBytesMax(frame)).toThrow('1073741824 bytes declared, 3 possible');
   });

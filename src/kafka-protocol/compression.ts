@@ -1,9 +1,6 @@
 /**
- * Decompression of what producers send, bounded in output: a megabyte from a client must not become gigabytes here.
- *
- * Promises: {@link decompress} throws {@link ProtocolError} and nothing else for bytes that are damaged, hostile or would
- * give more than the limit, and never allocates more than the limit. Brokers store batches as they come and only look
- * inside where they must, so there is no compression here.
+ * Bounded decompression of untrusted batches. {@link decompress} never allocates more than the limit, and throws only
+ * {@link ProtocolError} for corrupt or oversized input. Brokers store batches as received, so this does not compress.
  */
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
@@ -13,7 +10,6 @@ import { ProtocolError } from './protocol-error.ts';
 import { decompressSnappy } from './snappy.ts';
 import { zstdOutputBytesMax } from './zstd-frame.ts';
 
-/** Kafka's numbers of the compression codecs. */
 export const Codec = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 export type Codec = (typeof Codec)[keyof typeof Codec];
 
@@ -21,12 +17,10 @@ type Decompress = (input: Uint8Array, outputBytesMax: number) => Uint8Array;
 
 const zstd = loadZstd();
 
-/** Whether this process can look inside of batches with codec `codec`. */
 export function canDecompress(codec: number): boolean {
   return codec === Codec.zstd ? zstd !== undefined : codec >= Codec.none && codec <= Codec.lz4;
 }
 
-/** The uncompressed form of `input`, at most `outputBytesMax` bytes. */
 export function decompress(codec: number, input: Uint8Array, outputBytesMax: number): Uint8Array {
   switch (codec) {
     case Codec.none:
@@ -50,11 +44,11 @@ function decompressZstd(input: Uint8Array, outputBytesMax: number): Uint8Array {
   const decompressFrame = zstd;
   const bound = zstdOutputBytesMax(input);
   if (bound > outputBytesMax)
-    throw new ProtocolError(`Decompression may give ${bound} bytes, allowed are ${outputBytesMax}`);
+    throw new ProtocolError(`Decompression may produce ${bound} bytes, but the limit is ${outputBytesMax}`);
   return guarded(() => decompressFrame(input, outputBytesMax));
 }
 
-/** Turns the errors of a library that was given foreign bytes into ours. */
+/** Converts a library's errors to {@link ProtocolError}. */
 function guarded(action: () => Uint8Array): Uint8Array {
   try {
     return action();
@@ -63,7 +57,7 @@ function guarded(action: () => Uint8Array): Uint8Array {
   }
 }
 
-/** Node has zstd from 22.15 on; before that it comes from an optional package with binaries for the usual platforms. */
+/** Node has zstd from 22.15. Older versions use an optional package with prebuilt binaries. */
 function loadZstd(): Decompress | undefined {
   const builtIn = (zlib as { zstdDecompressSync?: (input: Uint8Array, options: zlib.ZlibOptions) => Uint8Array })
     .zstdDecompressSync;

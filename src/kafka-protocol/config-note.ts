@@ -8,7 +8,7 @@ export function withNoEffectNote(documentation: string, why: string | undefined)
   return why === undefined ? documentation : `${MARKER}${why}\n${documentation}`;
 }
 
-/** Why the value has no effect; undefined if it has. */
+/** Why the value has no effect; undefined if it has one. */
 export function noEffectNoteIn(documentation: string | null): string | undefined {
   return documentation?.startsWith(MARKER) ? documentation.slice(MARKER.length).split('\n', 1)[0] : undefined;
 }

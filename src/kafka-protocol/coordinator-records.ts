@@ -24,14 +24,14 @@ import {
 
 const NEVER_FLEXIBLE = { min: 1, max: 0 };
 
-/** Key of a committed position; versions 0 and 1 are alike. */
+/** Versions 0 and 1 are identical. */
 export const offsetCommitKey = new Message('OffsetCommitKey', parseVersions('0-1'), NEVER_FLEXIBLE, {
   group: string('0+'),
   topic: string('0+'),
   partition: int32('0+'),
 });
 
-/** Value of a committed position; a null value is its deletion. */
+/** A null value deletes the committed offset. */
 export const offsetCommitValue = new Message('OffsetCommitValue', parseVersions('0-4'), parseVersions('4+'), {
   offset: int64('0+'),
   leaderEpoch: int32('3+', { default: -1, ignorable: true }),
@@ -41,7 +41,7 @@ export const offsetCommitValue = new Message('OffsetCommitValue', parseVersions(
   topicId: uuid('4+', { ignorable: true, tag: 0 }),
 });
 
-/** Key of a group; its version 2 tells it from the keys of positions. */
+/** Version 2 distinguishes it from offset keys. */
 export const groupMetadataKey = new Message('GroupMetadataKey', parseVersions('2'), NEVER_FLEXIBLE, {
   group: string('0+'),
 });
@@ -65,7 +65,7 @@ export const groupMetadataValue = new Message('GroupMetadataValue', parseVersion
   }),
 });
 
-/** What a member of a `consumer` group subscribes to. A newer version only adds fields: read it as the newest known. */
+/** A `consumer` group member's subscription. Newer versions only add fields, so read them as the latest known. */
 export const consumerProtocolSubscription = new Message(
   'ConsumerProtocolSubscription',
   parseVersions('0-3'),
@@ -79,12 +79,12 @@ export const consumerProtocolSubscription = new Message(
   },
 );
 
-/** How every version of it begins. Some clients leave out what follows, whatever version they name. */
+/** The prefix common to all versions. Some clients omit the rest, whatever version they declare. */
 const subscriptionTopics = new Message('ConsumerProtocolSubscription', parseVersions('0'), NEVER_FLEXIBLE, {
   topics: array('0+', 'string'),
 });
 
-/** The topics of a `consumer` group member's metadata, and nothing else of it. Throws {@link ProtocolError}. */
+/** Reads only the topics from a subscription. Throws {@link ProtocolError}. */
 export function readSubscribedTopics(metadata: Uint8Array): readonly string[] {
   const reader = new ByteReader(metadata);
   const version = reader.int16();
@@ -115,7 +115,7 @@ export function encodeVersioned<F extends Fields>(
   return Buffer.concat(writer.finish());
 }
 
-/** The version that stands in front of `data`. Throws {@link ProtocolError}. */
+/** Reads the version prefix. Throws {@link ProtocolError}. */
 export function versionOf(data: Uint8Array): number {
   return new ByteReader(data).int16();
 }

@@ -7,7 +7,7 @@ describe('ErrorCode', () => {
     expect(codes).toEqual(Array.from({ length: codes.length }, (_, at) => at - 1));
   });
 
-  it('names codes and tells which ones clients repeat', () => {
+  it('names codes and knows which are retriable', () => {
     expect(errorName(6)).toBe('NOT_LEADER_OR_FOLLOWER');
     expect(errorName(-1)).toBe('UNKNOWN_SERVER_ERROR');
     expect(errorName(4711)).toBe('UNKNOWN_4711');

@@ -1,8 +1,6 @@
 /**
- * Kafka's error codes: the numbers that travel in responses, under Kafka's names.
- *
- * Promise: only what Kafka itself defines. `isRetriable` is what the Java client does with a code; a refusal that may succeed
- * later has to use a retriable one, or clients give up.
+ * Kafka's error codes; never add others. `isRetriable` mirrors the Java client. A temporary failure must use a
+ * retriable code, or clients give up.
  */
 export const ErrorCode = {
   UNKNOWN_SERVER_ERROR: -1,
@@ -187,7 +185,6 @@ export function errorName(code: number): string {
   return NAMES.get(code) ?? `UNKNOWN_${code}`;
 }
 
-/** Whether clients repeat a request that failed with this code. */
 export function isRetriable(code: number): boolean {
   return RETRIABLE.has(code);
 }

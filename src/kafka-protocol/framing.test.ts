@@ -20,7 +20,7 @@ function parse(parser: FrameParser, ...chunks: readonly Uint8Array[]): string[] 
 }
 
 describe('FrameParser', () => {
-  it('gives the same frames however the stream is cut', () => {
+  it('emits the same frames however the stream is split', () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 }),
@@ -31,7 +31,7 @@ describe('FrameParser', () => {
           const frames: string[] = [];
           let cuts = 0;
           for (let at = 0; at < stream.length; ) {
-            // Empty chunks are chunks too, but not for ever.
+            // Allow empty chunks, but guarantee progress.
             const length = lengths[cuts++ % lengths.length]! + (cuts > lengths.length ? 1 : 0);
             frames.push(...parse(parser, stream.subarray(at, at + length)));
             at += length;
@@ -51,7 +51,7 @@ describe('FrameParser', () => {
     expect(frames[1]!.byteOffset).toBe(chunk.byteOffset + 11);
   });
 
-  it('gathers frames larger than what it reserves first', () => {
+  it('assembles frames larger than the initial allocation', () => {
     const body = Buffer.alloc(3_000_000, 'flotilla');
     const stream = framed(body, Buffer.from('next'));
     const chunks: Buffer[] = [];
@@ -59,7 +59,7 @@ describe('FrameParser', () => {
     expect(parse(new FrameParser(), ...chunks)).toEqual([body.toString('hex'), Buffer.from('next').toString('hex')]);
   });
 
-  it('keeps what it emitted when more arrives', () => {
+  it('does not overwrite emitted frames', () => {
     const parser = new FrameParser();
     const frames: Uint8Array[] = [];
     const [first, second] = [Buffer.alloc(500, 1), Buffer.alloc(500, 2)];
@@ -77,7 +77,7 @@ describe('FrameParser', () => {
     ['that is the start of a TLS hello', '16030100'],
   ];
   for (const [what, size] of sizes) {
-    it(`refuses a size ${what}, after the frames before it`, () => {
+    it(`rejects a size ${what}, after the frames before it`, () => {
       const parser = new FrameParser(100);
       const frames: Uint8Array[] = [];
       const chunk = Buffer.concat([framed(Buffer.from('good')), Buffer.from(size, 'hex')]);
@@ -90,7 +90,7 @@ describe('FrameParser', () => {
     expect(parse(new FrameParser(100), framed(Buffer.alloc(100))).length).toBe(1);
   });
 
-  it('holds no more memory for an announced frame than arrived, beyond a first step', () => {
+  it('does not allocate the announced size before the bytes arrive', () => {
     const before = process.memoryUsage().arrayBuffers;
     const parsers = Array.from({ length: 20 }, () => {
       const parser = new FrameParser();

@@ -1,25 +1,24 @@
 /**
- * Cuts a stream of bytes into frames: int32 size, then that many bytes. Knows no socket.
+ * Splits a byte stream into frames, each prefixed by an int32 size. A frame within one chunk is not copied.
  *
- * Promises: a frame that lies in one chunk is a view on it, never a copy. A size that is negative or above the limit is
- * refused before a byte of the frame is kept (a TLS hello on a plaintext port looks like a size of 350 MB). Memory held for
- * an unfinished frame follows what has arrived, not what was announced, up to a first step of {@link RESERVE_BYTES_FIRST}.
+ * An invalid size is rejected before anything is buffered (a TLS hello looks like a size of 350 MB). Beyond {@link
+ * RESERVE_BYTES_FIRST}, memory for an incomplete frame grows with the bytes received, not the size announced.
  */
 import { ProtocolError } from './protocol-error.ts';
 
 /** Kafka's default of `socket.request.max.bytes`. */
 export const FRAME_BYTES_MAX_DEFAULT = 100 * 1024 * 1024;
-/** An allocation of this size costs address space until it is written to; most frames fit and are then copied once. */
+/** Costs only address space until it is written. Most frames fit, and so are copied only once. */
 const RESERVE_BYTES_FIRST = 1024 * 1024;
 const SIZE_BYTES = 4;
-/** Less is rather read together with what follows it. */
+/** A smaller remainder is cheaper to read together with the next frames. */
 const SPACE_BYTES_MIN = 16 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 export class FrameParser {
-  /** For frames that begin from now on. */
+  /** A change applies from the next frame. */
   frameBytesMax: number;
-  /** Bytes of a size field that was cut by the end of a chunk. */
+  /** Holds a size field that spans chunks. */
   readonly #sizeField = new Uint8Array(SIZE_BYTES);
   #sizeFieldLength = 0;
   /** Size of the frame that is being gathered; −1 between frames. */
@@ -36,15 +35,15 @@ export class FrameParser {
     return this.#sizeFieldLength + this.#gatheredLength;
   }
 
-  /** Where the next bytes of a large frame go. A chunk that was put at its beginning is not copied. */
+  /** The buffer for the next bytes of a large frame. A chunk read directly into it is not copied. */
   get space(): Uint8Array | undefined {
     const isLarge = this.#gathered.length - this.#gatheredLength >= SPACE_BYTES_MIN;
     return isLarge ? this.#gathered.subarray(this.#gatheredLength) : undefined;
   }
 
   /**
-   * Takes the next bytes of the stream and calls `emit` with each frame that is complete by them, in order and without its
-   * size field. Throws {@link ProtocolError} on an impossible size; the stream has to be closed then.
+   * Calls `emit` with each completed frame, without its size field. Throws {@link ProtocolError} on an invalid size,
+   * after which the stream must be closed.
    */
   push(chunk: Uint8Array, emit: (frame: Uint8Array) => void): void {
     let at = 0;
@@ -69,7 +68,7 @@ export class FrameParser {
     }
   }
 
-  /** Reads the size field at `at`; gives the position behind it, or undefined when the chunk ends before. */
+  /** Returns the position after the size field, or undefined if the chunk ends first. */
   #readSize(chunk: Uint8Array, at: number): number | undefined {
     while (this.#sizeFieldLength < SIZE_BYTES) {
       if (at === chunk.length) return undefined;
@@ -79,13 +78,13 @@ export class FrameParser {
     const [a, b, c, d] = this.#sizeField;
     const size = (a! << 24) | (b! << 16) | (c! << 8) | d!;
     if (size < 0 || size > this.frameBytesMax) {
-      throw new ProtocolError(`Frame of ${size} bytes, allowed are 0 to ${this.frameBytesMax}`);
+      throw new ProtocolError(`Frame size ${size} is not between 0 and ${this.frameBytesMax} bytes`);
     }
     this.#frameSize = size;
     return at;
   }
 
-  /** Copies `part` behind what is gathered; gives everything gathered. */
+  /** Appends `part` and returns everything gathered so far. */
   #gather(part: Uint8Array): Uint8Array {
     const length = this.#gatheredLength + part.length;
     if (length > this.#gathered.length) {

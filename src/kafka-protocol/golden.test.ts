@@ -64,7 +64,7 @@ const goldens = readLines<GoldenMessage>('messages.jsonl')
   .map((golden) => ({ ...golden, bytes: bytesOf(golden.hex) }));
 messages.set('GroupMetadataKey', groupMetadataKey as unknown as Message<Fields>);
 
-/** Kafka's JSON as the value that we decode to, or (`complete` false) as what somebody may hand to the encoder. */
+/** Converts Kafka's JSON to a decoded value or, if `complete` is false, to encoder input. */
 function fromJson(fields: Fields, json: Json, complete: boolean): Record<string, unknown> {
   const values: Record<string, unknown> = {};
   for (const [name, field] of Object.entries(fields)) {
@@ -91,7 +91,7 @@ function comparable(value: unknown): unknown {
 }
 
 describe('messages', () => {
-  it('are served in no version that the goldens lack', () => {
+  it('have golden data for every supported version', () => {
     const covered = new Set(goldens.map(({ message, version }) => `${message} ${version}`));
     for (const message of messages.values()) {
       if (message.name === 'OffsetCommitKey') continue;
@@ -102,7 +102,7 @@ describe('messages', () => {
   });
 
   for (const message of messages.values()) {
-    it(`${message.name} reads and writes the bytes of Kafka`, () => {
+    it(`${message.name} reads and writes the same bytes as Kafka`, () => {
       for (const { version, kind, value, hex, bytes } of goldens.filter((golden) => golden.message === message.name)) {
         const reader = new ByteReader(bytes);
         const decoded = message.read(reader, version);
@@ -116,7 +116,7 @@ describe('messages', () => {
     });
   }
 
-  it('that end early are refused with the place where', () => {
+  it('that are truncated are rejected with the field path', () => {
     for (const { message, version, bytes } of goldens) {
       for (let length = 0; length < bytes.length; length += 1 + Math.floor(bytes.length / 15)) {
         expect(() => messages.get(message)!.decode(bytes.subarray(0, length), version)).toThrow(ProtocolError);
@@ -131,7 +131,7 @@ describe('messages', () => {
     );
   });
 
-  it('that are damaged give a value or a ProtocolError, and never more than their bytes can carry', () => {
+  it('that are corrupt yield a ProtocolError or a value bounded by their size', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...goldens.filter(({ kind }) => kind !== 'default')),
@@ -180,7 +180,7 @@ function countValues(value: unknown): number {
 }
 
 describe('any value', () => {
-  it('comes back from its bytes in every version', () => {
+  it('round-trips in every version', () => {
     const versions = [...messages.values()].flatMap((message) =>
       Array.from({ length: message.versions.max - message.versions.min + 1 }, (_, at) => ({
         message,
@@ -250,7 +250,7 @@ function arbitraryType(type: FieldType, version: number): fc.Arbitrary<unknown> 
 describe('headers', () => {
   const headers = readLines<{ api: string; version: number; request: string; response: string }>('headers.jsonl');
 
-  it('have the form that Kafka gives them in each version', () => {
+  it("match Kafka's format in each version", () => {
     expect(headers.length).toBe(apis.reduce((sum, { versions }) => sum + versions.max - versions.min + 1, 0));
     for (const { api: name, version, request, response } of headers) {
       const api = apis.find((each) => each.name === name)!;
@@ -295,11 +295,11 @@ describe('record batches', () => {
   const batches = readLines<GoldenBatch>('batches.jsonl');
   const hexOrNull = (bytes: Uint8Array | null) => (bytes === null ? null : Buffer.from(bytes).toString('hex'));
 
-  it('can be looked into with every codec on this machine', () => {
+  it('can be decompressed with every codec on this machine', () => {
     for (let codec = 0; codec <= 4; codec++) expect(canDecompress(codec)).toBe(true);
   });
 
-  it('that are damaged behind their checksum give records or a ProtocolError', () => {
+  it('that are corrupt after the checksum field yield records or a ProtocolError', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...batches.filter(({ name }) => !name.endsWith('large'))),

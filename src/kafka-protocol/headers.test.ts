@@ -14,7 +14,7 @@ import { heartbeatApi } from './messages/heartbeat.ts';
 import { type ProduceRequest, produceApi } from './messages/produce.ts';
 import { ProtocolError } from './protocol-error.ts';
 
-/** Joins what would go to the socket, checks the size in front and takes it off. */
+/** Joins the chunks, then checks and strips the size prefix. */
 function frameOf(chunks: readonly Uint8Array[]): Uint8Array {
   const bytes = Buffer.concat(chunks);
   expect(bytes.readInt32BE(0)).toBe(bytes.length - 4);
@@ -40,7 +40,7 @@ describe('requests', () => {
     expect(decodeRequest(heartbeatApi, frame).header.clientId).toBeNull();
   });
 
-  it('ignore bytes behind the body, as Kafka does', () => {
+  it('ignore trailing bytes, as Kafka does', () => {
     const frame = frameOf(encodeRequest(heartbeatApi, 3, { correlationId: 1, clientId: null }, heartbeat));
     expect(decodeRequest(heartbeatApi, Buffer.concat([frame, Buffer.from([0])])).body.memberId).toBe('m');
   });

@@ -1,13 +1,13 @@
 /**
- * Request and response headers, and whole messages with them.
+ * Request and response headers, and complete frames.
  *
  *     request v1:  apiKey int16, apiVersion int16, correlationId int32, clientId nullable string (int16 length)
  *     request v2:  the same, then tagged fields; the client id keeps its int16 length
  *     response v0: correlationId int32
  *     response v1: the same, then tagged fields (always none: some clients skip exactly one byte)
  *
- * A flexible version of an API uses v2 and v1, any other v1 and v0. ApiVersions responses always have header v0, because
- * whoever reads them does not know yet which versions we speak.
+ * Flexible API versions use request v2 and response v1; others use v1 and v0. ApiVersions responses always use v0,
+ * because the client does not yet know which versions the broker supports.
  */
 import type { AnyApi, Api, DecodedResponseOf, EncodableRequestOf, RequestOf, ResponseOf } from './api.ts';
 import { ApiKey } from './api-keys.ts';
@@ -38,14 +38,14 @@ const SIZE_BYTES = 4;
 /** Strings are copied, and a response may repeat a stored one for each element of its request. */
 const TEXT_BYTES_MAX = 256 * 2 ** 20;
 
-/** First look at a request, before it is known whether its API and version are served. Throws {@link ProtocolError}. */
+/** Works for unsupported APIs and versions too. Throws {@link ProtocolError}. */
 export function decodeRequestPrefix(frame: Uint8Array): RequestPrefix {
   return readPrefix(new ByteReader(frame));
 }
 
 /**
- * Decodes a request (without its size) whose key is `api`'s and whose version is in `api.versions`: the caller has checked
- * both by {@link decodeRequestPrefix}. Byte fields of the body are views on `frame`. Throws {@link ProtocolError}.
+ * The caller must have checked key and version with {@link decodeRequestPrefix}. `frame` has no size prefix, and byte
+ * fields of the body are views of it. Throws {@link ProtocolError}.
  */
 export function decodeRequest<A extends AnyApi>(api: A, frame: Uint8Array): DecodedRequest<RequestOf<A>> {
   const { request, isPrivate } = api as unknown as Api;
@@ -62,8 +62,8 @@ export function decodeRequest<A extends AnyApi>(api: A, frame: Uint8Array): Deco
 }
 
 /**
- * Encodes a response with its size in front, ready for the socket: write the buffers in order. Large byte strings of `body`
- * are referenced and must not change until they are sent. Throws {@link ProtocolError} if it is too large.
+ * Encodes a response with its size prefix. Large byte strings in `body` are referenced, and must not change until they
+ * are sent. Throws {@link ProtocolError} if the response is too large.
  */
 export function encodeResponse<A extends AnyApi>(
   api: A,
@@ -78,7 +78,7 @@ export function encodeResponse<A extends AnyApi>(
   });
 }
 
-/** Encodes a request with its size in front; for clients of our own. */
+/** Encodes a request with its size prefix. */
 export function encodeRequest<A extends AnyApi>(
   api: A,
   version: number,
@@ -96,7 +96,7 @@ export function encodeRequest<A extends AnyApi>(
   });
 }
 
-/** The correlation id of a response (without its size), by which a client finds the request it belongs to. */
+/** `frame` is a response without its size prefix. */
 export function decodeCorrelationId(frame: Uint8Array): number {
   return new ByteReader(frame).int32();
 }
@@ -112,7 +112,7 @@ export function decodeResponse<A extends AnyApi>(
   const correlationId = reader.int32();
   if (hasTaggedResponseHeader(key, response.isFlexible(version))) reader.skipTaggedFields();
   const body: Decoded<Fields> = response.read(reader, version);
-  if (reader.remaining !== 0) throw new ProtocolError(`${reader.remaining} bytes behind the response`);
+  if (reader.remaining !== 0) throw new ProtocolError(`${reader.remaining} unexpected bytes after the response`);
   return { correlationId, body: body as DecodedResponseOf<A> };
 }
 

@@ -19,7 +19,7 @@ const records: readonly NewRecord[] = [
 ];
 const gzip = { codec: Codec.gzip, compress: (bytes: Uint8Array) => gzipSync(bytes) };
 
-/** A batch whose header `change` was applied to, with the checksum that belongs to it. */
+/** A batch modified by `change`, with its checksum recomputed. */
 function batchWith(change: (bytes: Buffer) => void, options: BatchOptions = {}): Buffer {
   const bytes = Buffer.from(encodeRecordBatch(records, options));
   change(bytes);
@@ -107,7 +107,7 @@ describe('inspectBatch()', () => {
     ['an id without epoch', encodeRecordBatch(records, { producerId: 3, baseSequence: 0 }), ErrorCode.INVALID_RECORD],
     ['a late record', encodeRecordBatch(records), ErrorCode.INVALID_TIMESTAMP, { timestampMaxMs: 1_700_000_000_004 }],
     ['an early record', encodeRecordBatch(records), ErrorCode.INVALID_TIMESTAMP, { timestampMinMs: 1_700_000_000_001 }],
-    // The second record's offset delta: behind the header and the 11 bytes of the first record, at its fourth byte.
+    // The second record's offset delta: its fourth byte, after the header and the first record.
     ['a wrong offset delta', batchWith((bytes) => (bytes[61 + 10 + 3] = 8)), ErrorCode.INVALID_RECORD],
     ['a wrong record length', batchWith((bytes) => (bytes[61] = 10)), ErrorCode.INVALID_RECORD],
     [
@@ -124,10 +124,10 @@ describe('inspectBatch()', () => {
     ],
   ];
   for (const [what, bytes, errorCode, limits] of refusals) {
-    it(`refuses ${what}`, () => expect(codeOf(bytes, limits)).toBe(errorCode));
+    it(`rejects ${what}`, () => expect(codeOf(bytes, limits)).toBe(errorCode));
   }
 
-  it('accepts as many records as compress best', () => {
+  it('accepts highly compressible batches', () => {
     const alike = Array.from({ length: 60_000 }, () => ({ timestamp: 1_700_000_000_000 }));
     expect(codeOf(encodeRecordBatch(alike, { compression: gzip }))).toBe(ErrorCode.NONE);
     // One record of zeros, at the limit of what deflate can do.
@@ -135,7 +135,7 @@ describe('inspectBatch()', () => {
     expect(codeOf(zeros)).toBe(ErrorCode.NONE);
   });
 
-  it('refuses every changed byte, with CORRUPT_MESSAGE where the checksum shows it', () => {
+  it('rejects every changed byte, with CORRUPT_MESSAGE where the checksum shows it', () => {
     const good = encodeRecordBatch(records);
     for (let at = 17; at < good.length; at++) {
       const bytes = Uint8Array.from(good);
@@ -154,7 +154,7 @@ describe('inspectBatch()', () => {
   it.each([
     ['as they are', {}],
     ['compressed', { compression: gzip }],
-  ])('blames each bad record, %s', (_, options) => {
+  ])('names each invalid record, %s', (_, options) => {
     const inspection = inspectBatch(encodeRecordBatch(records, options), { ...LIMITS, ...bounds });
     expect(inspection).toMatchObject({
       kind: 'refused',
@@ -172,14 +172,14 @@ describe('inspectBatch()', () => {
     expect(maxOf(encodeRecordBatch([{ timestamp: -1 }]), bounds)).toBe(-1);
   });
 
-  it('names many bad records without a sentence for each', () => {
+  it('names all invalid records, but limits the number of messages', () => {
     const many = Array.from({ length: 1_000 }, () => records[0]!);
     const inspection = inspectBatch(encodeRecordBatch(many), { ...LIMITS, ...bounds });
     const badRecords = inspection.kind === 'refused' ? inspection.badRecords! : [];
     expect([badRecords.length, badRecords.filter(({ message }) => message !== null).length]).toEqual([1_000, 100]);
   });
 
-  it('takes times that no number can hold, as those of producers that count nanoseconds, for the largest one', () => {
+  it('clamps timestamps beyond the safe integers, such as nanoseconds', () => {
     const nanoseconds = 1_700_000_000_000_000_123n;
     const since = (bytes: Buffer): void => {
       bytes.writeBigInt64BE(nanoseconds, 27);
@@ -194,17 +194,17 @@ describe('inspectBatch()', () => {
     expect(maxOf(apart)).toBe(2 ** 52);
   });
 
-  it('looks into compressed records where the highest timestamp is in doubt, and only there', () => {
+  it("decompresses only if the header's max timestamp is suspect", () => {
     const wrongMax = (max: number, leaderEpoch: number) =>
       batchWith((bytes) => bytes.writeBigInt64BE(BigInt(max), 35), { compression: gzip, leaderEpoch });
     // sarama: no maximum
     expect(maxOf(wrongMax(-1, -1))).toBe(1_700_000_000_005);
     // kafkajs: a plausible one
     expect(maxOf(wrongMax(1_700_000_000_001, 0), { produceVersion: 7 })).toBe(1_700_000_000_005);
-    // a producer that is believed
+    // a trusted producer
     expect(maxOf(wrongMax(1_700_000_000_009, 0), { produceVersion: 8 })).toBe(1_700_000_000_009);
     expect(maxOf(wrongMax(1_700_000_000_009, -1), { produceVersion: 7 })).toBe(1_700_000_000_009);
-    // with the time of the append nobody needs it
+    // LogAppendTime does not need it
     expect(codeOf(wrongMax(-1, -1), { logAppendTime: true, decompressedBytesMax: 1 })).toBe(ErrorCode.NONE);
   });
 });

@@ -1,26 +1,19 @@
 /**
- * What a Produce handler asks about the `records` of one partition before it proposes them: is this exactly one batch that
- * Kafka would take, and what is its true highest timestamp?
+ * Validates one partition's `records` in a Produce request, and finds the true maximum timestamp. Header and CRC are
+ * always checked. Uncompressed records are always walked too, at about 50 ns each, to check the count, the offset
+ * deltas and all lengths.
  *
- * Header and CRC are always checked. Whether the records are walked too depends on what walking costs and what it can find:
+ * Unlike in Kafka, compressed batches are normally not decompressed. That would take a third of a core at 100 MB/s, and
+ * catch only broken producers: the CRC covers the bytes, and offsets come from the checked header. So an authorized
+ * producer can store a batch that consumers cannot read, and code that reads records must validate them (`records.ts`).
  *
- *  - Uncompressed: always. It costs some 50 ns a record and no allocation, and it proves what readers rely on: as many
- *    records as the header says, offset deltas 0, 1, 2 …, every length inside of its record.
- *  - Compressed: Kafka decompresses each batch and refuses what is not well-formed. Here that would be a third of a core
- *    at 100 MB/s, to find faults that only a broken producer makes and that only readers of its own batches see: the CRC
- *    shows that the bytes are the producer's, and the offsets that a batch takes come from its header, which is checked.
- *    So the header is believed, unless its timestamps are in doubt; and whoever reads compressed records later takes
- *    nothing in them for granted (`records.ts`). The price: a producer that is allowed to write to a topic can store a
- *    batch there which consumers cannot read. Offsets in time (ListOffsets, retention) rest on
- *    `maxTimestamp`, and two clients get it wrong:
- *     - sarama sends −1, recognized by a maximum below the base;
- *     - kafkajs sorts timestamps as strings and forgets the records that have none, so its maximum looks plausible. It
- *       is recognized by leader epoch 0 (Java, franz-go and others send −1) and Produce version ≤ 7, its highest. An old
- *       librdkafka looks the same and is walked in vain, which is slower and never wrong.
- *    A single record cannot have a wrong maximum.
+ * Compressed batches are walked for compacted topics. With CreateTime they are also walked if the topic limits
+ * timestamps, or if `maxTimestamp`, which ListOffsets and retention rely on, is suspect:
  *
- * With timestamps of the append the producer's do not matter, and compressed batches are never walked. A topic that limits
- * timestamps has every record looked at.
+ * - sarama sends −1, which is below the base timestamp.
+ * - kafkajs sorts timestamps as strings and skips records without one, so its maximum of several records can be wrong
+ *   but plausible. It is recognized by leader epoch 0 (Java, franz-go and others send −1) and Produce v7 or lower. Old
+ *   librdkafka versions also match, which only costs time.
  */
 import { Codec, canDecompress, decompress } from './compression.ts';
 import { ErrorCode } from './error-codes.ts';
@@ -28,29 +21,28 @@ import { ProtocolError } from './protocol-error.ts';
 import { boundedTime, KNOWN_ATTRIBUTES, NO_PRODUCER_ID, RecordBatch } from './record-batch.ts';
 import { RECORD_BYTES_MIN, RecordCursor } from './record-cursor.ts';
 
-/** Versions of Produce that kafkajs can send. */
 const KAFKAJS_PRODUCE_VERSION_MAX = 7;
 const ZSTD_PRODUCE_VERSION_MIN = 7;
-/** What a record without a time carries. */
 const NO_TIMESTAMP = -1;
-/** Every bad record of a batch is named, but no more than these with a sentence: an answer must not outgrow its request. */
+/** All invalid records are listed, but only this many get a message, to bound the response size. */
 const EXPLAINED_RECORDS_MAX = 100;
-/** By codec, the most bytes that one byte can decompress to: deflate's longest match in two bits, snappy's in three bytes, LZ4's length bytes, zstd's block of one repeated byte. */
+/**
+ * The maximum compression ratio, by codec. It comes from deflate's longest match in two bits, snappy's in three bytes,
+ * LZ4's length bytes, and zstd's block of one repeated byte.
+ */
 const EXPANSION_MAX: readonly number[] = [1, 1032, 22, 255, 32_768];
 
 export interface InspectionLimits {
-  /** Version of the Produce request. */
   readonly produceVersion: number;
-  /** `max.message.bytes`: of the whole batch as it came. */
+  /** `max.message.bytes`, applied to the batch as received. */
   readonly batchBytesMax: number;
-  /** Most that a batch may decompress to where it has to be walked. */
+  /** Applies only to batches that are walked. */
   readonly decompressedBytesMax: number;
-  /** The topic gives records the time of the append. */
   readonly logAppendTime: boolean;
-  /** Timestamps outside of these are refused, but never a record without one; leave out for no limit. */
+  /** The allowed range; omit for no limit. Records without a timestamp always pass. */
   readonly timestampMinMs?: number | undefined;
   readonly timestampMaxMs?: number | undefined;
-  /** The topic is compacted: a record without a key is refused. */
+  /** True for compacted topics. */
   readonly needsKeys?: boolean | undefined;
 }
 
@@ -58,19 +50,19 @@ export type Inspection =
   | {
       readonly kind: 'accepted';
       readonly batch: RecordBatch;
-      /** Highest timestamp of the records, bounded; may differ from the header's, which then has to be stamped. */
+      /** The true maximum, clamped. If the header's differs, it must be restamped. */
       readonly maxTimestamp: number;
     }
   | {
       readonly kind: 'refused';
       readonly errorCode: ErrorCode;
       readonly message: string;
-      /** The records that are to blame, if it is not the batch as a whole. */
+      /** Absent if the batch as a whole is invalid. */
       readonly badRecords?: readonly BadRecord[];
     };
 
 export interface BadRecord {
-  /** Number of the record in its batch. */
+  /** Position in the batch. */
   readonly index: number;
   readonly message: string | null;
 }
@@ -86,7 +78,7 @@ export function inspectBatch(records: Uint8Array | null, limits: InspectionLimit
   }
   try {
     const batch = RecordBatch.at(records);
-    if (batch === undefined) return refused(ErrorCode.INVALID_RECORD, 'Record batch is cut short');
+    if (batch === undefined) return refused(ErrorCode.INVALID_RECORD, 'Record batch is truncated');
     return inspect(batch, records.length, limits);
   } catch (error) {
     if (error instanceof ProtocolError) return refused(ErrorCode.INVALID_RECORD, error.message);
@@ -119,31 +111,31 @@ function headerFault(batch: RecordBatch, limits: InspectionLimits): Inspection |
     return refused(ErrorCode.INVALID_RECORD, `${recordCount} records with last offset delta ${lastOffsetDelta}`);
   }
   if ((batch.attributes & ~KNOWN_ATTRIBUTES) !== 0) {
-    return refused(ErrorCode.INVALID_RECORD, `Attributes ${batch.attributes} are not a producer's`);
+    return refused(ErrorCode.INVALID_RECORD, `Batch attributes ${batch.attributes} are not valid from a producer`);
   }
   if (batch.isControl) return refused(ErrorCode.INVALID_RECORD, 'Clients cannot write control records');
   if (batch.isLogAppendTime) {
-    return refused(ErrorCode.INVALID_TIMESTAMP, 'Only the broker sets the time of the append');
+    return refused(ErrorCode.INVALID_TIMESTAMP, 'Producers cannot set the timestamp type LogAppendTime');
   }
   if (!Number.isSafeInteger(producerId) || producerId < NO_PRODUCER_ID) {
-    return refused(ErrorCode.INVALID_RECORD, `Producer id ${producerId}`);
+    return refused(ErrorCode.INVALID_RECORD, `Invalid producer id ${producerId}`);
   }
-  // kafkajs sends epoch 0 and sequence 0 without an id: the two mean nothing then.
+  // Without a producer id, epoch and sequence are ignored: kafkajs sends 0 for both.
   if (producerId !== NO_PRODUCER_ID && (batch.baseSequence < 0 || batch.producerEpoch < 0)) {
     return refused(
       ErrorCode.INVALID_RECORD,
-      `Producer epoch ${batch.producerEpoch} and sequence ${batch.baseSequence} with producer id ${producerId}`,
+      `Invalid epoch ${batch.producerEpoch} or sequence ${batch.baseSequence} for producer id ${producerId}`,
     );
   }
   if (codec > Codec.zstd || (codec === Codec.zstd && limits.produceVersion < ZSTD_PRODUCE_VERSION_MIN)) {
     return refused(
       ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
-      `Compression codec ${codec} in Produce version ${limits.produceVersion}`,
+      `Compression codec ${codec} is not supported in Produce version ${limits.produceVersion}`,
     );
   }
-  // A header that is believed decides how many offsets the batch takes: no more than there can be records in it.
+  // The header's count determines how many offsets the batch takes, so it must be plausible.
   if (recordCount * RECORD_BYTES_MIN > batch.records.length * EXPANSION_MAX[codec]!) {
-    return refused(ErrorCode.INVALID_RECORD, `${recordCount} records cannot be in ${batch.records.length} bytes`);
+    return refused(ErrorCode.INVALID_RECORD, `${recordCount} records cannot fit in ${batch.records.length} bytes`);
   }
   if (mustWalk(batch, limits) && !canDecompress(codec)) {
     return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `Compression codec ${codec} is not available here`);
@@ -159,7 +151,7 @@ function mustWalk(batch: RecordBatch, limits: InspectionLimits): boolean {
   return batch.recordCount > 1 && batch.leaderEpoch === 0 && limits.produceVersion <= KAFKAJS_PRODUCE_VERSION_MAX;
 }
 
-/** Throws {@link ProtocolError} unless the records are what the header says; gives their highest timestamp. */
+/** Throws {@link ProtocolError} if the records do not match the header. */
 function walk(
   batch: RecordBatch,
   limits: InspectionLimits,

@@ -4,8 +4,8 @@
  *     frame: 04 22 4D 18, FLG, BD, [content size u64], [dictionary id u32], header checksum u8, blocks, end mark 0,
  *            [content checksum u32];  block: u32 size (top bit: stored as is), data, [checksum u32]; little-endian
  *
- * Promises: never more output than the limit, memory that follows what was really decoded, and {@link ProtocolError} for
- * everything that is not LZ4. The frame's own checksums are not verified: the batch around it has a CRC-32C.
+ * Memory grows with the actual output, up to the limit. Invalid input throws {@link ProtocolError}. The frame's
+ * checksums are not verified, because the enclosing batch has a CRC-32C.
  */
 import { ProtocolError } from './protocol-error.ts';
 import { copyLiteral, copyWithin } from './snappy.ts';
@@ -74,7 +74,7 @@ class Lz4Decoder {
       if (literalBytes > end - this.#from) throw malformed(`${literalBytes} literals`);
       this.#literal(literalBytes);
       if (this.#from === end) return;
-      if (end - this.#from < 2) throw malformed('a match is cut');
+      if (end - this.#from < 2) throw malformed('a truncated match');
       const distance = input[this.#from]! | (input[this.#from + 1]! << 8);
       this.#from += 2;
       const matchBytes = this.#length(token & 15, end) + MATCH_BYTES_MIN;
@@ -85,12 +85,12 @@ class Lz4Decoder {
     }
   }
 
-  /** A four-bit length that goes on in further bytes when it is 15. */
+  /** A four-bit length; 15 means that more length bytes follow. */
   #length(nibble: number, end: number): number {
     if (nibble !== 15) return nibble;
     let length = nibble;
     for (;;) {
-      if (this.#from >= end) throw malformed('a length is cut');
+      if (this.#from >= end) throw malformed('a truncated length');
       const byte = this.#input[this.#from++]!;
       length += byte;
       if (byte !== 255) return length;

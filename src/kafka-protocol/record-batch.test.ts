@@ -28,7 +28,7 @@ const newRecord = fc.record({
 });
 
 describe('encodeRecordBatch()', () => {
-  it('gives back what went in', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(fc.array(newRecord, { minLength: 1, maxLength: 200 }), fc.nat(2 ** 40), (records, baseOffset) => {
         const batch = RecordBatch.at(encodeRecordBatch(records, { baseOffset }))!;
@@ -61,14 +61,14 @@ describe('encodeRecordBatch()', () => {
 });
 
 describe('RecordBatch', () => {
-  it('has no batch where the bytes end early', () => {
+  it('is undefined for truncated bytes', () => {
     const bytes = encodeRecordBatch(three);
     for (let length = 0; length < bytes.length; length++) {
       expect(RecordBatch.at(bytes.subarray(0, length))).toBeUndefined();
     }
   });
 
-  it('refuses another magic and an impossible length', () => {
+  it('rejects another magic and an impossible length', () => {
     const bytes = Buffer.from(encodeRecordBatch(three));
     const old = Buffer.from(bytes);
     old[16] = 1;
@@ -92,7 +92,7 @@ describe('RecordBatch', () => {
 });
 
 describe('iterateBatches()', () => {
-  it('gives whole batches in order and leaves out one that is cut', () => {
+  it('yields whole batches in order and skips a truncated one', () => {
     const first = encodeRecordBatch(three, { baseOffset: 5 });
     const second = encodeRecordBatch(three.slice(1), { baseOffset: 8 });
     const both = Buffer.concat([first, second]);
@@ -113,7 +113,7 @@ describe('stampedHeader()', () => {
     return stamped;
   };
 
-  it('sets offset and epoch and leaves everything that the checksum covers', () => {
+  it('sets offset and epoch without changing checksummed bytes', () => {
     const stamped = restamp({ baseOffset: 2 ** 40 + 3, leaderEpoch: 9 });
     expect(stamped.baseOffset).toBe(2 ** 40 + 3);
     expect(stamped.leaderEpoch).toBe(9);
@@ -127,7 +127,7 @@ describe('stampedHeader()', () => {
     expect(stamped.crc).not.toBe(RecordBatch.at(original)!.crc);
   });
 
-  it('gives all records the time of the append', () => {
+  it('applies LogAppendTime to all records', () => {
     const stamped = restamp({ baseOffset: 0, leaderEpoch: 1, maxTimestamp: 5000, logAppendTime: true });
     expect(stamped.isLogAppendTime).toBe(true);
     expect(readRecords(stamped).map(({ timestamp }) => timestamp)).toEqual([5000, 5000, 5000]);
@@ -143,7 +143,7 @@ describe('stampedHeader()', () => {
 describe('findByTimestamp()', () => {
   const batch = RecordBatch.at(encodeRecordBatch(three, { baseOffset: 10 }))!;
 
-  it('gives the first record in the order of offsets that is late enough', () => {
+  it('returns the first record at or after the timestamp', () => {
     expect(findByTimestamp(batch, 0)).toEqual({ offset: 10, timestamp: 1000 });
     expect(findByTimestamp(batch, 1500)).toEqual({ offset: 11, timestamp: 3000 });
     expect(findByTimestamp(batch, 1500, 12)).toEqual({ offset: 12, timestamp: 2000 });
@@ -156,8 +156,8 @@ describe('findByTimestamp()', () => {
   });
 });
 
-describe('compressed records, which nobody looked at before', () => {
-  /** One record whose byte at `position` (2 timestamp delta, 3 offset delta; zig-zag) was changed before it was compressed. */
+describe('unvalidated compressed records', () => {
+  /** One record with a byte changed before compression. `position` 2 is the timestamp delta, 3 the offset delta. */
   const tampered = (timestamp: number, position: number, value: number) => {
     const compress = (bytes: Uint8Array): Uint8Array => {
       const changed = Uint8Array.from(bytes);
@@ -169,7 +169,7 @@ describe('compressed records, which nobody looked at before', () => {
     )!;
   };
 
-  it('give no offset outside of their batch, and no timestamp that cannot be sent', () => {
+  it('never yield an offset outside their batch or an unencodable timestamp', () => {
     expect(findByTimestamp(tampered(1000, 3, 0), 1000)).toEqual({ offset: 10, timestamp: 1000 });
     for (const value of [1, 2, 39]) {
       expect(() => findByTimestamp(tampered(1000, 3, value), 1000)).toThrow(ProtocolError);

@@ -1,7 +1,7 @@
 /**
  * A view on one record batch of format 2, and the header that a broker gives it.
  *
- *      0 baseOffset i64 · 8 batchLength i32 (bytes behind it) · 12 partitionLeaderEpoch i32 · 16 magic i8 = 2 · 17 crc u32
+ *      0 baseOffset i64 · 8 batchLength i32 (of the rest) · 12 partitionLeaderEpoch i32 · 16 magic i8 = 2 · 17 crc u32
  *     21 attributes i16 · 23 lastOffsetDelta i32 · 27 baseTimestamp i64 · 35 maxTimestamp i64 · 43 producerId i64
  *     51 producerEpoch i16 · 53 baseSequence i32 · 57 recordsCount i32 · 61 records
  *     attributes: bits 0-2 codec · 3 timestamp type · 4 transactional · 5 control · 6 delete horizon
@@ -14,7 +14,7 @@ import { crc32c } from '../std/crc32c.ts';
 import { ProtocolError } from './protocol-error.ts';
 
 export const RECORD_BATCH_HEADER_BYTES = 61;
-/** Base offset and length: what stands in front of the bytes that `batchLength` counts. */
+/** The base offset and length fields, which `batchLength` does not count. */
 const LENGTH_OVERHEAD_BYTES = 12;
 const MAGIC = 2;
 const CRC_START = 21;
@@ -31,12 +31,9 @@ export const NO_TIMESTAMP = -1;
 /** Producer id of a batch whose producer is not idempotent. */
 export const NO_PRODUCER_ID = -1;
 
-/**
- * One batch. The 64-bit getters are exact for every value that a broker accepts; of a hostile batch they may be rounded, so
- * whoever takes batches from clients checks them first (`inspectBatch`).
- */
+/** The 64-bit getters are exact only for safe integers. Validate batches from clients with `inspectBatch` first. */
 export class RecordBatch {
-  /** All bytes of the batch and no others. */
+  /** Exactly the bytes of this batch. */
   readonly bytes: Uint8Array;
   readonly #view: DataView;
 
@@ -45,10 +42,7 @@ export class RecordBatch {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /**
-   * The batch that starts at `position`, or undefined when `bytes` end before it does. Throws {@link ProtocolError} when
-   * what is there cannot be a batch of format 2. Nothing but length and magic is checked.
-   */
+  /** Returns undefined if the batch is truncated. Checks only length and magic, and throws {@link ProtocolError}. */
   static at(bytes: Uint8Array, position = 0): RecordBatch | undefined {
     const available = bytes.length - position;
     if (available < RECORD_BATCH_HEADER_BYTES) return undefined;
@@ -69,7 +63,7 @@ export class RecordBatch {
     return this.#int64(0);
   }
 
-  /** Offset of the last record; stays what it was when compaction removes that record. */
+  /** Unchanged when compaction removes the last record. */
   get lastOffset(): number {
     return this.baseOffset + this.lastOffsetDelta;
   }
@@ -132,7 +126,7 @@ export class RecordBatch {
     return this.#view.getInt32(57);
   }
 
-  /** The records as they are in the batch, compressed if `codec` says so. */
+  /** Still compressed, if the batch has a codec. */
   get records(): Uint8Array {
     return this.bytes.subarray(RECORD_BATCH_HEADER_BYTES);
   }
@@ -146,10 +140,7 @@ export class RecordBatch {
   }
 }
 
-/**
- * The batches of a `records` field or a piece of a log, in order. Ends at a batch that is cut short: a fetch response may
- * end in one. Throws {@link ProtocolError} where the bytes are no batch.
- */
+/** Stops at a truncated batch, which may end a Fetch response. Throws {@link ProtocolError} on invalid bytes. */
 export function* iterateBatches(bytes: Uint8Array): Generator<RecordBatch, void, undefined> {
   for (let position = 0; position < bytes.length; ) {
     const batch = RecordBatch.at(bytes, position);
@@ -160,31 +151,30 @@ export function* iterateBatches(bytes: Uint8Array): Generator<RecordBatch, void,
 }
 
 /**
- * A time as it is compared and stored where numbers must be exact. Producers that count in nanoseconds are beyond that: all their times count as the largest one, while the records keep what they were
- * given (Kafka takes any 64 bits).
+ * Clamps a timestamp to the safe integers, for comparing and storing. Kafka accepts any 64-bit value, and some
+ * producers send nanoseconds. The records themselves keep their timestamps.
  */
 export function boundedTime(timestamp: number): number {
   return Math.min(Math.max(timestamp, Number.MIN_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
 }
 
 export interface Stamp {
-  /** Offset of the first record. */
   readonly baseOffset: number;
   readonly leaderEpoch: number;
-  /** The true maximum, bounded, where the producer's is another one. With `logAppendTime` the time of the append. */
+  /** The true maximum, clamped, if the producer's is wrong. With `logAppendTime`, the append time. */
   readonly maxTimestamp?: number | undefined;
   /** Gives every record the timestamp `maxTimestamp`. */
   readonly logAppendTime?: boolean | undefined;
 }
 
 /**
- * A header of its own for `batch`, to be written in front of {@link RecordBatch.records}: the bytes that were proposed are
- * never changed. The CRC is computed anew only if timestamps change.
+ * A new header to write before {@link RecordBatch.records}, because proposed bytes are never modified. The CRC is
+ * recomputed only if timestamps change.
  */
 export function stampedHeader(batch: RecordBatch, stamp: Stamp): Uint8Array {
   const { baseOffset, leaderEpoch, maxTimestamp, logAppendTime = false } = stamp;
   assert(Number.isSafeInteger(baseOffset) && baseOffset >= 0, `Base offset ${baseOffset}`);
-  assert(!logAppendTime || maxTimestamp !== undefined, 'The time of the append is needed');
+  assert(!logAppendTime || maxTimestamp !== undefined, 'logAppendTime requires maxTimestamp');
   // Not `slice`: on a Buffer that is a view, and the proposed bytes would be overwritten.
   const header = new Uint8Array(RECORD_BATCH_HEADER_BYTES);
   header.set(batch.bytes.subarray(0, RECORD_BATCH_HEADER_BYTES));
@@ -208,7 +198,7 @@ export interface BatchHeader {
   readonly isTransactional?: boolean | undefined;
   readonly isControl?: boolean | undefined;
   readonly lastOffsetDelta: number;
-  /** Undefined: the bytes have it already. A producer's may be too large for a number. */
+  /** Undefined keeps the existing bytes, since a producer's value may not be a safe integer. */
   readonly baseTimestamp: number | undefined;
   readonly maxTimestamp: number;
   readonly producerId?: number | undefined;
@@ -217,7 +207,7 @@ export interface BatchHeader {
   readonly recordCount: number;
 }
 
-/** Writes a header in front of the records that `bytes` hold from {@link RECORD_BATCH_HEADER_BYTES} on. */
+/** The records must already be in `bytes`, starting at {@link RECORD_BATCH_HEADER_BYTES}. */
 export function writeBatchHeader(bytes: Uint8Array, header: BatchHeader): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   setInt64(view, 0, header.baseOffset ?? 0);

@@ -5,7 +5,7 @@
  *             varint keyLength (-1 null) key, varint valueLength (-1 null) value,
  *             varint headerCount, each varint keyLength key, varint valueLength (-1 null) value
  *
- * All varints are zig-zag. Promises: every length is checked against the record it is in and every record against the
+ * All varints are zig-zag. Every length is checked against the record it is in and every record against the
  * batch; throws {@link ProtocolError} and nothing else; work is linear in the bytes.
  */
 import { ProtocolError } from './protocol-error.ts';
@@ -28,7 +28,7 @@ export type HeaderVisitor = (
 ) => void;
 
 export class RecordCursor {
-  /** Of the current record, relative to the batch. Rounded beyond the safe integers. */
+  /** The current record's delta. Rounded beyond the safe integers. */
   timestampDelta = 0;
   offsetDelta = 0;
   headerCount = 0;
@@ -37,7 +37,7 @@ export class RecordCursor {
   #index = -1;
   #position = 0;
   #start = 0;
-  /** End of what may be read now: the current record, or everything between two records. */
+  /** The read limit: the end of the current record or, between records, of the batch. */
   #end: number;
   #keyStart = 0;
   #keyLength = -1;
@@ -48,19 +48,18 @@ export class RecordCursor {
   /** `records` must hold exactly `count` records. */
   constructor(records: Uint8Array, count: number) {
     if (count * RECORD_BYTES_MIN > records.length) {
-      throw new ProtocolError(`${count} records cannot be in ${records.length} bytes`);
+      throw new ProtocolError(`${count} records cannot fit in ${records.length} bytes`);
     }
     this.#bytes = records;
     this.#count = count;
     this.#end = records.length;
   }
 
-  /** Number of the current record in the batch. */
   get index(): number {
     return this.#index;
   }
 
-  /** The current record as it is stored, with its length in front. */
+  /** The encoded current record, including its length prefix. */
   get bytes(): Uint8Array {
     return this.#bytes.subarray(this.#start, this.#end);
   }
@@ -81,11 +80,11 @@ export class RecordCursor {
     return this.#slice(this.#valueStart, this.#valueLength);
   }
 
-  /** Moves to the next record; false behind the last one. */
+  /** Moves to the next record; false after the last one. */
   next(): boolean {
     if (++this.#index >= this.#count) {
       if (this.#position !== this.#bytes.length) {
-        throw new ProtocolError(`${this.#bytes.length - this.#position} bytes behind the last record`);
+        throw new ProtocolError(`${this.#bytes.length - this.#position} bytes after the last record`);
       }
       return false;
     }
@@ -105,7 +104,7 @@ export class RecordCursor {
     this.#valueStart = this.#position;
     this.#skip(this.#valueLength);
     this.#headersStart = this.#position;
-    // Most records have none: a zero at the very end.
+    // Fast path: most records have no headers, and so end in a zero count.
     if (this.#position === end - 1 && this.#bytes[this.#position] === 0) {
       this.headerCount = 0;
       this.#position = end;
@@ -124,12 +123,12 @@ export class RecordCursor {
     return headers;
   }
 
-  /** Headers of the current record as they are in it, with their number in front. */
+  /** The encoded headers of the current record, including their count. */
   get headerBytes(): Uint8Array {
     return this.#bytes.subarray(this.#headersStart, this.#end);
   }
 
-  /** For records that may have millions. */
+  /** Does not allocate, since a record may have millions of headers. */
   eachHeader(visit: HeaderVisitor): void {
     const position = this.#position;
     this.#position = this.#headersStart;
@@ -180,7 +179,7 @@ export class RecordCursor {
     return byte < 0x80 ? (byte >>> 1) ^ -(byte & 1) : this.#longerVarint(byte & 0x7f);
   }
 
-  /** Apart, so that the common case is small enough to be inlined. */
+  /** A separate method, so that the common case is small enough to be inlined. */
   #longerVarint(low: number): number {
     let value = low;
     for (let shift = 7; shift < 35; shift += 7) {

@@ -1,7 +1,4 @@
-/**
- * Records of a batch as objects, for whoever wants the records themselves: coordinators that read their own topics, tests,
- * the load generator. The path of a record through the broker never does.
- */
+/** Reads and writes records as objects. The broker's produce and fetch paths do not use this. */
 import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
 import { decompress } from './compression.ts';
 import { ProtocolError } from './protocol-error.ts';
@@ -27,20 +24,18 @@ export interface NewRecord {
   readonly timestamp: number;
   readonly key?: Uint8Array | null | undefined;
   readonly value?: Uint8Array | null | undefined;
-  /** Or as another record has them: `headerBytes` of a cursor. */
+  /** Bytes are encoded headers, from a cursor's `headerBytes`. */
   readonly headers?: readonly RecordHeader[] | Uint8Array | undefined;
 }
 
-/** Identity of a record in time. */
 export interface TimestampedOffset {
   readonly offset: number;
   readonly timestamp: number;
 }
 
-/** Most that a batch may decompress to where no other limit is given. */
 export const DECOMPRESSED_BYTES_MAX_DEFAULT = BATCH_BYTES_MAX;
 
-/** All records of a batch. Keys and values are views on the batch, or on its decompressed form. Throws `ProtocolError`. */
+/** Keys and values are views of the batch, or of its decompressed form. Throws `ProtocolError`. */
 export function readRecords(batch: RecordBatch, decompressedBytesMax = DECOMPRESSED_BYTES_MAX_DEFAULT): LogRecord[] {
   const cursor = openCursor(batch, decompressedBytesMax);
   const records: LogRecord[] = [];
@@ -101,7 +96,7 @@ export interface BatchOptions {
   readonly baseSequence?: number | undefined;
   readonly isTransactional?: boolean | undefined;
   readonly isControl?: boolean | undefined;
-  /** The codec and the function that belongs to it; without it the records are stored as they are. */
+  /** Omit for an uncompressed batch. */
   readonly compression?: { readonly codec: number; compress(bytes: Uint8Array): Uint8Array } | undefined;
 }
 
@@ -137,7 +132,7 @@ function openCursor(batch: RecordBatch, decompressedBytesMax: number): RecordCur
   return new RecordCursor(decompress(batch.codec, batch.records, decompressedBytesMax), batch.recordCount);
 }
 
-/** Compressed records are stored as they came (`inspect-batch.ts`): what their producer wrote is checked by whoever reads them. */
+/** Compressed records may be stored unvalidated (`inspect-batch.ts`), so the offset delta is checked here. */
 function offsetAt(batch: RecordBatch, { offsetDelta }: RecordCursor): number {
   if (offsetDelta < 0 || offsetDelta > batch.lastOffsetDelta) {
     throw new ProtocolError(`Offset delta ${offsetDelta} in a batch that ends at ${batch.lastOffsetDelta}`);
@@ -152,7 +147,7 @@ function timestampAt(batch: RecordBatch, cursor: RecordCursor): number {
 
 /** Sizes of one record, worked out before anything is written so that a batch is one allocation. */
 class RecordLayout {
-  /** Of the record with its length in front. */
+  /** Includes the length prefix. */
   readonly sizeBytes: number;
   readonly #bodyBytes: number;
   readonly #key: Uint8Array | null;
@@ -179,7 +174,7 @@ class RecordLayout {
     this.sizeBytes = varlongBytes(body) + body;
   }
 
-  /** Writes the record at `at`; gives the position behind it. */
+  /** Returns the position after the record. */
   write(to: Uint8Array, at: number): number {
     at = writeVarlong(to, at, this.#bodyBytes);
     to[at++] = 0;

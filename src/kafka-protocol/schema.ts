@@ -1,7 +1,6 @@
 /**
- * The schema language: a message is a plain object of fields in wire order, each with the versions that carry it, as in
- * Kafka's own definitions. From one such object follow the TypeScript types and, per version, a decoder and an encoder
- * (`codec.ts`).
+ * The schema language. A message is an object of fields in wire order, each with its versions, as in Kafka's own
+ * definitions. TypeScript types and codecs (`codec.ts`) are derived from it.
  *
  *     fields: {
  *       name: string('0+'),
@@ -9,12 +8,12 @@
  *       partitions: array('0+', { index: int32('0+'), isr: array('0+', 'int32') }),
  *     }
  *
- * Versions are written `0+`, `3-7` or `4`. Decoding a version that lacks a field gives its default; encoding one with any
- * other value than the default is refused unless the field is `ignorable`. Whoever encodes may leave out a field that has an
- * explicit default, is ignorable or tagged, or does not exist in all versions of what it is in.
+ * Versions are written `0+`, `3-7` or `4`. In a version that lacks a field, decoding gives its default, and encoding
+ * another value fails unless the field is `ignorable`. Encoder input may omit a field that has an explicit default, is
+ * ignorable or tagged, or is missing from some versions of its struct.
  *
- * Values: 64-bit integers are numbers (must be safe integers), UUIDs are 22 characters of base64url, bytes and records are
- * views on the frame when decoded; what is kept longer than the request has to be copied.
+ * 64-bit integers are numbers and must be safe integers. UUIDs are 22 characters of base64url. Decoded bytes and
+ * records are views of the frame, so copy any that outlive the request.
  */
 import { assert } from '../std/assert.ts';
 import { ZERO_UUID } from './byte-reader.ts';
@@ -49,7 +48,6 @@ export interface VersionRange {
   readonly max: number;
 }
 
-/** A field as data, whatever its type. */
 export interface AnyField {
   readonly type: FieldType;
   readonly versions: VersionRange;
@@ -57,7 +55,7 @@ export interface AnyField {
   readonly nullable: VersionRange;
   readonly defaultValue: unknown;
   readonly ignorable: boolean;
-  /** Present: in every version that has it, the field travels in the tagged section under this number. */
+  /** Set for a tagged field. */
   readonly tag: number | undefined;
 }
 
@@ -74,7 +72,6 @@ export interface Field<Read, Write, Versions extends string, Optional extends bo
 
 export type Fields = { readonly [name: string]: Field<unknown, unknown, string, boolean> };
 
-/** What a decoder gives for these fields. */
 export type Decoded<F extends Fields> = { readonly [Name in keyof F]: F[Name][typeof typing]['read'] };
 
 type OptionalNames<F extends Fields, Outer extends string> = {
@@ -85,7 +82,7 @@ type OptionalNames<F extends Fields, Outer extends string> = {
       : Name;
 }[keyof F];
 
-/** What an encoder takes for these fields; `Outer` are the versions of the struct that they are in. */
+/** The encoder's input type. `Outer` is the version range of the enclosing struct. */
 export type Encodable<F extends Fields, Outer extends string = '0+'> = {
   readonly [Name in Exclude<keyof F, OptionalNames<F, Outer>>]: F[Name][typeof typing]['write'];
 } & { readonly [Name in OptionalNames<F, Outer>]?: F[Name][typeof typing]['write'] | undefined };
@@ -138,12 +135,12 @@ export const int8 = scalar('int8');
 export const int16 = scalar('int16');
 export const int32 = scalar('int32');
 export const int64 = scalar('int64');
-/** A 64-bit integer of which only "beyond" matters when it is large: decoded, what no number can hold exactly is the largest (or smallest) safe integer. */
+/** A 64-bit integer that is clamped to the safe range on decoding, instead of being rejected. */
 export const bound64 = scalar('bound64');
 export const float64 = scalar('float64');
 export const bool = scalar('bool');
 export const string = scalar('string');
-/** A string for people, which is cut when it is encoded: a message may quote what a client sent, which can be as long as a string can be. */
+/** A human-readable string. It is truncated on encoding, because it may quote a maximum-length client string. */
 export const text = scalar('text');
 export const uuid = scalar('uuid');
 export const bytes = scalar('bytes');
@@ -179,7 +176,6 @@ export function struct<
   return field({ kind: 'struct', fields }, versions, defaultsOf(fields), options);
 }
 
-/** The value that every field of `fields` takes when nothing was sent. */
 export function defaultsOf(fields: Fields): Readonly<Record<string, unknown>> {
   return Object.freeze(
     Object.fromEntries(Object.entries(fields).map(([name, { defaultValue }]) => [name, defaultValue])),

@@ -1,21 +1,20 @@
 /**
- * Snappy decoder, for raw blocks and for the framing of snappy-java that Kafka's Java clients write:
+ * Snappy decoder, for raw blocks and for the snappy-java framing that Kafka's Java clients write:
  *
- *     raw block:  uvarint uncompressed length, then elements (literal, or copy from what was already written)
+ *     raw block:  uvarint uncompressed length, then elements (literal, or copy from earlier output)
  *     framing:    82 "SNAPPY" 00, int32 version, int32 compatible version, then [int32 length, raw block]*
  *
- * Promises: never more output than the limit, nothing allocated that the input could not fill, and {@link ProtocolError}
- * for everything that is not snappy.
+ * It allocates no more than the limit, or than the input could produce. Invalid input throws {@link ProtocolError}.
  */
 import { ProtocolError } from './protocol-error.ts';
 
 const FRAMING_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00);
 const FRAMING_HEADER_BYTES = 16;
-/** A three-byte copy gives at most 64 bytes: a length claimed above this ratio is a lie. */
+/** A three-byte copy produces at most 64 bytes, so a higher declared ratio is invalid. */
 const EXPANSION_MAX = 22;
 
 interface Block {
-  /** Of the elements, behind the length. */
+  /** The first element, after the length. */
   readonly start: number;
   readonly end: number;
   readonly outputBytes: number;
@@ -26,7 +25,7 @@ export function decompressSnappy(input: Uint8Array, outputBytesMax: number): Uin
   let outputBytes = 0;
   for (const block of blocks) outputBytes += block.outputBytes;
   if (outputBytes > outputBytesMax) {
-    throw new ProtocolError(`Decompression gives ${outputBytes} bytes, allowed are ${outputBytesMax}`);
+    throw new ProtocolError(`Decompression produces ${outputBytes} bytes, but the limit is ${outputBytesMax}`);
   }
   const output = new Uint8Array(outputBytes);
   let at = 0;
@@ -46,7 +45,7 @@ function framedBlocks(input: Uint8Array): Block[] {
   const blocks: Block[] = [];
   let at = FRAMING_HEADER_BYTES;
   while (at < input.length) {
-    if (input.length - at < 4) throw malformed('a block length is cut');
+    if (input.length - at < 4) throw malformed('a truncated block length');
     const length = view.getInt32(at);
     at += 4;
     if (length <= 0 || length > input.length - at) throw malformed(`a block of ${length} bytes`);
@@ -85,7 +84,7 @@ function decodeBlock(
       let length = (tag >>> 2) + 1;
       if (length > 60) {
         const lengthBytes = length - 60;
-        if (lengthBytes > end - from) throw malformed('a literal is cut');
+        if (lengthBytes > end - from) throw malformed('a truncated literal');
         length = 1;
         for (let index = 0, factor = 1; index < lengthBytes; index++, factor *= 256) length += input[from++]! * factor;
       }
@@ -98,12 +97,12 @@ function decodeBlock(
     let length: number;
     let distance: number;
     if (kind === 1) {
-      if (from >= end) throw malformed('a copy is cut');
+      if (from >= end) throw malformed('a truncated copy');
       length = ((tag >>> 2) & 7) + 4;
       distance = ((tag >>> 5) << 8) | input[from++]!;
     } else {
       const distanceBytes = kind === 2 ? 2 : 4;
-      if (distanceBytes > end - from) throw malformed('a copy is cut');
+      if (distanceBytes > end - from) throw malformed('a truncated copy');
       length = (tag >>> 2) + 1;
       distance = input[from]! | (input[from + 1]! << 8);
       if (kind === 3) distance += input[from + 2]! * 0x1_0000 + input[from + 3]! * 0x100_0000;
@@ -118,7 +117,7 @@ function decodeBlock(
   if (to !== outputEnd) throw malformed(`${outputEnd - to} bytes are missing`);
 }
 
-/** Byte by byte where that is cheaper than the call that copies a range. */
+/** Short ranges are faster to copy byte by byte. */
 export function copyLiteral(input: Uint8Array, from: number, output: Uint8Array, to: number, length: number): void {
   if (length > 32) output.set(input.subarray(from, from + length), to);
   else for (let index = 0; index < length; index++) output[to + index] = input[from + index]!;

@@ -1,6 +1,6 @@
 /**
- * How much zstd data can decompress to, from its frame and block headers alone. Decoders trust a frame's declared size or
- * grow until they are done; this says before a byte is allocated whether the result stays within a limit.
+ * Bounds zstd output from frame and block headers alone, before anything is allocated. Decoders cannot do this: they
+ * trust the declared size, or grow until they are done.
  *
  *     frame: 28 B5 2F FD, descriptor, [window], [dictionary id], [content size], blocks, [checksum u32]
  *     block: u24 (bit 0 last, bits 1-2 type: 0 raw, 1 repeated byte, 2 compressed; bits 3-23 size), data; little-endian
@@ -12,7 +12,7 @@ const SKIPPABLE_MAGIC = 0x184d2a50;
 /** No block decompresses to more than this. */
 const BLOCK_BYTES_MAX = 128 * 1024;
 
-/** An upper bound, at most one block per frame above the truth. Throws {@link ProtocolError} if it is not zstd. */
+/** Without a declared size, each compressed block counts as the maximum. Throws {@link ProtocolError}. */
 export function zstdOutputBytesMax(input: Uint8Array): number {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   let at = 0;

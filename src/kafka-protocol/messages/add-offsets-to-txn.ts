@@ -1,9 +1,3 @@
-/**
- * AddOffsetsToTxn (key 25): tells the coordinator that a transaction commits offsets of a group.
- *
- * Version notes:
- *  - 1, 2 and 4 are the same on the wire.
- */
 import { defineApi } from '../api.ts';
 import { int16, int32, int64, string } from '../schema.ts';
 

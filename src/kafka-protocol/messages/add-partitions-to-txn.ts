@@ -1,10 +1,4 @@
-/**
- * AddPartitionsToTxn (key 24): tells the coordinator which partitions a transaction writes to.
- *
- * Version notes:
- *  - 1 and 2 are the same on the wire. 4 and 5 are for Kafka's brokers among themselves; clients that take the highest
- *    version must not find them.
- */
+/** Versions 4 and 5 are inter-broker only. If they were advertised, some clients would use them. */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * AlterClientQuotas (key 49): sets and removes quotas.
- *
- * Version notes:
- *  - 1 is flexible.
- */
 import { defineApi } from '../api.ts';
 import { array, bool, float64, int16, int32, string, text } from '../schema.ts';
 

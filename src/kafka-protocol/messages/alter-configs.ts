@@ -1,9 +1,4 @@
-/**
- * AlterConfigs (key 33): replaces the whole dynamic configuration of resources.
- *
- * Version notes:
- *  - 2 is flexible.
- */
+/** Replaces a resource's entire dynamic configuration. */
 import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * AlterPartitionReassignments (key 45): other brokers for partitions.
- *
- * Version notes:
- *  - 1 can forbid that the number of replicas changes.
- */
 import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, string, text } from '../schema.ts';
 

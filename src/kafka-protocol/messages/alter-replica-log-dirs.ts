@@ -1,4 +1,3 @@
-/** AlterReplicaLogDirs (key 34): in which directory of this broker replicas shall be. */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 

@@ -1,4 +1,3 @@
-/** AlterUserScramCredentials (key 51): creates, changes and deletes SCRAM users. The password stays with the client, which sends it salted. */
 import { defineApi, type RequestOf } from '../api.ts';
 import { array, bytes, int8, int16, int32, string, text } from '../schema.ts';
 

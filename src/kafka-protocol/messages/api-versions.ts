@@ -1,11 +1,6 @@
 /**
- * ApiVersions (key 18): which APIs and versions this broker serves; the first request of every client.
- *
- * Version notes:
- *  - 1 adds the throttle time; 3 is flexible and carries the client's software name and version; 4 may carry features
- *    whose minimum is 0.
- *  - The response header stays version 0 in every version, and a request of an unknown version is answered with error
- *    35 in a version 0 body: the client does not know yet what we speak.
+ * v4 may list features whose minimum version is 0. The response header is always v0, and an unknown request version
+ * gets UNSUPPORTED_VERSION in a v0 body, because the client does not yet know what the broker supports.
  */
 import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';

@@ -1,9 +1,3 @@
-/**
- * CreatePartitions (key 37): adds partitions to topics.
- *
- * Version notes:
- *  - 2 is flexible; 3 is the same on the wire.
- */
 import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, string, text } from '../schema.ts';
 

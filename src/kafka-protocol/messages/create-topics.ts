@@ -1,10 +1,4 @@
-/**
- * CreateTopics (key 19): creates topics.
- *
- * Version notes:
- *  - 1 adds messages and validateOnly; 4 lets -1 stand for the broker's default counts; 5 returns the configuration; 7
- *    the topic id.
- */
+/** From v4, -1 selects the broker's default partition count or replication factor. */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text, uuid } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * DeleteGroups (key 42): removes empty groups with their offsets.
- *
- * Version notes:
- *  - 2 is flexible.
- */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 

@@ -1,9 +1,4 @@
-/**
- * DeleteRecords (key 21): moves the log start of partitions; offset -1 means the high watermark.
- *
- * Version notes:
- *  - 2 is flexible.
- */
+/** Offset -1 means the high watermark. */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 

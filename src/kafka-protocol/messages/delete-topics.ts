@@ -1,9 +1,3 @@
-/**
- * DeleteTopics (key 20): deletes topics.
- *
- * Version notes:
- *  - 5 adds messages; 6 names topics or gives their ids.
- */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, int16, int32, string, text, uuid } from '../schema.ts';
 

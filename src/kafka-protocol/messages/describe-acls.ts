@@ -1,9 +1,4 @@
-/**
- * DescribeAcls (key 29): which ACLs there are.
- *
- * Version notes:
- *  - 0 has no patterns and is not served any more; 3 is the same on the wire as 2.
- */
+/** v0 has no pattern types and is not supported. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * DescribeClientQuotas (key 48): which quotas there are.
- *
- * Version notes:
- *  - 1 is flexible.
- */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bool, float64, int8, int16, int32, string, text } from '../schema.ts';
 

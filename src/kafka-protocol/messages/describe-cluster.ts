@@ -1,9 +1,3 @@
-/**
- * DescribeCluster (key 60): the brokers, without topics.
- *
- * Version notes:
- *  - 1 adds the kind of endpoint.
- */
 import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 

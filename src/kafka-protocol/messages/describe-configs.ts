@@ -1,9 +1,3 @@
-/**
- * DescribeConfigs (key 32): configuration of topics and brokers with its sources.
- *
- * Version notes:
- *  - 1 adds sources and synonyms in place of isDefault; 3 types and documentation.
- */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 

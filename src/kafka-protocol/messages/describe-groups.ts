@@ -1,9 +1,4 @@
-/**
- * DescribeGroups (key 15): state and members of groups.
- *
- * Version notes:
- *  - 3 adds authorized operations; 4 static members; 5 is flexible; 6 an error and its message for an unknown group.
- */
+/** From v6, an unknown group is an error. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bool, bytes, int16, int32, string, text } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * DescribeLogDirs (key 35): sizes of the replicas on this broker.
- *
- * Version notes:
- *  - 3 adds an error for the whole; 4 the size of the volume.
- */
 import { defineApi } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';
 

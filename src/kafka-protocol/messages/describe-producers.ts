@@ -1,4 +1,3 @@
-/** DescribeProducers (key 61): the producers that the leader of a partition remembers. */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string, text } from '../schema.ts';
 

@@ -1,4 +1,3 @@
-/** DescribeTransactions (key 65): what the coordinator knows of transactional ids. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 

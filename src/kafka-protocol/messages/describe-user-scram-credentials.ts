@@ -1,4 +1,3 @@
-/** DescribeUserScramCredentials (key 50): which users can log in with SCRAM, and with how many iterations; nothing that helps to guess a password. */
 import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 

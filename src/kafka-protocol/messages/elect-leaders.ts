@@ -1,10 +1,3 @@
-/**
- * ElectLeaders (key 43): leadership for the first replica of partitions.
- *
- * Version notes:
- *  - 1 adds the type of election and an error for the request as a whole.
- *  - 2 is flexible.
- */
 import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 

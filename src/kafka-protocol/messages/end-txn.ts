@@ -1,9 +1,4 @@
-/**
- * EndTxn (key 26): commits or aborts a transaction.
- *
- * Version notes:
- *  - 1, 2 and 4 are the same on the wire; 5 returns the identity for the next transaction.
- */
+/** v5 returns the producer id and epoch for the next transaction. */
 import { defineApi } from '../api.ts';
 import { bool, int16, int32, int64, string } from '../schema.ts';
 

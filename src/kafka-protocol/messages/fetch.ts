@@ -1,11 +1,4 @@
-/**
- * Fetch (key 1): reads record batches from partitions, waiting for new ones.
- *
- * Version notes:
- *  - 5 adds the log start offset; 7 fetch sessions; 9 the leader epoch of the reader; 10 allows zstd; 11 rack and
- *    preferred replica; 12 divergence; 13 topic ids instead of names; 15 moves the replica id into a tag; 16 may name
- *    new leaders.
- */
+/** v10 allows zstd. */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, int8, int16, int32, int64, records, string, struct, uuid } from '../schema.ts';
 

@@ -1,10 +1,4 @@
-/**
- * FindCoordinator (key 10): which broker coordinates a group or a transactional id.
- *
- * Version notes:
- *  - 1 adds the key type (0 group, 1 transaction); 4 asks for many keys at once and moves the answer into an array; 5
- *    and 6 are the same on the wire.
- */
+/** `keyType` is 0 for a group and 1 for a transactional id. */
 import { defineApi } from '../api.ts';
 import { array, int8, int16, int32, string, text } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * Heartbeat (key 12): a member says that it lives and learns of a rebalance.
- *
- * Version notes:
- *  - 1 adds the throttle time; 3 static members; 4 is flexible.
- */
 import { defineApi } from '../api.ts';
 import { int16, int32, string } from '../schema.ts';
 

@@ -1,10 +1,4 @@
-/**
- * IncrementalAlterConfigs (key 44): changes single configuration keys; operation 0 set, 1 delete, 2 append, 3
- * subtract.
- *
- * Version notes:
- *  - 1 is flexible.
- */
+/** `configOperation`: 0 set, 1 delete, 2 append, 3 subtract. */
 import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 

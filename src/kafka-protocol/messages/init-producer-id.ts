@@ -1,9 +1,4 @@
-/**
- * InitProducerId (key 22): gives a producer its id and epoch.
- *
- * Version notes:
- *  - 3 carries the id and epoch it has; 4 may answer PRODUCER_FENCED; 5 is the same on the wire.
- */
+/** v4 may return PRODUCER_FENCED. */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { int16, int32, int64, string } from '../schema.ts';
 

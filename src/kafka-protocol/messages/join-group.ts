@@ -1,10 +1,4 @@
-/**
- * JoinGroup (key 11): a member enters a group or takes part in its rebalance.
- *
- * Version notes:
- *  - 1 adds the rebalance timeout; 4 makes a member without id come again with the one it is given; 5 adds static
- *    members; 7 returns the protocol type; 8 adds a reason; 9 tells the leader to skip the assignment.
- */
+/** From v4, a member without an id must join again with the id that it is assigned. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bool, bytes, int16, int32, string } from '../schema.ts';
 

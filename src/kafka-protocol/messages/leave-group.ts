@@ -1,9 +1,3 @@
-/**
- * LeaveGroup (key 13): members leave a group.
- *
- * Version notes:
- *  - 0-2 name one member; 3 names many, also static ones by instance id; 5 adds a reason.
- */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 

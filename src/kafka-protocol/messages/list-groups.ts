@@ -1,9 +1,3 @@
-/**
- * ListGroups (key 16): the groups that this broker coordinates.
- *
- * Version notes:
- *  - 4 filters by state and returns it; 5 does the same with the type.
- */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 

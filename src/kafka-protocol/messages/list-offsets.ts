@@ -1,10 +1,4 @@
-/**
- * ListOffsets (key 2): the offset that belongs to a timestamp, or to the ends of a log.
- *
- * Version notes:
- *  - 2 adds the isolation level; 4 leader epochs; 7 the record with the highest timestamp (-3); 8 the local log start
- *    (-4); 9 the tiered end (-5).
- */
+/** Special timestamps: -1 latest, -2 earliest, -3 max timestamp (v7), -4 earliest local (v8), -5 latest tiered (v9). */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bound64, int8, int16, int32, int64, string } from '../schema.ts';
 

@@ -1,4 +1,3 @@
-/** ListPartitionReassignments (key 46): partitions that are on their way to other brokers. One version. */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, string, text } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * ListTransactions (key 66): the transactional ids that a broker coordinates.
- *
- * Version notes:
- *  - 1 can ask for those that are open for some time only.
- */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 

@@ -1,11 +1,4 @@
-/**
- * Metadata (key 3): brokers, and topics with their partitions and leaders.
- *
- * Version notes:
- *  - 0 has no null: an empty list of topics means all of them. From 1 on null means all and an empty list none.
- *  - 4 adds allowAutoTopicCreation; 5 offline replicas; 7 leader epochs; 8 authorized operations; 10 topic ids in the
- *    response; 12 lookup by topic id, where a topic's name may be null.
- */
+/** All topics are requested with an empty list in v0, and with null from v1. v12 allows lookup by topic id. */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, bool, int16, int32, string, uuid } from '../schema.ts';
 

@@ -1,10 +1,4 @@
-/**
- * OffsetCommit (key 8): stores positions of a group.
- *
- * Version notes:
- *  - 1 has a commit timestamp for each partition; 2-4 a retention time; 6 adds leader epochs; 7 static members; 9 the
- *    epochs of the newer group protocol.
- */
+/** v9 adds the member epochs of the newer group protocol. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bound64, int16, int32, int64, string } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * OffsetDelete (key 47): forgets single positions of a group.
- *
- * Version notes:
- *  - Never became flexible.
- */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, string } from '../schema.ts';
 

@@ -1,10 +1,4 @@
-/**
- * OffsetFetch (key 9): reads the stored positions of groups.
- *
- * Version notes:
- *  - From 2 on null topics mean all of a group; 5 adds leader epochs; 7 asks for stable offsets only; 8 asks for many
- *    groups and moves the answer into an array; 9 adds member and epoch.
- */
+/** From v2, null topics means all of the group's topics. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bool, int16, int32, int64, string } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * OffsetForLeaderEpoch (key 23): where a leader epoch ended, so that a consumer notices truncation.
- *
- * Version notes:
- *  - 3 adds the replica id; 4 is flexible.
- */
 import { defineApi } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 

@@ -1,12 +1,6 @@
 /**
- * Produce (key 0): appends one record batch to each of some partitions.
- *
- * Version notes:
- *  - 0-2 carry older message formats and are not served; they are advertised all the same, as Kafka 4 does, because
- *    older librdkafka asks for version 0 before it compresses.
- *  - 3 requires record batches of format 2; 5 returns the log start offset; 7 allows zstd; 8 reports single records;
- *    10 may name the new leader; 11 and 12 are the same on the wire.
- *  - A request with acks 0 has no response.
+ * v0-2 use old message formats and are not supported. They are still advertised, as in Kafka 4, because older
+ * librdkafka versions compress only if v0 is listed. v7 allows zstd. A request with acks=0 has no response.
  */
 import { defineApi, type RequestOf, type ResponseOf } from '../api.ts';
 import { array, int16, int32, int64, records, string, struct, text } from '../schema.ts';

@@ -1,9 +1,3 @@
-/**
- * SaslAuthenticate (key 36): carries the tokens of the mechanism that SaslHandshake chose.
- *
- * Version notes:
- *  - 1 tells how long the session lasts until the client has to log in again; 2 is flexible.
- */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { bytes, int16, int64, text } from '../schema.ts';
 

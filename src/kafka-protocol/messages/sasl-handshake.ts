@@ -1,9 +1,4 @@
-/**
- * SaslHandshake (key 17): a client chooses how it will prove who it is.
- *
- * Version notes:
- *  - After version 0 the tokens of the mechanism follow bare, each with its length in front; after 1 they are in SaslAuthenticate.
- */
+/** After v0, SASL tokens are sent raw with a length prefix. After v1, they are sent in SaslAuthenticate. */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, string } from '../schema.ts';
 

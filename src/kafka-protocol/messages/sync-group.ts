@@ -1,9 +1,3 @@
-/**
- * SyncGroup (key 14): the leader hands in the assignment, every member gets its part.
- *
- * Version notes:
- *  - 3 adds static members; 5 states protocol type and name in both directions.
- */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, bytes, int16, int32, string } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * TxnOffsetCommit (key 28): positions of a group that become its own when the transaction commits.
- *
- * Version notes:
- *  - 2 adds leader epochs; 3 says which member of which generation commits; 4 and 5 are the same on the wire.
- */
 import { defineApi, type ResponseOf } from '../api.ts';
 import { array, int16, int32, int64, string } from '../schema.ts';
 

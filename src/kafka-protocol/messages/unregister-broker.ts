@@ -1,4 +1,3 @@
-/** UnregisterBroker (key 64): takes a broker that is gone for good out of the cluster's metadata. One version. */
 import { defineApi } from '../api.ts';
 import { int16, int32, text } from '../schema.ts';
 

@@ -1,9 +1,3 @@
-/**
- * UpdateFeatures (key 57): raises versions that all brokers of a cluster must have agreed on.
- *
- * Version notes:
- *  - 1 says by a type, not by a flag, that versions may go down, and can only validate.
- */
 import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, string, text } from '../schema.ts';
 

@@ -14,12 +14,12 @@ const FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f' };
 
 interface Token {
-  /** A quoted one is a word, whatever is in it. */
+  /** A quoted token is always a word. */
   readonly kind: 'word' | '=' | ';';
   readonly text: string;
 }
 
-/** Throws an error that says what is missing; never with a value, as some are secret. */
+/** Errors never include a value, since it may be a secret. */
 export function parseJaasConfig(text: string): JaasConfig {
   const tokens = tokensOf(text);
   const [module, flag, ...rest] = tokens;
@@ -27,14 +27,14 @@ export function parseJaasConfig(text: string): JaasConfig {
     throw new Error('It does not begin with the name of a login module');
   }
   if (flag === undefined || !FLAGS.includes(flag.text.toLowerCase())) {
-    throw new Error('There is no "required" behind the login module');
+    throw new Error('The login module must be followed by "required"');
   }
-  if (rest.pop()?.kind !== ';') throw new Error('There is no ";" at its end');
+  if (rest.pop()?.kind !== ';') throw new Error('It must end with ";"');
   const options = new Map<string, string>();
   for (let at = 0; at < rest.length; at += 3) {
     const [name, sign, value] = rest.slice(at, at + 3);
     if (name?.kind !== 'word' || sign?.kind !== '=' || value?.kind !== 'word') {
-      throw new Error(`Option ${at / 3 + 1} behind "required" is not NAME="VALUE"`);
+      throw new Error(`Option ${at / 3 + 1} after "required" is not NAME="VALUE"`);
     }
     options.set(name.text, value.text);
   }
@@ -47,7 +47,7 @@ function tokensOf(text: string): Token[] {
   TOKEN.lastIndex = 0;
   while (TOKEN.lastIndex < end) {
     const match = TOKEN.exec(text);
-    if (match === null) throw new Error('A quotation mark has no other one');
+    if (match === null) throw new Error('A quotation mark is not closed');
     const [, double, single, word, sign] = match;
     if (sign === '=' || sign === ';') tokens.push({ kind: sign, text: sign });
     else tokens.push({ kind: 'word', text: word ?? unescaped(double ?? single ?? '') });

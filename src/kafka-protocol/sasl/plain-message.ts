@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 
 export interface PlainMessage {
-  /** As whom the client wants to act; empty if as itself. */
+  /** The user to act as; empty for the authenticated user. */
   readonly authorizationId: string;
   readonly user: string;
   readonly password: string;

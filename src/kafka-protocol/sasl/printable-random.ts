@@ -1,7 +1,6 @@
 /** Random bytes as Kafka writes the nonces and salts of SCRAM: 130 bits in letters and digits. */
 const BITS = 130;
 
-/** Bytes that are needed for one. */
 export const PRINTABLE_RANDOM_BYTES = 17;
 
 export function printableRandom(bytes: Uint8Array): string {

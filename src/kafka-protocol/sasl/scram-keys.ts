@@ -3,9 +3,9 @@ import { createHash, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto
 
 export interface ScramMechanism {
   readonly name: string;
-  /** In Kafka's messages. */
+  /** Kafka's wire code. */
   readonly code: number;
-  /** As OpenSSL calls it. */
+  /** OpenSSL's name. */
   readonly hash: string;
   readonly hashBytes: number;
 }
@@ -15,13 +15,13 @@ export const SCRAM_MECHANISMS: readonly ScramMechanism[] = [
   { name: 'SCRAM-SHA-512', code: 2, hash: 'sha512', hashBytes: 64 },
 ];
 
-/** What a server knows of a password. */
+/** What the server stores instead of the password. */
 export interface ScramKeys {
   readonly storedKey: Uint8Array;
   readonly serverKey: Uint8Array;
 }
 
-/** Takes milliseconds, which is its purpose. */
+/** Deliberately slow: takes milliseconds. */
 export function saltPassword(
   { hash, hashBytes }: ScramMechanism,
   password: string,
@@ -42,7 +42,7 @@ export function clientProof(mechanism: ScramMechanism, saltedPassword: Uint8Arra
   return xor(clientKey, hmac(mechanism, storedKeyOf(mechanism, clientKey), authMessage));
 }
 
-/** Whether whoever made the proof knows the password of `storedKey`. Takes as long either way. */
+/** Verifies a client proof in constant time. */
 export function isProof(
   mechanism: ScramMechanism,
   proof: Uint8Array,

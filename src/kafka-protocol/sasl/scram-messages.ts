@@ -12,11 +12,11 @@ export interface ClientFirst {
   /** Everything before `bare`; the last message of the client repeats it. */
   readonly header: string;
   readonly bare: string;
-  /** As whom the client wants to act; empty if as itself. */
+  /** The user to act as; empty for the authenticated user. */
   readonly authorizationId: string;
   readonly user: string;
   readonly nonce: string;
-  /** Kafka's: the user is the id of a delegation token. */
+  /** A Kafka extension: `user` is a delegation token id. */
   readonly isToken: boolean;
 }
 
@@ -71,23 +71,23 @@ export function readClientFinal(bytes: Uint8Array): ClientFinal | undefined {
   return { header: Buffer.from(header, 'base64').toString(), nonce, proof: Buffer.from(proof, 'base64'), withoutProof };
 }
 
-/** Without the proof, which is made from it. */
+/** Omits the proof, which is computed from this text. */
 export function writeClientFinal(header: string, nonce: string): string {
   return `c=${Buffer.from(header).toString('base64')},r=${nonce}`;
 }
 
-/** The signature by which the server shows that it knows the password, too. */
+/** Returns the server signature. */
 export function readServerFinal(bytes: Uint8Array): Uint8Array | undefined {
   const match = SERVER_FINAL.exec(textOf(bytes));
   return match === null ? undefined : Buffer.from(match[1]!, 'base64');
 }
 
-/** What is signed at both ends. */
+/** The text that both sides sign. */
 export function authMessage(clientFirstBare: string, serverFirst: string, clientFinalWithoutProof: string): string {
   return `${clientFirstBare},${serverFirst},${clientFinalWithoutProof}`;
 }
 
-/** Empty, which no message is, for what is not text. */
+/** Invalid UTF-8 becomes the empty string, which matches no message. */
 function textOf(bytes: Uint8Array): string {
   return isUtf8(bytes) ? Buffer.from(bytes).toString() : '';
 }
