@@ -3,7 +3,7 @@ import type { Target } from './open-socket.ts';
 import { Probe } from './probe.ts';
 import { WatchedConnection } from './watched-connection.ts';
 
-/** Time is counted in timer ticks, so that a stall of this process is not taken for silence of the broker. */
+/** Time is counted in timer ticks, so that a stall of this process is not mistaken for a silent broker. */
 const SILENCE_TICKS = 20;
 const PROBE_AT_TICK = SILENCE_TICKS / 2;
 /** An unused probe connection is closed before a firewall drops it silently. */
@@ -11,7 +11,7 @@ const PROBE_IDLE_MS = 30_000;
 /** A broker may be gone for good, so probing it has to end. */
 const FROZEN_MS_MAX = 60_000;
 
-/** Watches all connections to one broker, and cuts them when the broker responds neither to them nor to a probe. */
+/** Watches all connections to one broker, and closes them if it responds neither on them nor to a probe. */
 export class BrokerWatch {
   readonly #target: Target;
   readonly #silenceMs: number;
@@ -52,7 +52,7 @@ export class BrokerWatch {
 
   #probeAnswered(): void {
     this.#silentTicks = 0;
-    // A SASL listener limits the requests and the time before a login, and the number of such connections.
+    // A SASL listener limits the number, lifetime and requests of unauthenticated connections.
     const mayStayOpen = !this.isFrozen && ![...this.#connections].some(({ usesSasl }) => usesSasl);
     if (!mayStayOpen) this.#probe.close();
     this.#frozenAtMs = undefined;

@@ -3,13 +3,13 @@ import { ApiKey } from '../kafka-protocol/api-keys.ts';
 import { FrameCounter } from './frame-counter.ts';
 import { openSocket, type Target } from './open-socket.ts';
 
-/** Size, API key, version 1, correlation id and an empty client id. Brokers answer it before any login. */
+/** Size, API key, version 1, correlation id and an empty client id. It needs no authentication. */
 const API_VERSIONS = Uint8Array.of(0, 0, 0, 10, 0, ApiKey.ApiVersions, 0, 1, 0, 0, 0, 0, 0, 0);
 /** The last field of the response. */
 const THROTTLE_TIME_BYTES = 4;
 const UNREACHABLE = new Set(['EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH', 'ETIMEDOUT']);
 
-/** A second connection to a broker, which asks whether its process still responds. It keeps no process alive. */
+/** A second connection that checks whether a broker still responds. It does not keep the process alive. */
 export class Probe {
   #socket: Socket | undefined;
   readonly #target: Target;

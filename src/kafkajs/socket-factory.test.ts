@@ -74,7 +74,7 @@ describe('createSocketFactory', () => {
     expect((await survivesProbes(server, socket)).size).toBe(1);
   });
 
-  it('cuts all connections to a silent broker, and refuses new ones until it responds', async () => {
+  it('closes all connections to a silent broker, and rejects new ones until it responds', async () => {
     let isFrozen = true;
     const { server, port } = await startBroker((probe) => isFrozen || probe.write(RESPONSE));
     // Only the first of two pipelined requests is answered.
@@ -116,7 +116,7 @@ describe('createSocketFactory', () => {
   });
 });
 
-it('FrameCounter counts complete frames however the stream is cut', () => {
+it('FrameCounter counts complete frames however the stream is split', () => {
   const sizes = fc.array(fc.nat(600), { minLength: 1 });
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 700 }), (lengths, step) => {

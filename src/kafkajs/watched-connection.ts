@@ -30,7 +30,7 @@ export class WatchedConnection {
   }
 
   cut(error: Error): void {
-    // kafkajs would blame an error of a socket that it has ended on the socket that replaced it.
+    // kafkajs would attribute an error on a socket that it has ended to that socket's replacement.
     this.socket.destroy(this.socket.writableEnded ? undefined : error);
   }
 }

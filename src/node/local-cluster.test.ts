@@ -20,7 +20,7 @@ const ports = (environment: NodeJS.ProcessEnv = {}): number[] =>
   localClusterPorts({ XDG_DATA_HOME: join(root, 'home'), ...environment }, [root]);
 
 describe('ports of the local cluster', () => {
-  it('are 9092 alone without a cluster of cluster.sh', () => {
+  it('default to 9092 when cluster.sh has no cluster', () => {
     expect(ports()).toEqual([9092]);
   });
 

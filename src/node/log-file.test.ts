@@ -12,7 +12,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 describe('LogFile', () => {
-  test('adds to a file that only its owner reads, and begins a new one when told', () => {
+  test('appends to an owner-only file, and starts a new one on reopen', () => {
     const path = join(directory, 'audit.log');
     const file = new LogFile(path);
     file.write('one\n');
@@ -26,7 +26,7 @@ describe('LogFile', () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  test('goes on in the old file if there can be no new one', () => {
+  test('keeps the old file if reopening fails', () => {
     const folder = join(directory, 'logs');
     mkdirSync(folder);
     const file = new LogFile(join(folder, 'audit.log'));
@@ -37,7 +37,7 @@ describe('LogFile', () => {
     expect(readFileSync(join(`${folder}.old`, 'audit.log'), 'utf8')).toBe('one\n');
   });
 
-  test('takes no pipe, which would wait for its reader', () => {
+  test('rejects a pipe, which could block', () => {
     const path = join(directory, 'pipe');
     execFileSync('mkfifo', [path]);
     expect(() => new LogFile(path)).toThrow('ENXIO');

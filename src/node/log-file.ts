@@ -1,4 +1,4 @@
-/** A log of its own in a file, for which nothing ever waits. Another program may rename the file; {@link reopen} begins a new one. */
+/** A non-blocking log file. For rotation, rename it and call {@link reopen}. */
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { LogOutput } from './log-output.ts';
 
@@ -8,17 +8,16 @@ export class LogFile {
   readonly #path: string;
   #fd: number;
   #output: LogOutput;
-  /** Of the files before this one. */
+  /** Lines dropped before the last reopen. */
   #droppedBefore = 0;
 
-  /** Throws if the file can not be written. */
+  /** Throws if the file cannot be written. */
   constructor(path: string) {
     this.#path = path;
     this.#fd = openForLines(path);
     this.#output = LogOutput.open(this.#fd);
   }
 
-  /** Lines that found no room. */
   get dropped(): number {
     return this.#droppedBefore + this.#output.dropped;
   }
@@ -27,7 +26,7 @@ export class LogFile {
     this.#output.write(line);
   }
 
-  /** Throws if there can be no new file; the old one stays in use then. */
+  /** If this throws, the old file stays in use. */
   reopen(): void {
     const fd = openForLines(this.#path);
     this.end();
@@ -48,5 +47,5 @@ function openForLines(path: string): number {
   const fd = openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, PRIVATE);
   if (fstatSync(fd).isFile()) return fd;
   closeSync(fd);
-  throw new Error('It is not a file');
+  throw new Error('It is not a regular file');
 }

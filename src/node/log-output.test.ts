@@ -15,7 +15,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 describe('LogOutput', () => {
-  test('drops and counts lines that nobody takes, and says so when somebody does', async () => {
+  test('drops lines while the pipe is full, and reports the count when it drains', async () => {
     const path = join(directory, 'pipe');
     execFileSync('mkfifo', [path]);
     const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
@@ -37,7 +37,7 @@ describe('LogOutput', () => {
     expect(lines.slice(0, -1)).toEqual(Array.from({ length: LINES - output.dropped }, () => LINE.trimEnd()));
   });
 
-  test('goes on where the disk of the log is full', () => {
+  test("keeps running when the log's disk is full", () => {
     const full = openSync('/dev/full', 'w');
     const output = LogOutput.open(full);
     for (let i = 0; i < LINES; i++) output.write(LINE);
@@ -55,7 +55,7 @@ describe('LogOutput', () => {
     closeSync(file);
   });
 
-  test('lets a process end whose standard output nobody reads', async () => {
+  test('lets the process exit although stdout is not being read', async () => {
     const module = new URL('./log-output.ts', import.meta.url).href;
     const program = `
       const { LogOutput } = await import('${module}');

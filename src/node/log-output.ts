@@ -1,24 +1,23 @@
 /**
- * Where the lines of the log go: standard output, for which nothing ever waits. What finds no room (a pipe that nobody
- * reads, a full disk) is kept for a while, up to a limit; what comes then is dropped and counted, and the count is said
- * as soon as lines get through again.
+ * Non-blocking log output. Lines that cannot be written (an unread pipe, a full disk) are buffered up to a limit.
+ * Further lines are dropped, and their count is logged when writing resumes.
  */
 import * as fs from 'node:fs';
 
 const WAITING_BYTES_MAX = 2 ** 20;
 const RETRY_MS = 100;
 const BLOCKED_RETRIES = 20;
-/** A reader that is alive takes the last lines within this time. */
+/** How long exit waits for buffered lines. */
 const LAST_LINES_MS = 250;
 const LAST_LINES_PAUSE_MS = 10;
 
 export class LogOutput {
   readonly #fd: number;
-  /** Lines, the first one maybe without what was written of it. */
+  /** The first buffer may be the rest of a partly written line. */
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #timer: NodeJS.Timeout | undefined;
-  /** Of them, how many were not spoken of yet. */
+  /** Dropped lines that are not yet reported. */
   #untold = 0;
   #retries = 0;
   dropped = 0;
@@ -31,12 +30,12 @@ export class LogOutput {
     return new LogOutput(withoutWaiting(fd));
   }
 
-  /** Lines have been waiting for seconds. A quiet broker may take days from here to the first that is dropped. */
+  /** Output has been stuck for seconds. A quiet broker may take days from here to drop its first line. */
   get isBlocked(): boolean {
     return this.#retries >= BLOCKED_RETRIES;
   }
 
-  /** A line with its end. */
+  /** `line` includes its newline. */
   write(line: string): void {
     const bytes = Buffer.from(line);
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes.length > WAITING_BYTES_MAX) {
@@ -48,7 +47,7 @@ export class LogOutput {
     if (this.#timer === undefined) this.#flush();
   }
 
-  /** The process ends: gives the last lines a moment, no more. */
+  /** Flushes for a short time before the process exits. */
   end(): void {
     clearTimeout(this.#timer);
     const untilMs = performance.now() + LAST_LINES_MS;
@@ -66,11 +65,10 @@ export class LogOutput {
     this.#retries = this.#writeWaiting() ? 0 : this.#retries + 1;
     if (this.#retries === 0) return;
     this.#timer = setTimeout(() => this.#flush(), RETRY_MS);
-    // A process that has nothing else to do ends.
     this.#timer.unref();
   }
 
-  /** False: some of it found no room. */
+  /** Returns false if some output is still buffered. */
   #writeWaiting(): boolean {
     for (;;) {
       while (this.#waiting.length > 0) {
@@ -92,15 +90,15 @@ export class LogOutput {
     try {
       return fs.writeSync(this.#fd, bytes);
     } catch {
-      // Whatever is wrong with the log, the broker goes on.
+      // A logging failure must not stop the broker.
       return 0;
     }
   }
 }
 
-const LOST_LINES = 'Lines of this log were dropped, because nobody took them or its disk was full';
+const LOST_LINES = 'Log lines were dropped because the output was blocked or its disk was full';
 
-/** A descriptor of the same file on which a write never waits. Files on a disk never do for long. */
+/** Returns a non-blocking descriptor for the same output. Regular files never block for long. */
 function withoutWaiting(fd: number): number {
   try {
     if (fs.fstatSync(fd).isFile()) return fd;
@@ -108,11 +106,11 @@ function withoutWaiting(fd: number): number {
     return fd;
   }
   try {
-    // Anew, so that other processes with the same pipe or terminal keep theirs as it is.
+    // Reopened, so that O_NONBLOCK does not affect other processes on the same pipe or terminal.
     const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = fs.constants;
     return fs.openSync(`/proc/self/fd/${fd}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
   } catch {
-    // A socket can not be opened anew, and not every system has this directory. Node makes its own streams so.
+    // Sockets cannot be reopened, and /proc may be missing. Creating Node's stream makes the fd non-blocking.
     void (fd === 1 ? process.stdout : process.stderr);
     return fd;
   }

@@ -1,11 +1,10 @@
-/** Facts about this process. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 
 export interface NodeProcessFacts {
   readonly residentBytes: number;
   readonly heapUsedBytes: number;
   readonly externalBytes: number;
-  /** Resident, and neither V8's heap nor buffers: the program itself, and what the C library keeps of what was freed. */
+  /** Resident memory outside V8's heap and buffers: code, and freed memory that the C allocator retains. */
   readonly unaccountedBytes: number;
   readonly cpuSeconds: number;
   readonly startTimeSeconds: number;
@@ -19,7 +18,7 @@ export function nodeProcessFacts(): NodeProcessFacts {
     residentBytes: rss,
     heapUsedBytes: heapUsed,
     externalBytes: external,
-    // Buffers that nobody has written to yet take no memory.
+    // Can be negative, because untouched buffers are not resident.
     unaccountedBytes: Math.max(0, rss - heapTotal - external),
     cpuSeconds: (user + system) / 1e6,
     startTimeSeconds: performance.timeOrigin / 1000,
@@ -27,26 +26,26 @@ export function nodeProcessFacts(): NodeProcessFacts {
   };
 }
 
-/** Undefined where the system does not say. */
+/** Undefined if the OS does not report it. */
 function openDescriptors(): number | undefined {
-  // Linux counts them itself since 6.2; a list of thousands would hold everything else up.
+  // Linux 6.2+ reports the count as the size. Listing thousands of entries would block the event loop.
   const counted = statSync('/proc/self/fd', { throwIfNoEntry: false })?.size ?? 0;
   if (counted > 0) return counted;
   try {
-    // One of them reads the directory.
+    // Exclude the descriptor used for the listing.
     return readdirSync('/dev/fd').length - 1;
   } catch {
     return undefined;
   }
 }
 
-/** Files and connections that this process may have open at a time; Node has raised it as far as it may. */
+/** The soft limit on descriptors, which Node has already raised as far as it can. */
 export function descriptorsMax(): number {
   let limits = '';
   try {
     limits = readFileSync('/proc/self/limits', 'utf8');
   } catch {
-    // Linux only; the report takes much longer.
+    // Not Linux: fall back to the much slower diagnostic report.
   }
   const [, limit] = /^Max open files\s+(\S+)/m.exec(limits) ?? [];
   const reported = limit ?? (process.report.getReport() as DiagnosticReport).userLimits?.open_files?.soft;

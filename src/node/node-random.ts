@@ -1,4 +1,3 @@
-/** Randomness of the machine. */
 import { randomBytes } from 'node:crypto';
 import type { Random } from '../std/environment.ts';
 

@@ -1,32 +1,31 @@
-/** A program in a worker thread of Node: started by the first call, started anew by the first one after it crashed. */
+/** Runs a program in a worker thread, which starts on the first call and restarts on the next call after a crash. */
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import type { Thread, ThreadMessage } from '../std/thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
 
-/** Buffers are not counted. A program that needs more is ended, and its process goes on. */
+/** Excludes buffers. A worker that exceeds it is terminated, and the process survives. */
 const HEAP_MIB_MAX = 1024;
 
-/** What a program in a thread sends for a call. */
 export type ThreadAnswer =
   | { readonly kind: 'answered'; readonly message: PackedMessage }
   | { readonly kind: 'failed'; readonly reason: string };
 
 interface Running {
   readonly worker: Worker;
-  /** Of the call that it works on. */
+  /** Settles the call in progress. */
   settle: { resolve(message: ThreadMessage): void; reject(error: Error): void } | undefined;
 }
 
 export class NodeThread implements Thread {
   readonly #program: URL;
   #running: Running | undefined;
-  /** The end of the last call: the next one waits for it. */
+  /** Serializes calls. */
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  /** `program` calls `serveThread`. A file in TypeScript is run by what the sources are run with. */
+  /** `program` must call `serveThread`. A TypeScript file is run with tsx. */
   constructor(program: URL) {
     this.#program = program;
   }
@@ -50,7 +49,7 @@ export class NodeThread implements Thread {
     this.#running ??= this.#start();
     const running = this.#running;
     const { worker } = running;
-    // An idle thread keeps no process from ending.
+    // Only a busy thread keeps the process alive.
     worker.ref();
     try {
       return await new Promise<ThreadMessage>((resolve, reject) => {
@@ -91,7 +90,7 @@ export class NodeThread implements Thread {
 function startWorker(program: URL): Worker {
   const resourceLimits = { maxOldGenerationSizeMb: HEAP_MIB_MAX };
   if (!program.pathname.endsWith('.ts')) return new Worker(program, { resourceLimits });
-  // The loader of a thread is not that of its process.
+  // Workers do not inherit the process's loader.
   const loader = pathToFileURL(createRequire(program).resolve('tsx/esm/api').replace(/cjs$/, 'mjs')).href;
   const start = `import('${loader}').then(({ tsImport }) => tsImport('${program.href}', '${program.href}'))`;
   return new Worker(start, { eval: true, resourceLimits });

@@ -1,4 +1,3 @@
-/** Clock and timers of the machine. */
 import { performance } from 'node:perf_hooks';
 import type { Clock, TimerHandle, Timers } from '../std/environment.ts';
 

@@ -15,7 +15,7 @@ function newFolder(): string {
   return folder;
 }
 
-/** Nothing of the machine that the test runs on. */
+/** Isolated from the test machine's configuration. */
 const surroundings = { environment: { HOME: '/nowhere' } };
 const keys = { 's3.access-key-id': FAKE_KEYS.accessKeyId, 's3.secret-access-key': FAKE_KEYS.secretAccessKey };
 
@@ -28,7 +28,7 @@ describe('openObjectStore', () => {
     }
   });
 
-  it('opens a bucket with what lies below the address', async () => {
+  it('opens a bucket with a key prefix', async () => {
     const server = await FakeS3.start();
     cleanups.push(() => server.close());
     const settings = { 's3.endpoint': server.endpoint, ...keys, 's3.unknown': 'of a catalog' };

@@ -1,4 +1,4 @@
-/** Finds the store that an address means, as Iceberg's users write addresses and settings. */
+/** Opens an object store by URL, with Iceberg's names for settings. */
 import { type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
 import { unservedStore } from '../std/unserved-store.ts';
 import { FolderObjectStore } from './disk/folder-object-store.ts';
@@ -6,15 +6,15 @@ import { type EncryptionSettings, encryptionHeaders } from './s3/encryption-head
 import { type AwsSettings, type AwsSurroundings, findAwsAccess } from './s3/find-aws-access.ts';
 import { S3ObjectStore } from './s3/s3-object-store.ts';
 
-/** Those of Iceberg's file access that we know; others, which a catalog may send along, mean nothing here. */
+/** The supported Iceberg FileIO properties. Others that a catalog sends are ignored. */
 export interface ObjectStoreSettings extends AwsSettings, EncryptionSettings {
-  /** `true`, which is the default with an endpoint: the bucket is in the path. `false`: before the host's name. */
+  /** `true` puts the bucket in the path instead of the host name. It is the default with a custom endpoint. */
   readonly 's3.path-style-access'?: string | undefined;
 }
 
 export interface OpenedObjectStore {
   readonly store: ObjectStore;
-  /** What keys below the address begin with: empty, or with a slash at its end. */
+  /** Empty, or ending with a slash. */
   readonly prefix: string;
 }
 
@@ -29,11 +29,11 @@ export async function openObjectStore(
   folderOptions: { readonly isShared?: boolean } = {},
 ): Promise<OpenedObjectStore> {
   const folder = /^(?:file:\/\/)?(\/.*)$/.exec(address)?.[1];
-  // As it is written: readers of tables do not decode addresses either.
+  // Not URL-decoded, because table readers do not decode locations either.
   if (folder !== undefined) return { store: await FolderObjectStore.open(folder, folderOptions), prefix: '' };
   const [, bucket, rest = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/.exec(address) ?? [];
   if (bucket === undefined) {
-    const problem = unservedStore(address) ?? 'Not the address of a store';
+    const problem = unservedStore(address) ?? 'Not an object store URL';
     throw new ObjectStoreError('refused', `${problem}: ${address}. Allowed: ${ALLOWED}`);
   }
   const prefix = rest.replace(/\/+$/, '');

@@ -1,16 +1,16 @@
 /**
- * Bytes on their way between threads: many small pieces become one buffer, which changes hands. Others go as they are: those on shared
- * memory, and buffers that their thread gives away.
+ * Packs bytes for another thread. Small pieces are copied into one transferable buffer. Shared memory, and whole
+ * buffers that the sender gives away, are passed without copying.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ThreadMessage } from '../std/thread.ts';
 
-/** So much is copied at once: well below a millisecond. */
+/** Copying this much takes well under a millisecond. */
 const BYTES_PER_TURN = 2 ** 18;
 
 export interface PackedMessage {
   readonly body: unknown;
-  /** Of the pieces in their order; −1 stands for the next one of `whole`. */
+  /** The length of each piece; −1 stands for the next entry of `whole`. */
   readonly lengths: Float64Array;
   readonly copied: ArrayBuffer;
   readonly whole: readonly Uint8Array[];
@@ -21,7 +21,7 @@ export interface Packed {
   readonly transfer: readonly ArrayBuffer[];
 }
 
-/** With `givesAway`, buffers that a piece covers from end to end leave this thread. */
+/** With `givesAway`, a piece that covers its entire buffer is transferred, and so detached here. */
 export async function pack({ body, bytes }: ThreadMessage, givesAway: boolean): Promise<Packed> {
   const lengths = new Float64Array(bytes.length);
   const whole: Uint8Array[] = [];

@@ -1,8 +1,8 @@
-/** Commands that a user gave, as a shell runs them. */
+/** Runs user-supplied shell commands. */
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
-/** What it prints is seen. Rejects if it fails. */
+/** Inherits stdio. Rejects if the command fails. */
 export function runShell(command: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn('sh', ['-c', command], { stdio: 'inherit' });
@@ -14,7 +14,7 @@ export function runShell(command: string): Promise<void> {
   });
 }
 
-/** Resolves with what it prints. Rejects if it fails. */
+/** Resolves to stdout. Rejects if the command fails. */
 export async function readShell(command: string): Promise<string> {
   return (await promisify(execFile)('sh', ['-c', command])).stdout;
 }

@@ -1,4 +1,4 @@
-/** The inside of a {@link NodeThread}: answers its calls, one after the other. */
+/** The worker side of a {@link NodeThread}. */
 import { getPriority, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../std/assert.ts';
@@ -7,14 +7,14 @@ import type { ThreadMessage } from '../std/thread.ts';
 import type { ThreadAnswer } from './node-thread.ts';
 import { type PackedMessage, pack, unpack } from './packed-message.ts';
 
-/** Below the threads that clients wait for; when those are busy, this one gets a tenth of a core. */
+/** Lower priority than the threads that serve clients. Against a busy one, this gets a tenth of a core. */
 const NICENESS = 10;
 const NICENESS_MAX = 19;
 
-/** Buffers that an answer covers from end to end are gone afterwards. An error goes to the caller as its message. */
+/** Whole buffers in a result are transferred, and so detached. Only an error's message reaches the caller. */
 export function serveThread(answer: (message: ThreadMessage) => Promise<ThreadMessage>): void {
   const port = parentPort;
-  assert(port !== null, 'This program runs in a thread');
+  assert(port !== null, 'This program must run in a worker thread');
   giveWay();
   port.on('message', async (message: PackedMessage) => {
     try {
@@ -28,11 +28,11 @@ export function serveThread(answer: (message: ThreadMessage) => Promise<ThreadMe
 }
 
 function giveWay(): void {
-  // Elsewhere a priority is that of the whole process.
+  // On other systems, the priority applies to the whole process.
   if (process.platform !== 'linux') return;
   try {
     setPriority(Math.min(NICENESS_MAX, getPriority() + NICENESS));
   } catch {
-    // Some sandboxes forbid it. The work is done all the same.
+    // Some sandboxes forbid it, which is harmless.
   }
 }

@@ -4,7 +4,7 @@ import { AlignedMemory } from './aligned-memory.ts';
 const KB = 1024;
 
 describe('AlignedMemory', () => {
-  it('gives aligned pieces of the length asked for, and knows them from others', () => {
+  it('allocates aligned buffers of the requested length, and recognizes them', () => {
     const memory = new AlignedMemory();
     for (const length of [4 * KB, 12 * KB, 252 * KB, 256 * KB, 20 * KB, 5 * KB * KB]) {
       const piece = memory.allocate(length);
@@ -17,14 +17,14 @@ describe('AlignedMemory', () => {
     expect(memory.isAligned(new Uint8Array(4 * KB))).toBe(false);
   });
 
-  it('lets no large piece hold the memory of another', () => {
+  it('gives each large buffer its own memory', () => {
     const memory = new AlignedMemory();
     const buffers = [256 * KB, 256 * KB, 4 * KB, 4 * KB].map((length) => memory.allocate(length).buffer);
     expect(new Set(buffers).size).toBe(3);
     expect(buffers[2]).toBe(buffers[3]);
   });
 
-  it('lends what was given back, and of many large pieces keeps a few', () => {
+  it('reuses returned buffers, keeping only a few large ones', () => {
     const memory = new AlignedMemory();
     for (const [length, kept] of [
       [100 * KB, 10],

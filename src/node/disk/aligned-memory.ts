@@ -1,8 +1,7 @@
 /**
- * Owns memory fit for O_DIRECT. JavaScript cannot ask where a buffer lies, but the memory of a WebAssembly instance always
- * begins on a page, so pieces of it that begin at multiples of 4096 are aligned. Large pieces have memory of their own, which is
- * free again once nobody holds them. Small ones share it, and it is free only with all of them: their users keep them for the life
- * of the broker, or borrow them.
+ * Aligned buffers for O_DIRECT. JavaScript does not expose addresses, but WebAssembly memory is page-aligned, so
+ * offsets into it that are multiples of 4096 are too. A large buffer has its own memory. Small ones share an arena that
+ * is freed only with all of them, so either keep them for the broker's lifetime or borrow them.
  */
 import { assert } from '../../std/assert.ts';
 
@@ -10,12 +9,11 @@ const ALIGNMENT_BYTES = 4096;
 const WASM_PAGE_BYTES = 65_536;
 /** Untouched pages of an arena cost no memory. */
 const ARENA_BYTES = 1024 * 1024;
-/** A piece of this size is large. */
 const LARGE_BYTES = 256 * 1024;
-/** Large pieces kept for borrowing, of each size. */
+/** How many large buffers of each size are pooled. */
 const LARGE_KEPT_MAX = 4;
 
-/** What is used of WebAssembly: the compiler's libraries know its values in browsers only. */
+/** TypeScript declares WebAssembly only in its DOM library. */
 const { WebAssembly } = globalThis as unknown as {
   WebAssembly: { Memory: new (limits: { initial: number; maximum: number }) => { readonly buffer: ArrayBuffer } };
 };
@@ -23,11 +21,11 @@ const { WebAssembly } = globalThis as unknown as {
 export class AlignedMemory {
   #arena: ArrayBuffer = new ArrayBuffer(0);
   #used = 0;
-  /** Pieces for borrowing, by size (powers of two). */
+  /** The pool for `borrow`, by size (powers of two). */
   readonly #lent = new Map<number, Uint8Array[]>();
   readonly #arenas = new WeakSet<ArrayBufferLike>();
 
-  /** `length` bytes, zeroed; a multiple of 4096. */
+  /** Zero-filled. `length` must be a multiple of 4096. */
   allocate(length: number): Uint8Array {
     assert(length % ALIGNMENT_BYTES === 0, 'Aligned memory comes in multiples of 4096 bytes');
     if (length >= LARGE_BYTES) return new Uint8Array(this.#newArena(length), 0, length);
@@ -40,7 +38,7 @@ export class AlignedMemory {
     return bytes;
   }
 
-  /** At least `length` bytes for a short while; {@link giveBack} makes them available again. */
+  /** Returns at least `length` bytes from the pool. Return them with {@link giveBack}. */
   borrow(length: number): Uint8Array {
     let size = ALIGNMENT_BYTES;
     while (size < length) size *= 2;
@@ -53,7 +51,6 @@ export class AlignedMemory {
     else if (bytes.length < LARGE_BYTES || list.length < LARGE_KEPT_MAX) list.push(bytes);
   }
 
-  /** May these bytes be given to a direct file? */
   isAligned(bytes: Uint8Array): boolean {
     return (
       bytes.byteOffset % ALIGNMENT_BYTES === 0 && bytes.length % ALIGNMENT_BYTES === 0 && this.#arenas.has(bytes.buffer)

@@ -16,13 +16,13 @@ describe('dataDirectory()', () => {
     rmSync(directory, { recursive: true });
   });
 
-  it('reads ~ as the home directory, and a relative path from where the broker starts', () => {
+  it('expands ~ and resolves relative paths against the working directory', () => {
     expect(dataDirectory('~/data')).toBe(join(homedir(), 'data'));
     expect(dataDirectory('~')).toBe(homedir());
     expect(dataDirectory('data')).toBe(join(directory, 'data'));
   });
 
-  it.each(['~somebody/data', '$HOME/data', '"/data"'])('refuses %s, which only a shell reads', (text) => {
+  it.each(['~somebody/data', '$HOME/data', '"/data"'])('rejects the shell syntax in %s', (text) => {
     expect(() => dataDirectory(text)).toThrow(`Property log.dirs=${text} is not allowed`);
   });
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DirectoryLock, DirectoryLockedError } from './directory-lock.ts';
 import { tryLockFile } from './file-lock.ts';
 
-/** What `docker run --network` of two containers does: sockets of one are not seen by the other. */
+/** Separate network namespaces hide abstract sockets from each other, as in two containers. */
 const OTHER_NAMESPACE = ['unshare', '--net', '--map-root-user'] as const;
 const hasNamespaces = spawnSync(OTHER_NAMESPACE[0], [...OTHER_NAMESPACE.slice(1), 'true']).status === 0;
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true }));
 
 describe('DirectoryLock', () => {
-  it('refuses a second holder, also by another path, until the first releases', async () => {
+  it('rejects a second holder, also by another path, until the first releases', async () => {
     const link = `${directory}-link`;
     await symlink(directory, link);
     try {
@@ -34,7 +34,7 @@ describe('DirectoryLock', () => {
     }
   });
 
-  it('vanishes with a process that is killed', async () => {
+  it('is released when its process is killed', async () => {
     const child = await holdElsewhere([]);
     await expect(DirectoryLock.acquire(directory)).rejects.toThrow(
       `in use by another process: process ${child.pid} on`,
@@ -52,7 +52,7 @@ describe('DirectoryLock', () => {
     await (await DirectoryLock.acquire(directory)).release();
   });
 
-  it('is decided by the file, which stays locked while its descriptor is open', async () => {
+  it('holds the file lock while its descriptor is open', async () => {
     const path = join(directory, 'broker.lock');
     const lock = tryLockFile(path);
     if (lock.kind !== 'locked') throw new Error(JSON.stringify(lock));
@@ -66,7 +66,7 @@ describe('DirectoryLock', () => {
   });
 
   it.runIf(process.platform === 'linux')(
-    'excludes brokers that know only the socket, and is excluded by them',
+    'is mutually exclusive with older brokers that use only the socket',
     async () => {
       const { dev, ino } = statSync(directory);
       const listenAsBefore = () =>

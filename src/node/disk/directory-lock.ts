@@ -1,15 +1,15 @@
 /**
- * Makes sure that one process at a time uses a data directory.
+ * Ensures that only one process uses a data directory, with a file lock that also works across containers.
  *
- * A lock on a file in it does that wherever the directory is seen from. Brokers up to 0.1 know only a socket: on Linux a name in the abstract namespace, made of the directory's device and inode,
- * elsewhere a file. It is taken too, so that neither version starts beside the other.
+ * Brokers up to 0.1 use only a socket: on Linux an abstract name built from the directory's device and inode, elsewhere
+ * a file. It is acquired too, so that old and new versions exclude each other.
  */
 import { closeSync, mkdirSync, statSync, unlinkSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { tryLockFile } from './file-lock.ts';
 
-/** A name that an empty data directory may have. */
+/** A data directory that contains this file still counts as empty. */
 const LOCK_FILE = 'broker.lock';
 
 export class DirectoryLockedError extends Error {
@@ -21,7 +21,7 @@ export class DirectoryLockedError extends Error {
 }
 
 export class DirectoryLock {
-  /** Whom the lock does not keep out; undefined if it keeps out everybody. */
+  /** Set if the file lock is unavailable, so that other containers and machines are not excluded. */
   readonly warning: string | undefined;
   readonly #fd: number | undefined;
   readonly #server: Server;
@@ -32,7 +32,7 @@ export class DirectoryLock {
     this.warning = warning;
   }
 
-  /** Creates the directory if there is none, and holds it until the process ends or {@link release}. Rejects with {@link DirectoryLockedError}. */
+  /** Creates the directory if needed. Rejects with {@link DirectoryLockedError} if it is locked. */
   static async acquire(path: string): Promise<DirectoryLock> {
     mkdirSync(path, { recursive: true });
     const lock = tryLockFile(join(path, LOCK_FILE));
@@ -40,7 +40,7 @@ export class DirectoryLock {
     const fd = lock.kind === 'locked' ? lock.fd : undefined;
     const warning =
       lock.kind === 'unavailable'
-        ? `The data directory ${path} (log.dirs) can not be locked against other containers and machines: ${lock.reason}. Make sure that no other broker uses it`
+        ? `The data directory ${path} (log.dirs) cannot be locked against other containers and machines: ${lock.reason}. Make sure that no other broker uses it`
         : undefined;
     try {
       return new DirectoryLock(await listenAlone(path), fd, warning);
@@ -56,7 +56,6 @@ export class DirectoryLock {
   }
 }
 
-/** The socket that stands for the directory. */
 async function listenAlone(path: string): Promise<Server> {
   const { dev, ino } = statSync(path);
   const isLinux = process.platform === 'linux';
@@ -67,7 +66,7 @@ async function listenAlone(path: string): Promise<Server> {
     if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
   }
   if (isLinux || (await answers(name))) throw new DirectoryLockedError(path, '');
-  // Left by a process that was killed. Who holds the file's lock is the only one that cleans up.
+  // Left by a killed process. The file lock keeps two processes from cleaning up at once.
   unlinkSync(name);
   return listen(name);
 }

@@ -1,4 +1,4 @@
-/** Files with keys or passwords that other users of the machine can get at. */
+/** Finds secret files that other users of the machine can read or write. */
 import { stat } from 'node:fs/promises';
 
 const READ_BY_OTHERS = 0o004;
@@ -6,11 +6,10 @@ const WRITTEN_BY_OTHERS = 0o002;
 
 export interface ExposedFile {
   readonly path: string;
-  /** Else they can only read it. */
   readonly isWritable: boolean;
 }
 
-/** Files that are not there are left out: who needs them says so. */
+/** Skips missing files, which are reported where they are used. */
 export async function exposedFiles(paths: Iterable<string>): Promise<ExposedFile[]> {
   const found: ExposedFile[] = [];
   for (const path of new Set(paths)) {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { tryLockFile } from './file-lock.ts';
 
-test.runIf(process.platform === 'linux')('a limit on processes is not taken for a file system without locks', () => {
+test.runIf(process.platform === 'linux')('a process limit is not mistaken for a file system without locks', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-lock-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const error = Object.assign(new Error('spawnSync flock EAGAIN'), { code: 'EAGAIN' });

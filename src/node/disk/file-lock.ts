@@ -1,30 +1,33 @@
 /**
- * A lock on a file that the kernel holds for this process and takes back when that ends, however it ends. It belongs to the file, so it holds between containers that share a volume, and between the
- * machines of a network file system that passes locks on.
+ * A kernel file lock, released however the process ends. It works across containers that share a volume, and across
+ * machines on a network file system that supports locks.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-/** BSD and macOS lock while they open. The flag is the same there, and Node has no name for it. */
+/** BSD and macOS can lock on open. Node has no constant for the flag. */
 const O_EXLOCK = 0x20;
 const OWNER_ONLY = 0o600;
 
 export type FileLockOutcome =
   | { readonly kind: 'locked'; readonly fd: number }
-  /** `holder` is what the process that has it wrote of itself; empty if it could not. */
+  /** `holder` is the description that the locking process wrote; it may be empty. */
   | { readonly kind: 'held'; readonly holder: string }
-  /** Nobody can lock this file, here or in this way. */
+  /** Locking is not supported here. */
   | { readonly kind: 'unavailable'; readonly reason: string };
 
-/** Locks the file at `path`, which is made if absent, until the descriptor is closed. */
+/** Creates the file if needed, and locks it until the descriptor is closed. */
 export function tryLockFile(path: string, spawn = spawnSync): FileLockOutcome {
   const outcome = process.platform === 'linux' ? lockOpened(path, spawn) : openLocked(path);
   if (outcome.kind === 'locked') leaveName(outcome.fd);
   return outcome;
 }
 
-/** Linux: Node has no flock(2). The command of that name locks the descriptor that it inherits, and as both are the same open file, the lock stays when the command is gone. */
+/**
+ * Node has no flock(2), so on Linux the flock command locks an inherited descriptor. The lock belongs to the open file,
+ * and so outlives the command.
+ */
 function lockOpened(path: string, spawn: typeof spawnSync): FileLockOutcome {
   const fd = openSync(path, constants.O_RDWR | constants.O_CREAT, OWNER_ONLY);
   const { status, signal, stderr, error } = spawn('flock', ['-n', '3'], {
@@ -33,15 +36,15 @@ function lockOpened(path: string, spawn: typeof spawnSync): FileLockOutcome {
   });
   if (status === 0) return { kind: 'locked', fd };
   closeSync(fd);
-  // A lock that another process has is no error, so nothing is said of it.
+  // flock exits silently with status 1 if another process holds the lock.
   if (status === 1 && stderr === '') return { kind: 'held', holder: holderIn(path) };
-  if (signal !== null) throw new Error(`The command flock, which locks ${path}, was ended by ${signal}`);
+  if (signal !== null) throw new Error(`The flock command for ${path} was killed by ${signal}`);
   const isAbsent = (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
-  // A lack of processes or memory passes, and another broker may hold the lock.
-  if (isShortage(error)) throw new Error(`The command flock, which locks ${path}, did not start: ${error!.message}`);
+  // A resource shortage is temporary, and another broker may hold the lock.
+  if (isShortage(error)) throw new Error(`The flock command for ${path} did not start: ${error!.message}`);
   return {
     kind: 'unavailable',
-    reason: isAbsent ? 'there is no command flock (package util-linux)' : (error?.message ?? stderr.trim()),
+    reason: isAbsent ? 'the flock command is not installed (package util-linux)' : (error?.message ?? stderr.trim()),
   };
 }
 
@@ -61,7 +64,7 @@ function openLocked(path: string): FileLockOutcome {
   }
 }
 
-/** For whoever finds the file locked. Not worth a failure: the disk may be full. */
+/** Records the holder for error messages. Best effort, since the disk may be full. */
 function leaveName(fd: number): void {
   try {
     ftruncateSync(fd);

@@ -69,7 +69,7 @@ describe('FolderObjectStore', () => {
     expect(readdirSync(join(root, '.unfinished'))).toEqual([]);
   });
 
-  it('creates in a folder that is emptied meanwhile', async () => {
+  it('creates objects in a folder that is being emptied concurrently', async () => {
     const store = await FolderObjectStore.open(newRoot());
     const turns = Array.from({ length: 40 }, async (_, i) => {
       expect(await store.create(`a/b/${i}`, [])).toBe('created');
@@ -79,7 +79,7 @@ describe('FolderObjectStore', () => {
     expect((await store.list('')).objects).toEqual([]);
   });
 
-  it('removes what a dead process left half-written, but only long after', async () => {
+  it('removes abandoned partial files, but only old ones', async () => {
     const root = newRoot();
     mkdirSync(join(root, '.unfinished'));
     writeFileSync(join(root, '.unfinished/old'), 'half');
@@ -107,7 +107,7 @@ describe('FolderObjectStore', () => {
     await expect(FolderObjectStore.open('lake')).rejects.toThrow('The folder must be an absolute path: lake');
   });
 
-  it('shows readers and lists whole objects only, while they are replaced', async () => {
+  it('reads and lists only complete objects while they are being replaced', async () => {
     const store = await FolderObjectStore.open(newRoot());
     const contents = [1, 2].map((byte) => Buffer.alloc(byte * 1_000_000, byte));
     await store.put('a', [contents[0]!]);
@@ -126,10 +126,10 @@ describe('FolderObjectStore', () => {
     await writing;
   });
 
-  it('ends every call in time when the file system hangs', async () => {
+  it('times out every call when the file system hangs', async () => {
     const root = newRoot();
     const store = await FolderObjectStore.open(root, { callMs: 100 });
-    // To open a pipe for reading waits for a writer.
+    // Opening a pipe for reading blocks until there is a writer.
     const pipes = ['pipe-1', 'pipe-2'].map((name) => join(root, name));
     for (const pipe of pipes) execFileSync('mkfifo', [pipe]);
     const calls = [store.read('pipe-1'), store.read('pipe-2'), store.create('a', []), store.list('')];
@@ -141,7 +141,7 @@ describe('FolderObjectStore', () => {
     await expect.poll(() => store.sizeOf('a').catch(() => 'hangs'), { timeout: 10_000 }).toBeUndefined();
   });
 
-  it('does not make a folder again that was unmounted', async () => {
+  it('does not recreate an unmounted root', async () => {
     const root = join(newRoot(), 'lake');
     const store = await FolderObjectStore.open(root);
     expect((await store.list('')).objects).toEqual([]);
@@ -150,7 +150,7 @@ describe('FolderObjectStore', () => {
     await expect(store.list('')).rejects.toThrow('ENOENT');
   });
 
-  it('takes nothing for deleted, and writes nothing elsewhere, while its file system is away', async () => {
+  it('neither reports objects as missing nor writes while unmounted', async () => {
     const root = join(newRoot(), 'lake');
     const store = await FolderObjectStore.open(root);
     await store.create('a/b', [Buffer.from('1')]);
@@ -163,7 +163,7 @@ describe('FolderObjectStore', () => {
     };
     renameSync(root, `${root}-away`);
     await expectGone();
-    // The place where it was mounted.
+    // The empty mount point.
     mkdirSync(root);
     await expectGone();
     expect(readdirSync(root)).toEqual([]);
@@ -173,7 +173,7 @@ describe('FolderObjectStore', () => {
     expect(await store.create('c/d', [])).toBe('created');
   });
 
-  it('does not list an empty mount point when its file system goes away during the listing', async () => {
+  it('fails a listing if the file system is unmounted during it', async () => {
     const root = join(newRoot(), 'lake');
     const store = await FolderObjectStore.open(root);
     await store.create('a', []);
@@ -185,7 +185,7 @@ describe('FolderObjectStore', () => {
     await expect(store.list('')).rejects.toThrow(`${root} is gone`);
   });
 
-  it('opens while its file system is away, and works when that is back', async () => {
+  it('opens while the file system is unavailable, and works once it is back', async () => {
     const away = join(newRoot(), 'mount');
     writeFileSync(away, '');
     const store = await FolderObjectStore.open(join(away, 'lake'));
@@ -198,7 +198,7 @@ describe('FolderObjectStore', () => {
     expect(await store.create('a', [])).toBe('created');
   });
 
-  it.skipIf(process.getuid?.() === 0)('tells missing rights from other failures', async () => {
+  it.skipIf(process.getuid?.() === 0)('distinguishes permission errors from other failures', async () => {
     const root = newRoot();
     const store = await FolderObjectStore.open(root);
     chmodSync(root, 0o500);
@@ -207,7 +207,7 @@ describe('FolderObjectStore', () => {
   });
 });
 
-it("gives new files the shared folder's readers, and keeps those of another store private", async () => {
+it('inherits read permissions from a shared root, and otherwise keeps files private', async () => {
   const before = process.umask(0o077);
   onTestFinished(() => void process.umask(before));
   const modesIn = async (isShared: boolean): Promise<string[]> => {

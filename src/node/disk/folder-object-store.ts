@@ -1,9 +1,8 @@
 /**
- * {@link ObjectStore} in a folder, for one machine or a shared file system: keys are paths, objects are plain files that
- * everybody may read where they are. Several processes may use it.
+ * An {@link ObjectStore} in a local or shared directory, safe for several processes. Keys are paths and objects are
+ * plain files, so `a` and `a/b` cannot both exist.
  *
- * An object is written aside, flushed, and then gets its name, so nobody ever sees or lists a part of one. As the names are
- * those of a file system, `a` and `a/b` can not both exist.
+ * An object is written to a temporary file, flushed, and then linked or renamed, so it never appears incomplete.
  */
 import type { Dirent } from 'node:fs';
 import { chmod, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
@@ -27,15 +26,15 @@ import { nodeClock, nodeTimers } from '../node-time.ts';
 import { makeFolders } from './make-folders.ts';
 import { ThreadPoolGate } from './thread-pool-gate.ts';
 
-/** Holds what is being written. */
+/** The directory for temporary files. */
 const UNFINISHED = '.unfinished';
-/** What a process left there when it died is removed after so long. */
+/** Temporary files older than this were left by a dead process, and are removed. */
 const ABANDONED_MS = 86_400_000;
-/** Leaves two calls at a time, each with one thread: the pool is the WAL's too. */
+/** Allows two concurrent calls, because the WAL shares the thread pool. */
 const GATE_POOL_SIZE = 4;
-/** A file system on the network may never answer. */
+/** A network file system can hang forever. */
 const CALL_MS = 300_000;
-/** How often a folder may vanish, because its last object was removed, before an object is in it. */
+/** A concurrent delete can remove the empty parent directory before the object is linked into it. */
 const FOLDER_TRIES = 20;
 
 const KINDS: Record<string, ObjectStoreErrorKind> = {
@@ -52,7 +51,7 @@ const KINDS: Record<string, ObjectStoreErrorKind> = {
 const FULL = ['ENOSPC', 'EDQUOT'];
 const NO_LINKS = ['EPERM', 'ENOSYS', 'ENOTSUP', 'EOPNOTSUPP', 'EMLINK', 'EXDEV'];
 
-/** One call; what it began goes on when its time is over, but nothing gets a name any more. */
+/** After a timeout, I/O in progress continues, but no object is published. */
 interface Call {
   expired: boolean;
 }
@@ -62,7 +61,7 @@ export class FolderObjectStore implements ObjectStore {
   readonly #root: string;
   readonly #callMs: number;
   readonly #gate = new ThreadPoolGate(GATE_POOL_SIZE);
-  /** The folder as the file system knows it, from the first use on. */
+  /** The root's inode at first use. */
   #rootNumber: number | undefined;
 
   readonly #isShared: boolean;
@@ -76,7 +75,10 @@ export class FolderObjectStore implements ObjectStore {
     this.location = `file://${root}`;
   }
 
-  /** The first use makes the folder if there is none: a file system that is away must not keep a process from starting. With `isShared`, those who may read the folder may read what is written into it, whatever the umask. */
+  /**
+   * The directory is created on first use, so that an unavailable file system does not prevent startup. With
+   * `isShared`, new files inherit the root's read permissions, regardless of the umask.
+   */
   static async open(folder: string, options: { callMs?: number; isShared?: boolean } = {}): Promise<FolderObjectStore> {
     if (!isAbsolute(folder)) throw new ObjectStoreError('refused', `The folder must be an absolute path: ${folder}`);
     return new FolderObjectStore(resolve(folder), options.callMs ?? CALL_MS, options.isShared ?? false);
@@ -105,7 +107,7 @@ export class FolderObjectStore implements ObjectStore {
         let done = 0;
         while (done < bytes.length) {
           const { bytesRead } = await file.read(bytes, done, bytes.length - done, from + done);
-          if (bytesRead === 0) throw new Error('the file was cut while it was read');
+          if (bytesRead === 0) throw new Error('the file was truncated while it was being read');
           done += bytesRead;
         }
         return bytes;
@@ -116,7 +118,7 @@ export class FolderObjectStore implements ObjectStore {
   }
 
   sizeOf(key: string): Promise<number | undefined> {
-    return this.#run('looking at', key, async (path) => {
+    return this.#run('checking', key, async (path) => {
       const stats = await stat(path);
       return stats.isFile() ? stats.size : undefined;
     });
@@ -169,7 +171,7 @@ export class FolderObjectStore implements ObjectStore {
           await file.close();
         }
         const named = await this.#nameIt(path, call, () => name(temporary, path));
-        // All of them: another process may have made one and not have synced it yet.
+        // Sync all parents: another process may have created one without syncing it yet.
         await syncFolders(dirname(path), this.#root);
         return { named };
       } finally {
@@ -183,7 +185,7 @@ export class FolderObjectStore implements ObjectStore {
   async #nameIt<T>(path: string, call: Call, name: () => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       await this.#makeFolder(dirname(path));
-      if (call.expired) throw new Error('its time is over');
+      if (call.expired) throw new Error('timed out');
       try {
         return await name();
       } catch (error) {
@@ -218,7 +220,7 @@ export class FolderObjectStore implements ObjectStore {
     }
   }
 
-  /** Undefined if there is no such file. Rejects with an {@link ObjectStoreError}, and in time. */
+  /** Resolves to undefined if the file does not exist. Errors and timeouts become {@link ObjectStoreError}. */
   async #run<T>(
     action: string,
     key: string | undefined,
@@ -229,7 +231,7 @@ export class FolderObjectStore implements ObjectStore {
     const result = new Promise<T>((settle, reject) => {
       const timer = nodeTimers.after(this.#callMs, () => {
         call.expired = true;
-        reject(new Error(`the file system did not answer within ${this.#callMs} ms`));
+        reject(new Error(`the file system did not respond within ${this.#callMs} ms`));
       });
       this.#gate.enter('bulk', (ended) => {
         const end = (): void => {
@@ -249,21 +251,21 @@ export class FolderObjectStore implements ObjectStore {
     } catch (error) {
       const isAbsent = codeOf(error) === 'ENOENT' || (codeOf(error) === 'ENOTDIR' && action !== 'writing');
       if (!isAbsent || key === undefined) throw toStoreError(error, action, path);
-      // Else everything would seem to be deleted.
+      // Otherwise every object on an unmounted file system would look deleted.
       await this.#checkRoot();
       return undefined;
     }
   }
 
-  /** Rejects where the folder of the first use is gone, or another one is in its place: its file system was probably unmounted. */
+  /** Rejects if the root is missing or has a different inode, which usually means that it was unmounted. */
   async #checkRoot(): Promise<void> {
     const found = await stat(this.#root).catch(unless('ENOENT'));
     if (found !== undefined && found.ino === this.#rootNumber) return;
-    const what = found === undefined ? 'ENOENT' : 'another one is in its place';
+    const what = found === undefined ? 'ENOENT' : 'a different directory is now at that path';
     throw new ObjectStoreError('unavailable', `The folder ${this.#root} is gone: ${what}`);
   }
 
-  /** With those above it, but never the root itself. */
+  /** Also creates parents, but never the root. */
   async #makeFolder(folder: string): Promise<void> {
     if (folder === this.#root) return;
     try {
@@ -285,7 +287,7 @@ export class FolderObjectStore implements ObjectStore {
       if (made !== undefined) await syncFolders(this.#root, dirname(made));
       await removeAbandoned(join(this.#root, UNFINISHED));
       const { ino, mode } = await stat(this.#root);
-      // With the bit by which files get the folder's group.
+      // Includes the setgid bit, so that files inherit the directory's group.
       if (this.#isShared) this.#sharedMode = mode & 0o2055;
       this.#rootNumber = ino;
     } catch (error) {
@@ -296,31 +298,34 @@ export class FolderObjectStore implements ObjectStore {
   #pathOf(key: string): string {
     checkObjectKey(key);
     if (key.split('/', 1)[0] === UNFINISHED) {
-      throw new ObjectStoreError('refused', `The key ${key} is in ${UNFINISHED}/, where objects are being written`);
+      throw new ObjectStoreError(
+        'refused',
+        `The key ${key} is in ${UNFINISHED}/, which is reserved for temporary files`,
+      );
     }
     return join(this.#root, key);
   }
 }
 
-/** Only one of many gets the name. */
+/** An atomic create-if-absent. */
 async function linkOnce(temporary: string, path: string): Promise<'created' | 'exists'> {
   try {
     await link(temporary, path);
     return 'created';
   } catch (error) {
     if (NO_LINKS.includes(codeOf(error) ?? '')) {
-      const why = 'The file system has no hard links, without which an object can not be created only once';
+      const why = 'The file system has no hard links, which are needed to create objects atomically';
       throw new ObjectStoreError('refused', `${why}: ${path}`, { cause: error });
     }
     if (codeOf(error) !== 'EEXIST') throw error;
     const holder = await lstat(path).catch(unless('ENOENT'));
     if (holder?.isDirectory()) throw error;
-    // On a network file system the answer may have got lost, and the second try have met the first.
+    // On NFS, a retransmitted link can fail with EEXIST although the first attempt succeeded.
     return (await stat(temporary)).nlink > 1 ? 'created' : 'exists';
   }
 }
 
-/** Makes names durable, from `folder` up to `top`. */
+/** Fsyncs each directory from `folder` up to `top`. */
 async function syncFolders(folder: string, top: string): Promise<void> {
   for (let at = folder; ; at = dirname(at)) {
     const handle = await open(at, 'r').catch(unless('ENOENT'));
@@ -361,7 +366,7 @@ function toStoreError(error: unknown, action: string, path: string): ObjectStore
   });
 }
 
-/** For `catch`: undefined for errors of that code. */
+/** A `catch` handler that swallows errors with this code. */
 function unless(code: string): (error: unknown) => undefined {
   return (error) => {
     if (codeOf(error) !== code) throw error;

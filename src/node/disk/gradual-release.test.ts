@@ -30,7 +30,7 @@ beforeEach(async () => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** Gives its size, also when it has no name any more. */
+/** Returns a function that reads the file's size, even after it is unlinked. */
 function makeLarge(path: string): () => number {
   writeFileSync(join(root, path), CONTENT);
   const fd = openSync(join(root, path), 'r');
@@ -38,7 +38,7 @@ function makeLarge(path: string): () => number {
   return () => fstatSync(fd).size;
 }
 
-/** Files have their turns in order: what was removed before has had its own. */
+/** Files are released in order, so this also waits for all earlier ones. */
 async function releaseAnother(): Promise<void> {
   const sizeOf = makeLarge('another');
   await disk.removeFile('another');
@@ -48,7 +48,7 @@ async function releaseAnother(): Promise<void> {
 test.each([
   ['file', () => disk.removeFile('replica/0.log')],
   ['directory', () => disk.removeDirectory('replica')],
-])('the name of a large %s goes at once, and its space in steps', async (_, remove) => {
+])('a large %s is unlinked at once, and its space is freed in steps', async (_, remove) => {
   const sizeOf = makeLarge('replica/0.log');
   await remove();
   expect(existsSync(join(root, 'replica/0.log'))).toBe(false);
@@ -57,7 +57,7 @@ test.each([
   expect(sizes.size).toBeGreaterThan(2);
 });
 
-test('who has a removed file open reads all of it, under whichever name it was opened', async () => {
+test('an open file stays readable after it is renamed and removed', async () => {
   const sizeOf = makeLarge('first');
   const file = await disk.openFile('first');
   await disk.rename('first', 'second');
@@ -68,7 +68,7 @@ test('who has a removed file open reads all of it, under whichever name it was o
   await expect.poll(sizeOf, OFTEN).toBe(0);
 });
 
-test('a copy that was made with hard links stays whole', async () => {
+test('a hard-linked copy stays intact', async () => {
   makeLarge('replica/0.log');
   linkSync(join(root, 'replica/0.log'), join(root, 'copy'));
   await disk.removeDirectory('replica');
@@ -76,7 +76,7 @@ test('a copy that was made with hard links stays whole', async () => {
   expect(CONTENT.equals(readFileSync(join(root, 'copy')))).toBe(true);
 });
 
-test('where space is short nothing is held back', async () => {
+test('space is freed at once when it is short', async () => {
   makeLarge('0.log');
   const path = join(root, '0.log');
   const release = new GradualRelease({ freeBytes: async () => CONTENT.length, whenUnused: async () => {} });

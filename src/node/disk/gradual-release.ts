@@ -1,21 +1,21 @@
 /**
- * Gives the space of large removed files back a few megabytes at a time. A file system that frees a whole segment at
- * once, above all one that tells its SSD of it, keeps every flush of the WAL waiting for tens of milliseconds.
+ * Frees large deleted files a few megabytes at a time. Freeing a whole segment at once stalls WAL flushes for tens of
+ * milliseconds, especially with SSD discards.
  *
- * Names go at once: a descriptor keeps the rest, so whatever ends the process frees it, too.
+ * Files are unlinked immediately and held by a descriptor, so a crash frees them too.
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const STEP_BYTES = 4 * 2 ** 20;
 const PAUSE_MS = 15;
-/** About a minute's work. What comes beyond is freed at once. */
+/** About a minute's work. Files beyond these limits are freed at once. */
 const WAITING_BYTES_MAX = 16 * 2 ** 30;
 const WAITING_FILES_MAX = 64;
 
 export interface GradualReleaseOptions {
   freeBytes(): Promise<number>;
-  /** Resolves when no file that this process has open, or is opening, is this one. */
+  /** Resolves once this process neither has the inode open nor is opening it. */
   whenUnused(inode: bigint): Promise<void>;
 }
 
@@ -39,7 +39,7 @@ export class GradualRelease {
     this.#options = options;
   }
 
-  /** `remove` takes the names of `files` away, and `persist` keeps a loss of power from bringing them back with a part of their content. */
+  /** `remove` unlinks `files`. `persist` makes that durable, so that power loss cannot restore a truncated file. */
   async around(files: readonly NamedFile[], remove: () => Promise<void>, persist: () => Promise<void>): Promise<void> {
     const held: HeldFile[] = [];
     for (const large of files.filter(({ sizeBytes }) => sizeBytes > 2 * STEP_BYTES)) {
@@ -55,7 +55,7 @@ export class GradualRelease {
   }
 
   async #hold({ path, sizeBytes }: NamedFile): Promise<HeldFile | undefined> {
-    // Where space is short, somebody waits for it.
+    // When space is short, writers may be waiting for it.
     const bytesMax = Math.min(WAITING_BYTES_MAX, (await this.#options.freeBytes()) / 2);
     if (this.#waitingFiles >= WAITING_FILES_MAX || this.#waitingBytes + sizeBytes > bytesMax) return undefined;
     const handle = await open(path, 'r+');
@@ -64,12 +64,12 @@ export class GradualRelease {
     return { handle, sizeBytes };
   }
 
-  /** Whatever fails, closing frees the rest. */
+  /** On any error, closing the handle frees the rest. */
   async #release({ handle, sizeBytes }: HeldFile, persisted: Promise<void>): Promise<void> {
     try {
       await persisted;
       const { ino, nlink } = await handle.stat({ bigint: true });
-      // It has another name, as in a copy that was made with hard links.
+      // The file has another hard link, so it must not be truncated.
       if (nlink > 0) return;
       await this.#options.whenUnused(ino);
       this.#turn = this.#turn.then(() => shrink(handle, sizeBytes)).catch(() => undefined);
@@ -88,7 +88,7 @@ async function shrink(handle: FileHandle, sizeBytes: number): Promise<void> {
   for (let left = sizeBytes; left > 0; ) {
     left = Math.max(0, left - STEP_BYTES);
     await handle.truncate(left);
-    // Else the next commit of the journal would free many steps together.
+    // Otherwise the next journal commit would free many steps together.
     await handle.datasync();
     await sleep(PAUSE_MS, undefined, { ref: false });
   }

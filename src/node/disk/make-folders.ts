@@ -2,9 +2,8 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /**
- * Makes a folder, and those above it that are missing. Gives the topmost that it made.
- *
- * Node's own way never ends, and keeps a thread busy, where a folder takes no others: below `/proc`, or where an automounter has nothing.
+ * Like `mkdir -p`; returns the topmost directory created. Node's recursive mkdir loops forever if a parent exists but
+ * returns ENOENT for new entries, as under `/proc` or an automounter.
  */
 export async function makeFolders(path: string): Promise<string | undefined> {
   try {
@@ -18,8 +17,8 @@ export async function makeFolders(path: string): Promise<string | undefined> {
   try {
     await mkdir(path);
   } catch (error) {
-    // Another process was quicker.
-    if (!(await isFolder(path))) throw new Error(`${dirname(path)} takes no folders`, { cause: error });
+    // Another process may have created it.
+    if (!(await isFolder(path))) throw new Error(`Cannot create a directory in ${dirname(path)}`, { cause: error });
   }
   return top ?? path;
 }

@@ -18,7 +18,7 @@ afterEach(() => {
 describe('NodeDisk', () => {
   itKeepsTheDiskContract(async () => ({ disk: await openDisk(), settle: (promise) => promise }));
 
-  it('refuses memory that is not aligned for direct writes, and paths outside its directory', async () => {
+  it('rejects unaligned direct writes and paths outside its directory', async () => {
     const disk = await openDisk();
     const file = await disk.openFile('a', { create: true, direct: true });
     await expect(file.write(0, [new Uint8Array(4096)])).rejects.toThrow('aligned memory');

@@ -22,7 +22,7 @@ const codeOf = (promise: Promise<unknown>) =>
   );
 
 describe('NodeDisk', () => {
-  test('writes pieces back to back and reads them, shorter at the end only', async () => {
+  test('writes buffers contiguously, and returns short reads only at the end of the file', async () => {
     const file = await disk.openFile('a', { create: true });
     const pieces = Array.from({ length: 3_000 }, (_, index) => Uint8Array.of(index & 0xff, 1));
     await file.write(10, [...pieces, new Uint8Array(0)]);
@@ -35,7 +35,7 @@ describe('NodeDisk', () => {
     await file.close();
   });
 
-  test('keeps what it makes, and what an older version left, to its owner', async () => {
+  test('restricts new and existing files to their owner', async () => {
     mkdirSync(join(root, 'topics/old'), { recursive: true });
     writeFileSync(join(root, 'topics/old/0.log'), 'records');
     for (const path of ['.', 'topics', 'topics/old']) chmodSync(join(root, path), 0o755);
@@ -58,7 +58,7 @@ describe('NodeDisk', () => {
     await file.close();
   });
 
-  test('reads with O_DIRECT what there is of a file that grows', async () => {
+  test('reads a growing file with O_DIRECT', async () => {
     const growing = await disk.openFile('growing', { create: true });
     const direct = await disk.openFile('growing', { direct: true });
     const piece = new Uint8Array(1_000).fill(7);
@@ -70,7 +70,7 @@ describe('NodeDisk', () => {
     await direct.close();
   });
 
-  test('has names as a tree, and says what went wrong by errno', async () => {
+  test('supports nested directories, and reports errors by errno', async () => {
     await disk.makeDirectory('d/e');
     await (await disk.openFile('d/e/b', { create: true })).close();
     await (await disk.openFile('d/e/a', { exclusive: true })).close();
@@ -94,7 +94,7 @@ describe('NodeDisk', () => {
     expect(totalBytes).toBeGreaterThanOrEqual(freeBytes);
   });
 
-  test('removes a directory in which NFS still has a name for a file that was open', async () => {
+  test('retries removing a directory while NFS keeps an entry for an open file', async () => {
     await disk.makeDirectory('d');
     writeFileSync(join(root, 'd/a'), 'x');
     const notEmpty = Object.assign(new Error('not empty'), { code: 'ENOTEMPTY' });

@@ -1,8 +1,6 @@
 /**
- * {@link Disk} on a directory of the machine.
- *
- * Node does file operations on a pool of threads. The WAL's go ahead of all others: `bulk` operations leave at least two threads free, so a flush never waits behind a read of
- * a cold segment or a checkpoint.
+ * A {@link Disk} backed by a real directory. `bulk` operations leave at least two pool threads free, so a WAL flush
+ * never queues after a cold read or a checkpoint.
  */
 import * as fs from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -22,7 +20,7 @@ const { O_RDWR, O_RDONLY, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Linux only; elsewhere direct files are ordinary ones. */
 const O_DIRECT = fs.constants.O_DIRECT ?? 0;
 
-/** A look-up that takes longer went to a disk, on which the next ones are likely to wait as well: many at the same time, and nobody else with them. */
+/** A slower stat went to the disk. The next ones probably will too, so they run on the thread pool. */
 const QUICK_LOOKUP_MS = 2;
 const SLOW_LOOKUPS = 200;
 
@@ -36,7 +34,7 @@ export class NodeDisk implements Disk {
     freeBytes: async () => (await this.space()).freeBytes,
     whenUnused: (inode) => this.#descriptors.whenClosed(inode),
   });
-  /** So many more are done on the thread pool. */
+  /** How many more stats will run on the thread pool. */
   #slowLookups = 0;
   #running = 0;
   /** Set by {@link close}. */
@@ -46,7 +44,7 @@ export class NodeDisk implements Disk {
     this.#root = root;
   }
 
-  /** The disk below `directory`, which is made if absent. What is made is its owner's alone. */
+  /** Creates `directory` if needed. New files and directories are accessible only to their owner. */
   static async open(directory: string): Promise<NodeDisk> {
     await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
     return new NodeDisk(directory);
@@ -69,7 +67,7 @@ export class NodeDisk implements Disk {
       });
     if (!direct || O_DIRECT === 0) return make(0);
     try {
-      // The WAL syncs after each write. The system does both in one operation: a thread and a turn less for each flush.
+      // The WAL syncs after each write. O_DSYNC does both in one call, saving a thread pool round trip.
       return await make(priority === 'wal' ? O_DIRECT | O_DSYNC : O_DIRECT);
     } catch (error) {
       // The file system has no O_DIRECT (tmpfs, some network file systems).
@@ -158,7 +156,7 @@ export class NodeDisk implements Disk {
     return this.run('bulk', 'sizeOf', path, (callback) => fs.stat(this.#absolute(path), callback));
   }
 
-  /** What the system has in memory it tells in microseconds, of which a turn of the thread pool takes a hundred. */
+  /** A cached stat takes a few microseconds, and a thread pool round trip about a hundred. */
   #lookUpNow(path: string): fs.Stats | undefined {
     const startMs = performance.now();
     try {
@@ -181,10 +179,10 @@ export class NodeDisk implements Disk {
     return this.#memory.allocate(length);
   }
 
-  /** Lets the operations under way end, and closes all files. Later operations never start, as in a killed process. */
+  /** Waits for running operations, then closes all files. Later operations never start, as in a killed process. */
   async close(): Promise<void> {
     await new Promise<void>((resolve) => {
-      // A turn later, a file that was just opened is among the descriptors.
+      // Wait one turn, so that a file that was just opened is registered.
       this.#onIdle = () => setImmediate(resolve);
       if (this.#running === 0) this.#onIdle();
     });
@@ -197,7 +195,7 @@ export class NodeDisk implements Disk {
     return this.run(priority, 'close', path, (callback) => fs.close(fd, (error) => callback(error ?? null)));
   }
 
-  /** One operation on the thread pool, when its priority lets it. Rejects with a {@link DiskError}. */
+  /** Runs one operation through the thread pool gate. Rejects with a {@link DiskError}. */
   run<Result = void>(
     priority: 'wal' | 'bulk',
     operation: string,
@@ -219,7 +217,10 @@ export class NodeDisk implements Disk {
   }
 
   #absolute(path: string): string {
-    assert(!path.startsWith('/') && !path.split('/').includes('..'), `A path stays inside the data directory: ${path}`);
+    assert(
+      !path.startsWith('/') && !path.split('/').includes('..'),
+      `The path must stay inside the data directory: ${path}`,
+    );
     return join(this.#root, path);
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Owns one open file of a `NodeDisk`: positional reads and writes that are complete when they resolve, whatever the
- * system did in how many steps.
- */
+/** An open file of a `NodeDisk`. Short reads and writes are continued until they are complete. */
 import * as fs from 'node:fs';
 import { assert } from '../../std/assert.ts';
 import { DiskError, type DiskFile } from '../../std/disk.ts';
@@ -18,7 +15,7 @@ interface NodeFileFacts {
   readonly path: string;
   readonly priority: 'wal' | 'bulk';
   readonly direct: boolean;
-  /** Opened with O_DSYNC: what a write wrote is durable when it ends. */
+  /** Opened with O_DSYNC, so a completed write is durable. */
   readonly isWrittenThrough: boolean;
 }
 
@@ -35,7 +32,6 @@ interface FileOwner {
   closeFile(fd: number, priority: 'wal' | 'bulk', path: string): Promise<void>;
 }
 
-/** How Node reports the end of a file operation. */
 export type DiskCallback<Result> = (error: NodeJS.ErrnoException | null, result?: Result) => void;
 
 export class NodeFile implements DiskFile {
@@ -82,7 +78,7 @@ export class NodeFile implements DiskFile {
 
   async read(position: number, length: number): Promise<Uint8Array> {
     this.#check();
-    // Memory of its own: a piece of Node's shared pool could not be viewed as words.
+    // Not from Node's shared pool, whose slices may not be aligned for word views.
     const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
     const read = this.#direct ? await this.#readDirect(position, bytes) : await this.#fill(position, bytes);
     return read === length ? bytes : bytes.subarray(0, read);
@@ -91,7 +87,7 @@ export class NodeFile implements DiskFile {
   async readInto(position: number, bytes: Uint8Array): Promise<number> {
     this.#check();
     if (this.#direct) {
-      assert(this.#memory.isAligned(bytes), `A direct read of ${this.path} into given memory needs it aligned`);
+      assert(this.#memory.isAligned(bytes), `A direct read of ${this.path} needs aligned memory`);
       assert(position % BLOCK_BYTES === 0, `A direct read of ${this.path} needs an aligned position`);
     }
     return this.#fill(position, bytes);
@@ -123,7 +119,7 @@ export class NodeFile implements DiskFile {
     await this.#disk.closeFile(this.#fd, this.#priority, this.path);
   }
 
-  /** Fills `bytes` as far as the file goes; returns how far. */
+  /** Returns the number of bytes read, which is short only at the end of the file. */
   async #fill(position: number, bytes: Uint8Array): Promise<number> {
     let done = 0;
     while (done < bytes.length) {
@@ -131,7 +127,7 @@ export class NodeFile implements DiskFile {
         fs.read(this.#fd, bytes, done, bytes.length - done, position + done, callback),
       );
       done += read;
-      // A direct read ends within a block only where the file ended: to go on from there is refused if the file has grown since.
+      // A partial block means end of file. If the file has grown since, an unaligned direct read would fail.
       if (read === 0 || (this.#direct && read % BLOCK_BYTES !== 0)) break;
     }
     return done;

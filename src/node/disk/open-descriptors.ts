@@ -1,8 +1,8 @@
-/** The files that a disk has open, so that the content of a removed one is left alone while somebody can still read it. */
+/** Tracks open files, so that a deleted file is not truncated while it still has readers. */
 import { fstatSync } from 'node:fs';
 
 interface Descriptor {
-  /** Asked for when it is first needed. */
+  /** Looked up lazily. */
   inode?: bigint;
   readonly closed: Promise<void>;
   readonly didClose: () => void;
@@ -33,13 +33,13 @@ export class OpenDescriptors {
     return [...this.#open.keys()];
   }
 
-  /** Call it before closing, after which the number may be another file's. False if it is closed already. */
+  /** Call before closing, since the number may then be reused. Returns false if it is already closed. */
   delete(fd: number): boolean {
     this.#open.get(fd)?.didClose();
     return this.#open.delete(fd);
   }
 
-  /** For a file without a name, which nobody can open any more. */
+  /** Only for an unlinked file, which cannot be opened again. */
   async whenClosed(inode: bigint): Promise<void> {
     await Promise.allSettled(this.#opening);
     const holders = [...this.#open].filter(([fd, descriptor]) => {

@@ -1,16 +1,16 @@
-/** Keeps a data directory to its owner: records of all topics are in it. */
+/** Restricts a data directory to its owner, because it holds the records of all topics. */
 import { chmod, lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export const PRIVATE_DIRECTORY = 0o700;
 export const PRIVATE_FILE = 0o600;
 const OTHERS = 0o077;
-/** What a data directory may hold besides data, such as `.git` or a volume's `lost+found`. */
+/** Foreign entries that are left alone, such as `.git` or a volume's `lost+found`. */
 const NOT_OURS = /^\.|^lost\+found$|(?<!^broker)\.lock$/;
 
 /**
- * Takes the access that others have to `directory` and all in it, as an older version or a restored copy left it. Gives what stays open to them, which is not ours to change: the
- * root of a mounted volume that belongs to somebody else, or a file system without owners.
+ * Removes group and other permissions, which an older release or a restored copy may have left. Returns the paths where
+ * that failed, such as a volume root with another owner, or a file system without modes.
  */
 export async function makePrivate(directory: string): Promise<string[]> {
   if (!isOpen(await lstat(directory))) return [];
@@ -19,7 +19,7 @@ export async function makePrivate(directory: string): Promise<string[]> {
   return left;
 }
 
-/** The directory itself comes last: as long as it is open, not everything in it may have been closed. */
+/** Changes a directory last, so that a private directory implies private contents. */
 async function closeTree(path: string, left: string[], isOurs = (_name: string) => true): Promise<void> {
   try {
     const stats = await lstat(path);

@@ -1,15 +1,15 @@
 import { readFileSync, statSync } from 'node:fs';
 import { decodeText, NOT_TEXT } from '../../std/decode-text.ts';
 
-/** A pipe, as of `<(…)`, is empty when it is read again. */
+/** Cached, because a pipe such as `<(…)` can be read only once. */
 const pipes = new Map<string, Buffer>();
 
-/** For commands, which read a file or two and end. Throws an error for people. */
+/** Synchronous, for short-lived commands. Error messages are user-facing. */
 export function readTextFile(path: string): string {
   const bytes = readBytes(path);
   const text = decodeText(bytes);
   if (text === undefined) throw new Error(`${path} ${NOT_TEXT}`);
-  // What is not UTF-8 is read as Java reads properties.
+  // Fall back to Latin-1, as Java uses for properties.
   return text.includes('\uFFFD') && !bytes.includes(0) ? bytes.toString('latin1').replace(/^\xef\xbb\xbf/, '') : text;
 }
 
@@ -19,6 +19,6 @@ function readBytes(path: string): Buffer {
     if (!statSync(path).isFile()) pipes.set(path, bytes);
     return bytes;
   } catch (error) {
-    throw new Error(`${path} can not be read (${(error as NodeJS.ErrnoException).code})`);
+    throw new Error(`${path} cannot be read (${(error as NodeJS.ErrnoException).code})`);
   }
 }

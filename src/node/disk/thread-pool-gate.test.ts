@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { THREAD_POOL_SIZE, ThreadPoolGate } from './thread-pool-gate.ts';
 
 describe('ThreadPoolGate', () => {
-  it('lets the WAL in at once and leaves it two threads, whatever waits', () => {
+  it('starts WAL operations at once and reserves two threads for them', () => {
     const gate = new ThreadPoolGate(4);
     const ends: (() => void)[] = [];
     for (let operation = 0; operation < 5; operation++) gate.enter('bulk', (ended) => ends.push(ended));
@@ -14,7 +14,7 @@ describe('ThreadPoolGate', () => {
     expect(walStarted).toBe(true);
   });
 
-  it('starts what waits in order, one for each that ends', () => {
+  it('starts queued operations in order, one per completion', () => {
     const gate = new ThreadPoolGate(3);
     const started: number[] = [];
     const ends: (() => void)[] = [];
@@ -32,7 +32,7 @@ describe('ThreadPoolGate', () => {
     expect([started, gate.queued]).toEqual([[0, 1, 2], 0]);
   });
 
-  it('leaves threads of a large pool to look-ups of names, which take seconds when nobody answers', () => {
+  it('reserves threads of a large pool for DNS lookups', () => {
     const gate = new ThreadPoolGate(THREAD_POOL_SIZE);
     let started = 0;
     for (let operation = 0; operation < THREAD_POOL_SIZE; operation++) gate.enter('bulk', () => started++);

@@ -1,10 +1,9 @@
 /**
- * Owns who may occupy the threads that Node does file I/O on. WAL operations always start at once; all others together
- * leave it two threads, so that a flush never waits behind them. A large pool has some for the names of peers too: a look-up
- * that a name server does not answer takes a thread for seconds.
+ * Limits use of Node's I/O thread pool. WAL operations start at once, and two threads are reserved for them. A large
+ * pool also reserves threads for DNS, since an unanswered lookup blocks one for seconds.
  */
 
-/** For a broker: the threads mostly wait in fsyncs of partition files, which the file system completes together, so the more wait, the more end at once. */
+/** Large, because threads mostly wait in fsyncs of partition files, which the file system completes in batches. */
 export const THREAD_POOL_SIZE = 24;
 
 /** Node's default when UV_THREADPOOL_SIZE is not set. */
@@ -28,7 +27,7 @@ export class ThreadPoolGate {
     return this.#queue.length - this.#queueHead;
   }
 
-  /** Runs `start` when a thread may be taken; it must call back exactly once when the operation ended. */
+  /** Runs `start` when a thread is available. It must call `ended` exactly once. */
   enter(priority: 'wal' | 'bulk', start: (ended: () => void) => void): void {
     if (priority === 'wal') {
       start(() => undefined);
@@ -60,7 +59,6 @@ export class ThreadPoolGate {
   }
 }
 
-/** Threads that this process has for file I/O. */
 export function threadPoolSize(): number {
   const configured = Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10);
   return Number.isInteger(configured) && configured > 0 ? configured : DEFAULT_POOL_SIZE;

@@ -1,10 +1,10 @@
 import type { TimerHandle } from '../../std/environment.ts';
 import { nodeClock, nodeTimers } from '../node-time.ts';
 
-/** What the slowest connection that is good enough moves. */
+/** The minimum acceptable transfer rate. */
 const BYTES_PER_MS = 512;
 
-/** The time that a call has, with all its attempts and waits. */
+/** The time limit of a call, including all retries and backoffs. */
 export class Deadline {
   readonly #totalMs: number;
   readonly #isFixed: boolean;
@@ -27,7 +27,7 @@ export class Deadline {
     return this.signal.aborted;
   }
 
-  /** More time, if so many bytes move in all: a large object must be able to arrive at all. Not for a fixed one. */
+  /** Extends the deadline for a transfer of `bytes` in total, unless it is fixed. */
   allowFor(bytes: number): void {
     if (this.#isFixed || this.isOver || bytes <= this.#bytes) return;
     this.#bytes = bytes;
@@ -36,7 +36,7 @@ export class Deadline {
     this.#timer = nodeTimers.after(Math.max(0, leftMs), () => this.#controller.abort());
   }
 
-  /** Waits, but not beyond its end. */
+  /** Sleeps, but not past the deadline. */
   pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = nodeTimers.after(ms, done);
@@ -51,7 +51,6 @@ export class Deadline {
     });
   }
 
-  /** The call has ended. */
   cancel(): void {
     this.#timer.cancel();
   }

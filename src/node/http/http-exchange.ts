@@ -1,4 +1,4 @@
-/** One HTTP request and its whole answer. Rejects with a plain error when there is none, and never later than its deadline. */
+/** Sends one HTTP request and buffers the response. Rejects on failure, at the latest at the deadline. */
 import {
   type Agent,
   type ClientRequest,
@@ -15,23 +15,22 @@ import type { Deadline } from './deadline.ts';
 export interface HttpOrigin {
   readonly protocol: 'http:' | 'https:';
   readonly hostname: string;
-  /** Undefined: the protocol's own. */
+  /** Undefined means the protocol's default. */
   readonly port: number | undefined;
 }
 
 export interface HttpRequest {
   readonly origin: HttpOrigin;
   readonly method: string;
-  /** With its query, encoded. */
+  /** URL-encoded, including the query. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: readonly Uint8Array[];
   readonly agent?: Agent;
   readonly isProxied?: boolean;
-  /** Ends when no byte moved for so long. */
+  /** The socket inactivity timeout. */
   readonly idleMs: number;
   readonly deadline: Deadline;
-  /** Longest answer that is taken. */
   readonly answerBytesMax: number;
 }
 
@@ -41,9 +40,9 @@ export interface HttpAnswer {
   readonly body: Uint8Array;
 }
 
-/** From here on the server is asked before the body is sent: one that refuses may close the connection without an answer otherwise. */
+/** Larger bodies use `Expect: 100-continue`. Otherwise a server that rejects them may close without a response. */
 const ASK_BYTES_MIN = 2 ** 20;
-/** Servers that do not know the question say nothing. */
+/** Some servers never send 100 Continue. */
 const ASK_MS = 1000;
 const EMPTY = new Uint8Array(0);
 
@@ -51,7 +50,7 @@ export function exchange(request: HttpRequest): Promise<HttpAnswer> {
   const { origin, method, path, agent, deadline, idleMs, body = [] } = request;
   const { protocol, hostname, port } = origin;
   const length = body.reduce((sum, piece) => sum + piece.length, 0);
-  // Not every proxy passes the question on, and the agent that forwards plain requests garbles it.
+  // Not every proxy forwards Expect, and the plain HTTP proxy agent garbles it.
   const asks = length >= ASK_BYTES_MIN && request.isProxied !== true;
   const headers: Record<string, string> = { ...request.headers };
   if (length > 0 || method === 'PUT' || method === 'POST') headers['content-length'] = `${length}`;
@@ -69,19 +68,21 @@ export function exchange(request: HttpRequest): Promise<HttpAnswer> {
       timeout: idleMs,
       signal: deadline.signal,
     });
-    // Node tells a request of the abort only once it has a socket, which a frozen proxy never gives it.
-    giveUp = () => outgoing.socket === null && reject(new Error('no answer in time'));
+    // Node aborts a request only once it has a socket, which never happens with a frozen proxy.
+    giveUp = () => outgoing.socket === null && reject(new Error('timed out waiting for a response'));
     deadline.signal.addEventListener('abort', giveUp);
     if (deadline.isOver) giveUp();
-    outgoing.on('timeout', () => outgoing.destroy(new Error(`nothing moved for ${idleMs} ms`)));
-    outgoing.on('error', (error) => reject(deadline.isOver ? new Error('no answer in time') : explained(error)));
+    outgoing.on('timeout', () => outgoing.destroy(new Error(`the connection was idle for ${idleMs} ms`)));
+    outgoing.on('error', (error) =>
+      reject(deadline.isOver ? new Error('timed out waiting for a response') : explained(error)),
+    );
     outgoing.on('response', (incoming) => {
       collect(incoming, request)
         .then(
           (answer) => resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, body: answer }),
           reject,
         )
-        // An early refusal: the rest of the body needs not be sent.
+        // After an early rejection, the rest of the body need not be sent.
         .finally(() => outgoing.writableFinished || outgoing.destroy());
     });
     if (asks) sendWhenAsked(outgoing, body);
@@ -114,7 +115,7 @@ function collect(incoming: IncomingMessage, request: HttpRequest): Promise<Uint8
   return new Promise((resolve, reject) => {
     const refuse = (): void => {
       incoming.destroy();
-      reject(new ObjectStoreError('refused', `${request.method}: the answer is longer than ${answerBytesMax} bytes`));
+      reject(new ObjectStoreError('refused', `${request.method}: the response is longer than ${answerBytesMax} bytes`));
     };
     if (announced > answerBytesMax) return refuse();
     deadline.allowFor(announced);
@@ -131,18 +132,18 @@ function collect(incoming: IncomingMessage, request: HttpRequest): Promise<Uint8
       size += chunk.length;
     });
     incoming.on('end', () => resolve(size === bytes.length ? bytes : bytes.subarray(0, size)));
-    incoming.on('error', (error) => reject(deadline.isOver ? new Error('no whole answer in time') : error));
+    incoming.on('error', (error) => reject(deadline.isOver ? new Error('timed out reading the response') : error));
   });
 }
 
-/** Throws a sentence that names `setting` if it is not the address of a server. */
+/** `setting` names the property in the error message. */
 export function parseEndpoint(address: string, setting: string): { origin: HttpOrigin; host: string; path: string } {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   const isPlain = url !== undefined && url.username === '' && url.password === '' && url.search === '';
   if (!isPlain || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
-    // Not repeated: it may hold a password.
+    // The value is not quoted, since it may contain a password.
     const allowed = 'http://HOST:PORT or https://HOST, without a user, password or query';
-    throw new ObjectStoreError('refused', `${setting} is not the address of a server. Allowed: ${allowed}`);
+    throw new ObjectStoreError('refused', `${setting} is not a valid server URL. Allowed: ${allowed}`);
   }
   return { origin: originOf(url), host: url.host, path: url.pathname.replace(/\/+$/, '') };
 }

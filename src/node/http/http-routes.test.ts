@@ -60,7 +60,7 @@ it.each([
   expect(server.connections).toBe(1);
 });
 
-it('goes directly to what NO_PROXY names, trusting AWS_CA_BUNDLE', async () => {
+it('connects directly to NO_PROXY hosts, trusting AWS_CA_BUNDLE', async () => {
   await writeAndRead(await open(servers.https, { ALL_PROXY: proxy.url, NO_PROXY: '127.0.0.1', AWS_CA_BUNDLE: bundle }));
   expect(proxy.requests).toEqual([]);
 });
@@ -82,6 +82,6 @@ it('sends the requests of catalogs and identity providers through the proxy, and
   expect((await get(servers.http.endpoint, 60_000)).status).toBe(404);
   expect(proxy.requests).toHaveLength(1);
   proxy.isFrozen = true;
-  await expect(get(servers.https.endpoint, 200)).rejects.toThrow('no answer in time');
+  await expect(get(servers.https.endpoint, 200)).rejects.toThrow('timed out waiting for a response');
   client.close();
 });

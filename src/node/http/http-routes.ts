@@ -1,11 +1,11 @@
-/** Keeps the connections of an HTTP client: to each server directly, or through the proxy that the environment names for it. */
+/** Connection pools by server: direct, or through the proxy that the environment selects. */
 import { Agent as PlainAgent } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
 import type { SecureContext } from 'node:tls';
 import type { HttpOrigin } from './http-exchange.ts';
 
 export interface HttpRoutesOptions {
-  /** For each server. */
+  /** Per server. */
   readonly connectionsMax: number;
   /** The CAs to trust; undefined: Node's. */
   readonly secureContext?: SecureContext | undefined;

@@ -1,10 +1,10 @@
-/** Responses that do not end. They are few, so that probes and Prometheus always find a connection. */
+/** Streaming responses. Their number is limited, so that health checks and Prometheus can always connect. */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { HttpReply } from '../../std/http.ts';
 
 const STREAMS_MAX = 16;
-/** A client that takes nothing for so long gives up its place. */
+/** A client that reads nothing for this long is disconnected. */
 const STALL_MS_MAX = 60_000;
 
 export class HttpStreams {
@@ -30,7 +30,7 @@ export class HttpStreams {
       response.write(body);
       for await (const text of stream(signal)) if (!response.write(text)) await once(response, 'drain', { signal });
     } catch {
-      // The client is gone, and there is nobody else to tell.
+      // The client has disconnected.
     } finally {
       this.#free++;
       socket.destroy();

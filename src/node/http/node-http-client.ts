@@ -1,4 +1,4 @@
-/** {@link HttpClient} on Node: connections are kept and shared, answers have a largest size. */
+/** An {@link HttpClient} with pooled connections and a response size limit. */
 import type { SecureContext } from 'node:tls';
 import type { HttpClient, HttpClientReply, HttpClientRequest } from '../../std/http-client.ts';
 import { Deadline } from './deadline.ts';
@@ -11,7 +11,7 @@ const REPLY_BYTES_MAX = 256 * 1024 * 1024;
 export class NodeHttpClient implements HttpClient {
   readonly #routes: HttpRoutes;
 
-  /** `secureContext`: the CAs to trust, in the place of Node's. */
+  /** `secureContext` replaces Node's default CAs. */
   constructor({ secureContext }: { readonly secureContext?: SecureContext | undefined } = {}) {
     this.#routes = new HttpRoutes({ connectionsMax: CONNECTIONS_MAX, secureContext });
   }
@@ -40,7 +40,7 @@ export class NodeHttpClient implements HttpClient {
     }
   }
 
-  /** Ends connections that wait for further requests. */
+  /** Closes the pooled connections. */
   close(): void {
     this.#routes.close();
   }

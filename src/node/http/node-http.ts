@@ -1,4 +1,4 @@
-/** {@link HttpServer} on Node: GET, HEAD and POST, bounded headers and time, nothing kept of a request's body. */
+/** An {@link HttpServer} for GET, HEAD and POST, with header and time limits. Request bodies are discarded. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { TLSSocket } from 'node:tls';
@@ -61,7 +61,7 @@ export class NodeHttpServer implements HttpServer {
     await this.#listener?.close();
   }
 
-  /** Looks for a new certificate now. */
+  /** Reloads the certificate if it has changed. */
   async checkCertificate(): Promise<void> {
     await this.#files?.check();
   }
@@ -73,7 +73,7 @@ function createSecureServer(
 ): Server {
   const options = (settings: TlsSettings, material: TlsFiles['material']) => ({
     ...serverOptions(settings, material, { resumes: false }),
-    // Health is shown to all, so that whoever asks for it needs no certificate.
+    // Health checks must work without a client certificate.
     rejectUnauthorized: false,
   });
   const server = createTlsServer(
@@ -97,7 +97,7 @@ async function serve(
   const method = request.method === 'HEAD' ? 'GET' : request.method;
   let reply: HttpReply;
   if (method !== 'GET' && method !== 'POST') {
-    reply = { status: 405, contentType: 'text/plain', body: 'Only GET and POST are served\n' };
+    reply = { status: 405, contentType: 'text/plain', body: 'Only GET, HEAD and POST are supported\n' };
   } else {
     try {
       reply = await answer(toHttpRequest(request, method));

@@ -32,7 +32,7 @@ class TunnelAgent extends HttpsProxyAgent<string> {
     Object.assign(this.options, { secureContext: options.secureContext });
   }
 
-  /** The library waits for ever for a frozen proxy, and each such wait uses up one of the agent's connections. */
+  /** The library has no connect timeout, and each wait for a frozen proxy would use up a connection. */
   override async connect(...[request, options]: Parameters<HttpsProxyAgent<string>['connect']>): Promise<Socket> {
     const controller = new AbortController();
     const timer = nodeTimers.after(CONNECT_MS, () => controller.abort());

@@ -5,7 +5,7 @@ import { NodeHttpClient } from './node-http-client.ts';
 
 const TIMEOUT_MS = 10_000;
 
-/** The bytes at an `https:`, `http:` or `file:` address. `sslOptions` name the CAs to trust and a key to show, as for a Kafka client. */
+/** Reads an `https:`, `http:` or `file:` URL. `sslOptions` are the `ssl.*` properties of a Kafka client. */
 export async function readKeySet(
   address: string,
   sslOptions: Readonly<Record<string, string>> = {},
@@ -17,7 +17,7 @@ export async function readKeySet(
   try {
     const headers = { accept: 'application/jwk-set+json, application/json' };
     const { status, body } = await client.send({ method: 'GET', url: address, headers, timeoutMs: TIMEOUT_MS });
-    if (status !== 200) throw new Error(`${url.host} answers with status ${status}`);
+    if (status !== 200) throw new Error(`${url.host} responded with status ${status}`);
     return body;
   } finally {
     client.close();

@@ -1,4 +1,4 @@
-/** A web application on Node: its files, and a server for its handler of requests. */
+/** Loads and serves a web application. */
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -8,7 +8,7 @@ import { getRequestListener } from '@hono/node-server';
 
 const CONNECTIONS_MAX = 1024;
 
-/** All at once, so that an upgrade of the package changes nothing under a server that runs. */
+/** Reads all files up front, so that a package upgrade does not affect a running server. */
 export function readSite(directory: string): Map<string, string> {
   const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((path) => extname(path) !== '');
   return new Map(paths.map((path) => [path, readFileSync(join(directory, path), 'utf8')]));

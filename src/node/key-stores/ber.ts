@@ -1,6 +1,4 @@
-/**
- * Reads BER, and DER as its strict form: what certificates, private keys and PKCS12 files are written in. Lengths that are only known at the end are read, too, as some programs write them.
- */
+/** Reads BER and DER, the encoding of certificates, keys and PKCS12. Some tools write indefinite lengths. */
 import { KeyStoreError } from './key-store-error.ts';
 
 export interface BerElement {
@@ -29,13 +27,13 @@ export function childrenOf({ contents }: BerElement): BerElement[] {
   return children;
 }
 
-/** Of an OCTET STRING, also one that is written in pieces. */
+/** The contents of an OCTET STRING, primitive or constructed. */
 export function octetsOf(element: BerElement): Buffer {
   if ((element.tag & CONSTRUCTED) === 0) return element.contents;
   return Buffer.concat(childrenOf(element).map(octetsOf));
 }
 
-/** As people write it: `1.2.840.113549.1.7.1`. */
+/** In dotted form: `1.2.840.113549.1.7.1`. */
 export function objectIdOf({ contents }: BerElement): string {
   const numbers: bigint[] = [];
   let value = 0n;
@@ -77,5 +75,5 @@ function elementAt(bytes: Buffer, start: number, depth: number): BerElement {
 }
 
 function broken(): KeyStoreError {
-  return new KeyStoreError('it is damaged, or cut off');
+  return new KeyStoreError('it is corrupt or truncated');
 }

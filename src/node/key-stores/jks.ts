@@ -13,9 +13,9 @@ import { KeyStoreError } from './key-store-error.ts';
 const HASH_BYTES = 20;
 const PRIVATE_KEY = 1;
 const TRUSTED_CERTIFICATE = 2;
-/** Of the only encryption of keys that there is in this format. */
+/** The OID of the only key encryption that JKS supports. */
 const KEY_PROTECTOR = '1.3.6.1.4.1.42.2.17.1.1';
-/** Hashed with the password, so that the hash is of use for nothing else. */
+/** A constant that the JKS integrity hash includes. */
 const SALT_OF_FILES = 'Mighty Aphrodite';
 
 export function readJks(bytes: Buffer, passwords: Passwords): KeyStore {
@@ -23,7 +23,7 @@ export function readJks(bytes: Buffer, passwords: Passwords): KeyStore {
   const reader = new JksReader(bytes);
   reader.skip(4);
   const version = reader.u32();
-  if (version !== 2) throw new KeyStoreError(`it has version ${version} of its format, and only 2 is known here`);
+  if (version !== 2) throw new KeyStoreError(`JKS version ${version} is not supported, only version 2`);
   const keys: StoredKey[] = [];
   const trusted: X509Certificate[] = [];
   const count = reader.u32();
@@ -56,7 +56,7 @@ function checkHash(bytes: Buffer, password: string): void {
     .digest();
   const expected = bytes.subarray(end);
   if (expected.length !== HASH_BYTES || !timingSafeEqual(hash, expected)) {
-    throw new KeyStoreError('the password is wrong, or the file is damaged');
+    throw new KeyStoreError('the password is wrong, or the file is corrupt');
   }
 }
 
@@ -64,7 +64,7 @@ function checkHash(bytes: Buffer, password: string): void {
 function decryptKey(bytes: Buffer, password: string): Buffer {
   const [algorithm, protectedKey] = childrenOf(readBer(bytes));
   if (objectIdOf(childrenOf(algorithm!)[0]!) !== KEY_PROTECTOR) {
-    throw new KeyStoreError('its private key is encrypted in a way that is not known here');
+    throw new KeyStoreError('its private key uses unsupported encryption');
   }
   const secret = toBytes(password);
   const content = octetsOf(protectedKey!);
@@ -99,7 +99,7 @@ class JksReader {
 
   sized(length: number): Buffer {
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw new KeyStoreError('it is damaged, or cut off');
+    if (end > this.#bytes.length) throw new KeyStoreError('it is corrupt or truncated');
     const piece = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return piece;
@@ -115,8 +115,7 @@ class JksReader {
 
   certificate(): X509Certificate {
     const kind = this.text();
-    if (kind !== 'X.509')
-      throw new KeyStoreError(`a certificate in it is of the kind ${kind}, which is not known here`);
+    if (kind !== 'X.509') throw new KeyStoreError(`it has a certificate of the unsupported type ${kind}`);
     return toCertificate(this.sized(this.u32()));
   }
 }

@@ -1,4 +1,4 @@
-/** A key store that can not be used. The message is for people and completes "FILE can not be used: …". */
+/** The message completes "FILE cannot be used: …". */
 export class KeyStoreError extends Error {
   override name = 'KeyStoreError';
 }

@@ -1,10 +1,10 @@
-/** What is in a file with keys and certificates, whatever its format. */
+/** The contents of a key store in any format. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { KeyStoreError } from './key-store-error.ts';
 
 export interface KeyStore {
   readonly keys: readonly StoredKey[];
-  /** Those that whoever reads it as a trust store believes. */
+  /** The certificates to trust when it is used as a trust store. */
   readonly trusted: readonly X509Certificate[];
 }
 
@@ -17,9 +17,9 @@ export interface StoredKey {
 }
 
 export interface Passwords {
-  /** Undefined: there is none, and nothing proves that the file is whole. */
+  /** If undefined, the file's integrity is not checked. */
   readonly store: string | undefined;
-  /** Of the private key, if it has another one. */
+  /** Set if the private key has its own password. */
   readonly key: string | undefined;
 }
 
@@ -28,7 +28,7 @@ export function toPrivateKey(bytes: Buffer): KeyObject {
   try {
     return createPrivateKey({ key: bytes, format: 'der', type: 'pkcs8' });
   } catch {
-    throw new KeyStoreError('its private key is not one, or of a kind that is not known here');
+    throw new KeyStoreError('its private key is invalid or of an unsupported type');
   }
 }
 
@@ -36,14 +36,14 @@ export function toCertificate(bytes: Buffer): X509Certificate {
   try {
     return new X509Certificate(bytes);
   } catch {
-    throw new KeyStoreError('a certificate in it is not one');
+    throw new KeyStoreError('it has an invalid certificate');
   }
 }
 
 /** Puts the certificates that belong to a key in order; others are left out. */
 export function chainOf(key: KeyObject, certificates: readonly X509Certificate[]): X509Certificate[] {
   const own = certificates.find((certificate) => certificate.checkPrivateKey(key));
-  if (own === undefined) throw new KeyStoreError('no certificate in it belongs to its private key');
+  if (own === undefined) throw new KeyStoreError('none of its certificates matches its private key');
   const chain = [own];
   for (;;) {
     const last = chain.at(-1)!;

@@ -1,4 +1,4 @@
-/** How PKCS12 files and private keys in them are encrypted with a password: PBES2 (RFC 8018), and triple DES or RC2 with the key derivation of PKCS12 (RFC 7292). */
+/** Password-based decryption for PKCS12: PBES2 (RFC 8018), or triple DES or RC2 with the KDF of RFC 7292. */
 
 import { createDecipheriv, createHash, pbkdf2Sync } from 'node:crypto';
 import { type BerElement, childrenOf, integerOf, objectIdOf, octetsOf } from './ber.ts';
@@ -59,7 +59,7 @@ export function decryptWithPassword(algorithm: BerElement, encrypted: Buffer, pa
     return plain;
   }
   throw new KeyStoreError(
-    `it is encrypted in a way that is not known here (${name}). Convert it: keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12`,
+    `it uses unsupported encryption (${name}). Convert it: keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12`,
   );
 }
 
@@ -69,7 +69,7 @@ function decryptPbes2(parameters: BerElement, encrypted: Buffer, password: strin
   const hmac = options.find(({ tag }) => tag === 0x30);
   const hash = hmac === undefined ? 'sha1' : HMACS[objectIdOf(childrenOf(hmac)[0]!)];
   const cipher = CIPHERS[objectIdOf(scheme![0]!)];
-  if (hash === undefined || cipher === undefined) throw new KeyStoreError('its encryption is not known here');
+  if (hash === undefined || cipher === undefined) throw new KeyStoreError('it uses an unsupported cipher or hash');
   const key = pbkdf2Sync(password, octetsOf(salt!), integerOf(iterations!), cipher.keyBytes, hash);
   return decrypt(cipher.name, { key, iv: octetsOf(scheme![1]!), encrypted });
 }
@@ -102,7 +102,7 @@ export function derivePkcs12({ hash, password, salt, iterations, purpose, length
   return Buffer.concat(pieces).subarray(0, length);
 }
 
-/** `block += added + 1`, as large numbers without what does not fit. */
+/** `block += added + 1` on big-endian integers, discarding overflow. */
 function add(block: Buffer, added: Buffer): void {
   let carry = 1;
   for (let index = block.length - 1; index >= 0; index--) {

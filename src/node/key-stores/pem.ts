@@ -1,4 +1,4 @@
-/** PEM: private keys and certificates as text, also where a properties file took its line breaks. */
+/** Reads PEM, even if a properties file has stripped its line breaks. */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { chainOf, type KeyStore, type Passwords, toCertificate } from './key-store.ts';
 import { KeyStoreError } from './key-store-error.ts';
@@ -19,7 +19,7 @@ function toKey(
   passwords: Passwords,
 ): KeyObject {
   const passphrase = passwords.key ?? passwords.store;
-  // Its header lines say how it is encrypted, so it is taken as it stands.
+  // The legacy format has encryption headers, so its lines cannot be rewrapped.
   const isOldForm = body.includes('DEK-Info');
   if ((isOldForm || label.startsWith('ENCRYPTED')) && passphrase === undefined) {
     throw new KeyStoreError('its private key is encrypted, and no ssl.key.password is set');
@@ -30,7 +30,7 @@ function toKey(
     return createPrivateKey({ key, ...(passphrase === undefined ? {} : { passphrase }) });
   } catch {
     throw new KeyStoreError(
-      passphrase === undefined ? 'its private key is not one' : 'its private key is not one, or the password is wrong',
+      passphrase === undefined ? 'its private key is invalid' : 'its private key is invalid, or the password is wrong',
     );
   }
 }

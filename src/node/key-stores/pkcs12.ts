@@ -1,10 +1,8 @@
 /**
- * PKCS12 (RFC 7292), as keytool, OpenSSL and others write it:
+ * Reads PKCS12 (RFC 7292). Node itself supports only files with one private key, and no trust stores.
  *
- *     PFX { version, content: bags that are open or encrypted, MAC over them by the password }
+ *     PFX { version, content: plain or encrypted bags, password-based MAC }
  *     bag { private key | encrypted private key | certificate, with attributes such as its name }
- *
- * Node itself reads those with one private key, and no trust stores.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type BerElement, childrenOf, integerOf, objectIdOf, octetsOf, readBer } from './ber.ts';
@@ -16,7 +14,7 @@ const DATA = '1.2.840.113549.1.7.1';
 const ENCRYPTED_DATA = '1.2.840.113549.1.7.6';
 const BAG = '1.2.840.113549.1.12.10.1';
 const FRIENDLY_NAME = '1.2.840.113549.1.9.20';
-/** Java marks certificates with it that were imported to be trusted. */
+/** Java sets this attribute on certificates imported as trusted. */
 const TRUSTED_KEY_USAGE = '2.16.840.1.113894.746875.1.1';
 const HASHES: Readonly<Record<string, string>> = {
   '1.3.14.3.2.26': 'sha1',
@@ -35,7 +33,7 @@ export function readPkcs12(bytes: Buffer, passwords: Passwords): KeyStore {
   const [, content, mac] = childrenOf(readBer(bytes));
   const [kind, wrapped] = content === undefined ? [] : childrenOf(content);
   if (kind === undefined || wrapped === undefined || objectIdOf(kind) !== DATA) {
-    throw new KeyStoreError('it is no PKCS12 file, or of a kind that is not known here');
+    throw new KeyStoreError('it is not a supported PKCS12 file');
   }
   const safe = octetsOf(childrenOf(wrapped)[0]!);
   if (mac !== undefined && passwords.store !== undefined) checkMac(mac, safe, passwords.store);
@@ -62,7 +60,7 @@ function checkMac(mac: BerElement, safe: Buffer, password: string): void {
   const [digestInfo, salt, iterations] = childrenOf(mac);
   const [algorithm, expected] = childrenOf(digestInfo!);
   const hash = HASHES[objectIdOf(childrenOf(algorithm!)[0]!)];
-  if (hash === undefined) throw new KeyStoreError('the proof that it is whole is of a kind that is not known here');
+  if (hash === undefined) throw new KeyStoreError('it uses an unsupported MAC algorithm');
   const digest = octetsOf(expected!);
   const key = derivePkcs12({
     hash,
@@ -74,7 +72,7 @@ function checkMac(mac: BerElement, safe: Buffer, password: string): void {
   });
   const actual = createHmac(hash, key).update(safe).digest();
   if (actual.length !== digest.length || !timingSafeEqual(actual, digest)) {
-    throw new KeyStoreError('the password is wrong, or the file is damaged');
+    throw new KeyStoreError('the password is wrong, or the file is corrupt');
   }
 }
 
@@ -90,7 +88,7 @@ function openBags(part: BerElement, password: string | undefined): Bag[] {
       return readBags(decryptWithPassword(algorithm!, octetsOf(encrypted!), password));
     }
     default:
-      throw new KeyStoreError('a part of it is encrypted for somebody and not with a password');
+      throw new KeyStoreError('it uses public-key encryption, but only passwords are supported');
   }
 }
 

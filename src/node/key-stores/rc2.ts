@@ -1,4 +1,4 @@
-/** Decryption with RC2 (RFC 2268) in CBC mode. cert-manager and Java 8 encrypt PKCS12 files with it, and OpenSSL 3 has it switched off. */
+/** RC2-CBC decryption (RFC 2268). cert-manager and Java 8 use it for PKCS12, and OpenSSL 3 disables it. */
 
 const PI_TABLE = Buffer.from(
   [
@@ -16,7 +16,7 @@ const PI_TABLE = Buffer.from(
 const BLOCK_BYTES = 8;
 const ROTATIONS = [1, 2, 3, 5];
 
-/** All bits of `key` count. Undefined if the padding is wrong, as it mostly is with a wrong key. */
+/** Uses the full effective key length. Returns undefined for bad padding, which usually means a wrong key. */
 export function decryptRc2(key: Buffer, iv: Buffer, encrypted: Buffer): Buffer | undefined {
   if (encrypted.length === 0 || encrypted.length % BLOCK_BYTES !== 0) return undefined;
   const keys = expand(key);

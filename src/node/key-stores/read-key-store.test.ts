@@ -30,32 +30,35 @@ describe('readKeyStore()', () => {
     );
   });
 
-  test.each(['ca.pem', 'trust.jks', 'trust.p12', 'trust-openssl.p12'])('reads whom %s trusts', (name) => {
-    expect(readKeyStore(read(name), PASSWORDS)).toEqual({ keys: [], trusted: [CA] });
-  });
+  test.each(['ca.pem', 'trust.jks', 'trust.p12', 'trust-openssl.p12'])(
+    'reads the trusted certificates of %s',
+    (name) => {
+      expect(readKeyStore(read(name), PASSWORDS)).toEqual({ keys: [], trusted: [CA] });
+    },
+  );
 
   test('reads a trust store of Java without its password, as Java does', () => {
     expect(readKeyStore(read('trust.jks'), { store: undefined, key: undefined }).trusted).toEqual([CA]);
   });
 
-  test('reads PEM whose line breaks a properties file took', () => {
+  test('reads PEM without line breaks', () => {
     const text = read('broker.pem').toString().replaceAll('\n', ' ');
     expect(readKeyStore(Buffer.from(text), PASSWORDS).keys[0]!.chain.length).toBe(2);
   });
 
   test.each([
-    ['java.jks', { store: 'wrong', key: undefined }, /the password is wrong, or the file is damaged/],
+    ['java.jks', { store: 'wrong', key: undefined }, /the password is wrong, or the file is corrupt/],
     ['java.jks', PASSWORDS, /the password of its private key is wrong: ssl.key.password/],
     ['java.p12', { store: 'wrong', key: undefined }, /the password is wrong/],
     ['java.p12', { store: undefined, key: undefined }, /it is encrypted, and no password is set/],
     ['encrypted.pem', { store: undefined, key: undefined }, /no ssl.key.password is set/],
     ['encrypted.pem', { store: undefined, key: 'wrong' }, /the password is wrong/],
     ['rc2.p12', { store: 'wrong', key: undefined }, /the password is wrong/],
-  ])('refuses %s with %j', (name, passwords, message) => {
+  ])('rejects %s with %j', (name, passwords, message) => {
     expect(() => readKeyStore(read(name), passwords)).toThrow(message);
   });
 
-  test('says of damaged files that they can not be used, and nothing worse', () => {
+  test('throws only KeyStoreError for corrupt files', () => {
     const files = ['java.jks', 'java.p12', 'broker.pem', 'trust.p12', 'trust.jks'].map(read);
     const damage = fc.tuple(fc.constantFrom(...files), fc.nat(), fc.integer({ min: 0, max: 255 }), fc.boolean());
     fc.assert(

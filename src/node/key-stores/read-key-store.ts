@@ -1,4 +1,4 @@
-/** Reads files with keys and certificates as people have them. Their first bytes tell the format, as keytool writes PKCS12 into files called `.jks`. */
+/** Detects a key store's format from its first bytes, because keytool writes PKCS12 even into `.jks` files. */
 
 import { readJks } from './jks.ts';
 import type { KeyStore, Passwords } from './key-store.ts';
@@ -16,7 +16,7 @@ export function readKeyStore(bytes: Buffer, passwords: Passwords): KeyStore {
   if (magic === JKS) return withoutSurprise(() => readJks(bytes, passwords));
   if (magic === JCEKS) {
     throw new KeyStoreError(
-      'it is a JCEKS file. Write it anew: keytool -importkeystore -srckeystore OLD -srcstoretype JCEKS -destkeystore NEW.p12 -deststoretype PKCS12',
+      'JCEKS is not supported. Convert it: keytool -importkeystore -srckeystore OLD -srcstoretype JCEKS -destkeystore NEW.p12 -deststoretype PKCS12',
     );
   }
   if (bytes[0] === BER_SEQUENCE) return withoutSurprise(() => readPkcs12(bytes, passwords));
@@ -25,12 +25,12 @@ export function readKeyStore(bytes: Buffer, passwords: Passwords): KeyStore {
   throw new KeyStoreError('it is neither PEM nor PKCS12 nor JKS');
 }
 
-/** A file of a format that only looks like one of ours lacks parts in places that nobody can list. */
+/** A malformed file can make the parsers fail anywhere, so every error becomes a {@link KeyStoreError}. */
 function withoutSurprise(read: () => KeyStore): KeyStore {
   try {
     return read();
   } catch (error) {
     if (error instanceof KeyStoreError) throw error;
-    throw new KeyStoreError('it is of another format than it seems, or damaged', { cause: error });
+    throw new KeyStoreError('it is corrupt or in an unsupported format', { cause: error });
   }
 }

@@ -24,7 +24,7 @@ async function connected(accept: (socket: Socket) => void) {
   return { client, socket: await accepted };
 }
 
-it('reads large frames where they belong, and leaves what it gave away as it was', async () => {
+it('reads large frames in place, and does not overwrite emitted ones', async () => {
   const random = new SeededRandom(1);
   const bodies = [10, 900_000, 0, 70_000, 3_000_000, 5_000, 200].map((size) => Buffer.from(random.bytes(size)));
   const parser = new FrameParser();
@@ -70,7 +70,7 @@ it('takes one more chunk while it is paused, and the rest afterwards', async () 
   });
   client.write(Buffer.alloc(1_000_000));
   await expect.poll(() => sizes.length).toBeGreaterThan(0);
-  // Turns of the event loop in which it could have read on.
+  // Give it some event loop turns in which it could keep reading.
   socket.write([Buffer.from('turn')], () => {});
   await once(client, 'data');
   expect(sizes).toHaveLength(1);

@@ -1,4 +1,4 @@
-/** {@link Network} on Node's TCP sockets, with TLS where a listener wants it. */
+/** {@link Network} on Node's TCP sockets, with optional TLS. */
 
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, isIP } from 'node:net';
@@ -51,7 +51,7 @@ export class NodeNetwork implements Network {
     return listener;
   }
 
-  /** Looks for new certificates now. */
+  /** Reloads certificates that have changed. */
   async checkCertificates(): Promise<void> {
     await Promise.all(Array.from(this.#listeners.values(), (acceptor) => acceptor?.files.check()));
   }
@@ -63,17 +63,17 @@ export class NodeNetwork implements Network {
   }
 }
 
-/** PEM texts of a client. */
+/** A client's TLS material, as PEM text. */
 export interface ClientTls {
-  /** Who vouches for brokers; undefined: those whom Node knows. */
+  /** Trusted CAs; undefined for Node's defaults. */
   readonly ca?: string | undefined;
   readonly key?: string | undefined;
   readonly cert?: string | undefined;
-  /** The same, read already: for whoever makes many connections. */
+  /** The same material already parsed, for clients that open many connections. */
   readonly secureContext?: SecureContext | undefined;
 }
 
-/** As a client. Rejects when nobody listens, nobody answers in time, or, with `tls`, the broker's certificate is not good for its host. */
+/** Rejects on a connection error, a timeout, or a certificate that is not valid for the host. */
 export function connectSocket(
   { host, port }: { host: string; port: number },
   timeoutMs: number,
@@ -84,7 +84,7 @@ export function connectSocket(
     const socket = tls === undefined ? connect({ host, port }) : connectTls({ host, port, ...servername, ...tls });
     socket.setNoDelay();
     const giveUp = (): void => {
-      socket.destroy(new Error(`Connecting to ${host}:${port} took too long`));
+      socket.destroy(new Error(`Connecting to ${host}:${port} timed out`));
     };
     socket.once('error', reject);
     // With one name server down, the lookup alone takes seconds. The resolver has time limits of its own.

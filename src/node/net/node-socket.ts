@@ -1,7 +1,6 @@
 /**
- * {@link Socket} on Node's TCP and TLS sockets.
- *
- * Writes of one turn are corked into one writev: when a flush commits a hundred requests of a connection, their answers leave in one system call.
+ * {@link Socket} on Node's TCP and TLS sockets. Writes in one turn are corked, so the responses to a hundred requests
+ * that one flush commits take a single writev.
  */
 import type { OnReadOpts, Socket as TcpSocket } from 'node:net';
 import type { PeerCertificate, Socket, SocketHandlers } from '../../std/network.ts';
@@ -20,7 +19,7 @@ export class NodeSocket implements Socket {
   #socket: TcpSocket;
   #corked = false;
   #isPaused = false;
-  /** Its bytes come by {@link #onread}. */
+  /** Data arrives through {@link #onread} instead of `data` events. */
   #readsInPlace = false;
 
   private constructor(socket: TcpSocket) {
@@ -64,7 +63,7 @@ export class NodeSocket implements Socket {
 
   pause(): void {
     this.#isPaused = true;
-    // It would stop reading at once, and so not notice a client that leaves without another word.
+    // Pausing an in-place socket stops reading at once, which would hide a silent disconnect.
     if (!this.#readsInPlace) this.#socket.pause();
   }
 
@@ -94,7 +93,7 @@ export class NodeSocket implements Socket {
 
   #listenTo(socket: TcpSocket): void {
     socket.on('data', (chunk: Buffer) => this.handlers.data(chunk));
-    // An error is always followed by close, which is what is acted on: how a client went away makes no difference.
+    // Every error is followed by `close`, which handles it.
     socket.on('error', () => {});
     socket.on('close', () => this.handlers.closed());
     socket.on('end', () => socket.end());

@@ -63,7 +63,7 @@ beforeAll(() => {
 afterEach(() => listener.close());
 afterAll(() => rmSync(directory, { recursive: true }));
 
-/** Answers each client with its subject, or notes why it can not. */
+/** Sends each client its certificate subject, or records the handshake failure. */
 async function listen(changes: Partial<TlsSettings> = {}): Promise<Socket[]> {
   const sockets: Socket[] = [];
   lines.length = 0;
@@ -79,7 +79,7 @@ async function listen(changes: Partial<TlsSettings> = {}): Promise<Socket[]> {
   return sockets;
 }
 
-/** What the broker says, or that it closed. */
+/** Resolves to the server's response, or to `closed`. */
 function ask(options: ConnectionOptions = {}): Promise<{ answer: string; socket: TLSSocket }> {
   const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...options });
   return new Promise((resolve) => {
@@ -97,14 +97,14 @@ const as = ({ key, certificate }: { key: string; certificate: string }): Connect
   cert: certificate,
 });
 
-/** OpenSSL keeps to the real time. */
+/** OpenSSL still uses the real time. */
 function setWallClock(timeMs: number): void {
   const now = vi.spyOn(Date, 'now').mockReturnValue(timeMs);
   onTestFinished(() => now.mockRestore());
 }
 
 describe('NodeNetwork with TLS', () => {
-  test('knows clients by their certificates, also those that take up a session again', async () => {
+  test('identifies clients by certificate, also in resumed sessions', async () => {
     const sockets = await listen();
     const socket = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...as(alice) });
     const session = await new Promise<Buffer>((resolve) => socket.once('session', resolve));
@@ -115,7 +115,7 @@ describe('NodeNetwork with TLS', () => {
     expect(sockets[1]!.certificate!.expiresMs).toBe(Math.floor(span.validToMs / 1000) * 1000);
   });
 
-  test('refuses certificates that are missing, of another CA, expired or revoked, and says why', async () => {
+  test('rejects missing, untrusted, expired and revoked certificates, and says why', async () => {
     await listen({ revocationList: join(directory, 'crl.pem') });
     const strangers = [
       {},
@@ -127,21 +127,21 @@ describe('NodeNetwork with TLS', () => {
     const bob = await ask(as(issue('bob')));
     expect(bob.answer).toBe('you are CN=bob,O=Flotilla');
     expect(lines).toEqual([
-      expect.stringContaining('It shows no certificate'),
-      'Its certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-      'Its certificate is not accepted: CERT_HAS_EXPIRED',
-      'Its certificate is not accepted: CERT_REVOKED',
+      expect.stringContaining('The client sent no certificate'),
+      'The client certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+      'The client certificate is not accepted: CERT_HAS_EXPIRED',
+      'The client certificate is not accepted: CERT_REVOKED',
     ]);
   });
 
-  test('lets clients without a certificate in where it is only requested, but none with a bad one', async () => {
+  test('with client auth "requested", accepts a missing certificate but not an invalid one', async () => {
     await listen({ clientAuth: 'requested' });
     expect((await ask()).answer).toBe('you are nobody');
     expect((await ask(as(issue('eve', { issuer: otherCa })))).answer).toBe('closed');
-    expect(lines).toEqual(['Its certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE']);
+    expect(lines).toEqual(['The client certificate is not accepted: UNABLE_TO_VERIFY_LEAF_SIGNATURE']);
   });
 
-  test('names clients that do not speak TLS, or only what is switched off', async () => {
+  test('reports clients that use plaintext or a disabled TLS version', async () => {
     await listen({ clientAuth: 'none', protocols: ['TLSv1.3'] });
     const plain = connectPlain({ port: listener.port }, () =>
       plain.write(Buffer.from([0, 0, 0, 9, 0, 18, 0, 0, 0, 0, 0, 1, 0])),
@@ -152,10 +152,10 @@ describe('NodeNetwork with TLS', () => {
     const probe = connectPlain({ port: listener.port }, () => probe.destroy());
     while (lines.length < 3) await new Promise((resolve) => setImmediate(resolve));
     expect(lines.pop()).toBe('');
-    expect(lines).toEqual([expect.stringContaining('does not speak TLS'), expect.stringContaining('versions of TLS')]);
+    expect(lines).toEqual([expect.stringContaining('is not using TLS'), expect.stringContaining('versions of TLS')]);
   });
 
-  test('takes a new certificate without a restart, but none that is for other hosts or can not be read', async () => {
+  test('reloads a certificate, unless it is for other hosts or unreadable', async () => {
     const sockets = await listen();
     const shown = async () => (await ask(as(alice))).socket.getPeerX509Certificate()?.serialNumber;
     const first = await shown();
@@ -181,7 +181,7 @@ describe('NodeNetwork with TLS', () => {
     expect(sockets.length).toBe(5);
   });
 
-  test('wants certificates shown again within a minute when others are trusted', async () => {
+  test('makes clients re-authenticate within a minute of a trust store change', async () => {
     const sockets = await listen();
     const trust = join(directory, 'ca.pem');
     const client = connect({ port: listener.port, ca: ca.certificate, servername: 'localhost', ...as(alice) });
@@ -194,7 +194,7 @@ describe('NodeNetwork with TLS', () => {
     writeFileSync(trust, ca.certificate);
   });
 
-  test('is spoken by our own clients, who look at the certificate of the broker', async () => {
+  test("works with our own clients, which verify the broker's certificate", async () => {
     await listen();
     const { port } = listener;
     const tls = { ca: ca.certificate, key: alice.key, cert: alice.certificate };
@@ -215,7 +215,7 @@ describe('NodeNetwork with TLS', () => {
     const file = { kind: 'file', path: join(directory, 'absent'), password: undefined } as const;
     const tls = { ...settings, keyStore: file };
     await expect(network.listen({ host: '127.0.0.1', port: 0, tls }, () => {})).rejects.toThrow(
-      /ssl.keystore.location=.*absent can not be read: there is no such file/,
+      /ssl.keystore.location=.*absent cannot be read: there is no such file/,
     );
   });
 
@@ -226,10 +226,10 @@ describe('NodeNetwork with TLS', () => {
     socket.destroy();
     setWallClock(span.validToMs + 1);
     expect((await ask({ ...as(alice), session })).answer).toBe('closed');
-    expect(lines).toEqual(['Its certificate is not accepted: CERT_HAS_EXPIRED']);
+    expect(lines).toEqual(['The client certificate is not accepted: CERT_HAS_EXPIRED']);
   });
 
-  test('does not finish a handshake by a trust store that was replaced since it began', async () => {
+  test('fails a handshake if the trust store is replaced during it', async () => {
     const path = join(directory, 'replaced-ca.pem');
     writeFileSync(path, ca.certificate);
     await listen({ trustStore: { kind: 'file', path, password: undefined } });
@@ -241,7 +241,7 @@ describe('NodeNetwork with TLS', () => {
     expect((await ask({ ...as(alice), socket })).answer).toBe('closed');
   });
 
-  test('takes a certificate that came before its time once it is valid', async () => {
+  test('loads a not-yet-valid certificate once it becomes valid', async () => {
     const path = join(directory, 'early.pem');
     writeFileSync(path, broker.key + broker.certificate);
     await listen({ keyStore: { kind: 'file', path, password: undefined } });
@@ -255,7 +255,7 @@ describe('NodeNetwork with TLS', () => {
   });
 });
 
-test('NodeHttpServer does not take a resumed session for a certificate', async () => {
+test('NodeHttpServer does not treat a resumed session as a client certificate', async () => {
   listener = await new NodeHttpServer().listen({ host: '127.0.0.1', port: 0, tls: settings }, ({ hasCertificate }) =>
     Promise.resolve({ status: hasCertificate ? 200 : 401, contentType: 'text/plain', body: '' }),
   );
@@ -279,7 +279,7 @@ describe('a trust store with only an intermediate CA', () => {
   }) as [Issued, Issued];
   const trustStore = { kind: 'pem', pieces: [{ text: new Secret(ours.certificate) }] } as const;
 
-  test('lets the clients of that CA in, and neither those of its sibling nor of the root', async () => {
+  test("accepts that CA's clients, but not those of its sibling or the root", async () => {
     await listen({ trustStore });
     const answers = await Promise.all([app, stranger, alice].map(async (client) => (await ask(as(client))).answer));
     expect(answers).toEqual(['you are CN=app,O=Flotilla', 'closed', 'closed']);
@@ -296,7 +296,7 @@ describe('a trust store with only an intermediate CA', () => {
     await expect(connectTrusting(theirs)).rejects.toThrow('issuer certificate');
   });
 
-  test('is refused beside revocation lists, which OpenSSL checks up to the root', async () => {
+  test('is rejected with revocation lists, which OpenSSL checks up to the root', async () => {
     await listen();
     const revocationList = join(directory, 'crl.pem');
     await expect(readTlsMaterial({ ...settings, trustStore, revocationList })).rejects.toThrow('Add the root');

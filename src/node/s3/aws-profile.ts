@@ -1,9 +1,9 @@
-/** The profile in the files of AWS's tools, `~/.aws/config` and `~/.aws/credentials`. */
+/** Reads a profile from `~/.aws/config` and `~/.aws/credentials`. */
 import { ObjectStoreError } from '../../std/object-store.ts';
 
 export interface AwsProfile {
   readonly name: string;
-  /** It has keys, a role, a process or a login, and not only settings. */
+  /** Whether it configures credentials (keys, a role, a process or SSO), not just settings. */
   readonly hasIdentity: boolean;
   readonly region: string | undefined;
   readonly endpoint: string | undefined;
@@ -12,7 +12,7 @@ export interface AwsProfile {
 
 const IDENTITY = /^(aws_access_key_id|aws_secret_access_key|role_arn|credential_process|login_session|sso_\w+)$/;
 
-/** `chosen`: s3.profile. Undefined: none is named, and there is no default profile. */
+/** `chosen` is s3.profile. Returns undefined if no profile is named and there is no default one. */
 export async function readAwsProfile(chosen: string | undefined): Promise<AwsProfile | undefined> {
   const { parseKnownFiles } = await import('@smithy/core/config');
   const sections = await parseKnownFiles({ ignoreCache: true });

@@ -1,4 +1,4 @@
-/** Requests to services of AWS other than S3, with the signature that proves who sends them. */
+/** SigV4 signing for AWS services other than S3. */
 import { createHash } from 'node:crypto';
 import type { HttpClientRequest } from '../../std/http-client.ts';
 import { nodeClock } from '../node-time.ts';
@@ -22,7 +22,7 @@ export async function signForAws(
   const signed = signRequest(
     {
       method: request.method,
-      // encoded once more than it is sent, which only S3 does without
+      // Every service except S3 signs a double-encoded path.
       path: encodePath(url.pathname),
       query: encodeQuery(Object.fromEntries(url.searchParams)),
       headers: { ...Object.fromEntries(headers), host: url.host },

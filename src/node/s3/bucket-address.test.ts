@@ -18,10 +18,10 @@ it('puts the bucket before the host or into the path', () => {
   expect(summary({ endpoint: 'https://r2.test', pathStyle: false })).toBe('https://lake.r2.test: lake.r2.test ');
 });
 
-it('names the setting that is wrong, and repeats no password', () => {
+it('names the invalid setting without revealing a password', () => {
   const of = (endpoint: string) => () => bucketAddress({ bucket: 'lake', region: 'x', endpoint });
-  expect(of('minio:9000')).toThrow('s3.endpoint is not the address of a server. Allowed: http://HOST:PORT');
+  expect(of('minio:9000')).toThrow('s3.endpoint is not a valid server URL. Allowed: http://HOST:PORT');
   expect(of('http://me:hidden@minio')).toThrow(/^(?!.*hidden).*s3\.endpoint/);
-  expect(() => bucketAddress({ bucket: 'a/b', region: 'x' })).toThrow('Not the name of a bucket: "a/b"');
+  expect(() => bucketAddress({ bucket: 'a/b', region: 'x' })).toThrow('Invalid bucket name: "a/b"');
   expect(() => bucketAddress({ bucket: 'lake', region: 'evil.test/' })).toThrow('s3.region');
 });

@@ -18,7 +18,7 @@ describe('renewedCredentials', () => {
     fetches = [];
   });
 
-  it('fetches once for all that wait, and again before the end, while the old ones are used', async () => {
+  it('shares one fetch between callers, and renews in the background before expiry', async () => {
     const source = renewedCredentials(fetch, clock);
     const waiting = [source(), source(), source()];
     expect(fetches).toHaveLength(1);
@@ -38,7 +38,7 @@ describe('renewedCredentials', () => {
     expect(await source()).toBe(second);
   });
 
-  it('outlives failures of a renewal, but not the end of the credentials', async () => {
+  it('tolerates failed renewals until the credentials expire', async () => {
     const source = renewedCredentials(fetch, clock);
     const waiting = source();
     fetches[0]!.resolve(keys('first'));
@@ -60,7 +60,7 @@ describe('renewedCredentials', () => {
     await expect(last).rejects.toThrow('away');
   });
 
-  it('gives the same back when there are no others for refused ones', async () => {
+  it('returns rejected credentials again if there are no others', async () => {
     const source = renewedCredentials(fetch, clock);
     const waiting = source();
     fetches[0]!.resolve(keys('first'));

@@ -1,4 +1,4 @@
-/** Who signs requests, and how that is renewed before it expires. Secrets are in no message of an error. */
+/** AWS credentials and their renewal. Error messages never contain secrets. */
 import type { Clock } from '../../std/environment.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { nodeClock } from '../node-time.ts';
@@ -7,25 +7,25 @@ export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
-  /** Undefined: they last until they are refused. */
+  /** If undefined, they are used until they are rejected. */
   readonly expiresMs?: number;
 }
 
-/** Gives credentials that are good now. `refused`: ones that the store does not take; they come back if there are no others. */
+/** Returns current credentials. Passing `refused` ones forces a renewal, which may return the same again. */
 export type CredentialsSource = (refused?: Credentials) => Promise<Credentials>;
 
-/** So long before they expire others are fetched, while the old ones are still used. */
+/** Background renewal starts this long before expiry. */
 const RENEW_MS = 300_000;
-/** So long before they expire they are not used any more: a request may be under way for a while. */
+/** Credentials are not used this close to expiry, since a request may take a while. */
 const UNUSABLE_MS = 60_000;
-/** After a failure, while the old ones still last. */
+/** The minimum interval between background renewals. */
 const RETRY_MS = 10_000;
 
 export function staticCredentials(credentials: Credentials): CredentialsSource {
   return () => Promise.resolve(credentials);
 }
 
-/** Calls `fetch` when it must be: once, however many wait for it. */
+/** Caches the result of `fetch`. Concurrent callers share one call. */
 export function renewedCredentials(fetch: () => Promise<Credentials>, clock: Clock = nodeClock): CredentialsSource {
   let held: Credentials | undefined;
   let renewal: Promise<Credentials> | undefined;
@@ -48,7 +48,7 @@ export function renewedCredentials(fetch: () => Promise<Credentials>, clock: Clo
     if (held === undefined || held === refused) return renew();
     const leftMs = (held.expiresMs ?? Number.POSITIVE_INFINITY) - clock.wallMs();
     if (leftMs < UNUSABLE_MS) return renew();
-    // A failure shows when they can not be used any more.
+    // A failure surfaces once the old credentials become unusable.
     if (leftMs < RENEW_MS && clock.monotonicMs() >= retryAtMs) renew().catch(() => undefined);
     return held;
   };
@@ -63,7 +63,7 @@ function isSame(a: Credentials, b: Credentials): boolean {
   );
 }
 
-/** Credentials from three texts. Throws what is missing or can not be part of one, by its name in `names`. */
+/** Validates credentials. Errors refer to the fields by their `names`. */
 export function toCredentials(
   values: { accessKeyId?: string | undefined; secretAccessKey?: string | undefined; sessionToken?: string | undefined },
   names: { accessKeyId: string; secretAccessKey: string; sessionToken: string },
@@ -74,11 +74,11 @@ export function toCredentials(
     const [missing, present] = accessKeyId
       ? [names.secretAccessKey, names.accessKeyId]
       : [names.accessKeyId, names.secretAccessKey];
-    throw new ObjectStoreError('denied', `${missing} is missing: it belongs to ${present}`);
+    throw new ObjectStoreError('denied', `${missing} is missing: it is required with ${present}`);
   }
   for (const field of ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const) {
     if (values[field] && !/^[\x21-\x7e]+$/.test(values[field])) {
-      throw new ObjectStoreError('denied', `${names[field]} has characters that it can not have, such as white space`);
+      throw new ObjectStoreError('denied', `${names[field]} contains invalid characters, such as white space`);
     }
   }
   return {
@@ -89,7 +89,7 @@ export function toCredentials(
   };
 }
 
-/** Takes secrets out of a text that somebody else wrote. */
+/** Redacts secrets from third-party text. */
 export function withoutSecrets(text: string, secrets: readonly (string | undefined)[]): string {
   return secrets.reduce<string>((rest, secret) => (secret ? rest.replaceAll(secret, '…') : rest), text);
 }

@@ -37,7 +37,7 @@ it.each([
   }
 });
 
-it('refuses settings that would not encrypt as they say', () => {
+it('rejects invalid or ineffective encryption settings', () => {
   expect(() => encryptionHeaders({ 's3.sse.type': 'aes' })).toThrow('s3.sse.type is aes. Allowed');
   expect(() => encryptionHeaders({ 's3.sse.key': 'alias/lake' })).toThrow('s3.sse.key would not be used');
   expect(() => encryptionHeaders({ 's3.sse.type': 'custom', 's3.sse.key': 'short' })).toThrow('32 bytes in base64');

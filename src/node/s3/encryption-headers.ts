@@ -8,7 +8,7 @@ export interface EncryptionSettings {
 }
 
 export interface EncryptionHeaders {
-  /** For the request that begins an object. */
+  /** For the request that creates an object or starts a multipart upload. */
   readonly creating: Readonly<Record<string, string>>;
   /** For each request that writes or reads its content. */
   readonly accessing: Readonly<Record<string, string>>;

@@ -81,7 +81,7 @@ const webIdentity = (token: string): Record<string, string> => ({
   AWS_ROLE_ARN: 'arn:aws:iam::1:role/lake',
 });
 
-it('takes properties before the environment before files, and asks no service then', async () => {
+it('prefers properties, then the environment, then files, without calling any service', async () => {
   write('credentials', `# comment\n${keysOf('default')}\n${keysOf('other')}`);
   write('config', keysOf('third', 'profile third'));
   const settings = { 's3.access-key-id': 'set-id', 's3.secret-access-key': 'set-secret' };
@@ -115,7 +115,7 @@ it('names what is missing or wrong, and no secret', async () => {
     /^(?!.*hidden).*AWS_ACCESS_KEY_ID is missing/,
   );
   await expect(access({}, { 's3.access-key-id': 'a', 's3.secret-access-key': 'hidden\n' })).rejects.toThrow(
-    /^(?!.*hidden)s3.secret-access-key has characters/,
+    /^(?!.*hidden)s3.secret-access-key contains invalid characters/,
   );
   await expect(access({}, { 's3.profile': 'none' })).rejects.toThrow('s3.profile names the profile none');
   await expect(access({ AWS_PROFILE: 'none' })).rejects.toThrow('AWS_PROFILE names the profile none');
@@ -140,11 +140,11 @@ it("runs the process of the default profile, and never acts as the machine's rol
   write('config', `[default]\ncredential_process=cat ${output}\n`);
   expect((await find()).accessKeyId).toBe('process-id');
   rmSync(output);
-  await expect(find()).rejects.toThrow('The AWS profile default gives no credentials');
+  await expect(find()).rejects.toThrow('The AWS profile default returned no credentials');
   expect(requests).toEqual([]);
 });
 
-it('uses a login of SSO', async () => {
+it('uses an SSO session', async () => {
   const startUrl = `${endpoint}/start`;
   write('config', `[default]\nsso_start_url=${startUrl}\nsso_region=eu-west-1\nsso_account_id=1\nsso_role_name=lake\n`);
   mkdirSync(join(home, '.aws/sso/cache'), { recursive: true });
@@ -181,7 +181,7 @@ it('assumes a role with a web identity, before any default profile', async () =>
   await expect(find(webIdentity('token'))).rejects.toMatchObject({ kind: 'unavailable' });
 });
 
-it('asks the metadata of an instance with a token, or without where there is none', async () => {
+it('queries instance metadata with a token, or without one if that is unsupported', async () => {
   write('config', '[default]\nregion=eu-west-1\n');
   answer = (request, form) =>
     request.method === 'PUT' || request.headers['x-aws-ec2-metadata-token'] === 'metadata-token'
@@ -198,7 +198,7 @@ it('asks the metadata of an instance with a token, or without where there is non
   await expect(find()).rejects.toThrow(/^(?!.*i-secret).*no credentials/);
 });
 
-it("asks a container's agent with the token that it was given, also at an address with a query", async () => {
+it('queries a container agent with its token, also at a URL with a query', async () => {
   answer = (request, form) => (request.headers.authorization === 'agent-token' ? asAws(request, form) : 403);
   const variables = {
     AWS_CONTAINER_CREDENTIALS_FULL_URI: `${endpoint}/v1/credentials?id=7`,

@@ -1,4 +1,4 @@
-/** Finds out who this broker is to AWS and how it gets there. Properties win over the environment, and that over the profile. */
+/** Resolves AWS credentials, region and endpoint. Precedence: properties, environment, profile. */
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls';
 import { ObjectStoreError } from '../../std/object-store.ts';
@@ -20,24 +20,24 @@ export interface AwsSettings {
   readonly 's3.profile'?: string | undefined;
 }
 
-/** What the machine may know besides the settings. */
+/** Sources other than the settings. */
 export interface AwsSurroundings {
   readonly environment: EnvironmentVariables;
-  /** AWS's SDK may look at this process's environment, files and metadata service. Off by default, so that no test does it by accident. */
+  /** Lets the AWS SDK use the real environment, files and metadata service. Off by default, to isolate tests. */
   readonly usesAwsSdk?: boolean;
-  /** Undefined: they are looked for. */
+  /** Overrides the search for credentials. */
   readonly credentials?: CredentialsSource | undefined;
 }
 
 export interface AwsAccess {
   readonly region: string | undefined;
-  /** Of S3; undefined: Amazon's. */
+  /** The S3 endpoint; undefined for Amazon's. */
   readonly endpoint: string | undefined;
   readonly secureContext: SecureContext | undefined;
   readonly credentials: CredentialsSource;
 }
 
-/** Making one takes tens of milliseconds, and a catalog has a store opened for each table. */
+/** Cached, because creating one takes tens of milliseconds and a catalog opens a store per table. */
 const secureContexts = new Map<string, SecureContext>();
 
 export async function findAwsAccess(settings: AwsSettings, surroundings: AwsSurroundings): Promise<AwsAccess> {
@@ -64,7 +64,7 @@ export async function findAwsAccess(settings: AwsSettings, surroundings: AwsSurr
   return { ...found, credentials: renewedCredentials(() => fetchSdkCredentials(options)) };
 }
 
-/** A web identity wins over all profiles but that of s3.profile. */
+/** Whether the profile supplies the credentials. A web identity overrides any profile but s3.profile. */
 function isIdentity(
   profile: AwsProfile | undefined,
   settings: AwsSettings,
@@ -102,7 +102,7 @@ async function trusting(
     const problem = typeof text === 'string' ? 'has no certificate in PEM format' : `cannot be read (${text.code})`;
     throw new ObjectStoreError(
       'refused',
-      `${bundle}, which AWS_CA_BUNDLE or the profile's ca_bundle names, ${problem}`,
+      `The CA bundle ${bundle} (AWS_CA_BUNDLE or the profile's ca_bundle) ${problem}`,
     );
   }
   const extras = extra ? await readFile(extra, 'utf8').catch(() => '') : '';

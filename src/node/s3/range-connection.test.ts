@@ -24,7 +24,7 @@ async function connectTo(answer: (socket: Socket) => unknown, { idleMs = 60_000,
   return { connection, get };
 }
 
-test('reads one large answer after the other into the given memory', async () => {
+test('reads consecutive large responses into the given memory', async () => {
   const body = randomBytes(3_000_000);
   const { get } = await connectTo((socket) => socket.write(Buffer.concat([Buffer.from(head(body.length)), body])));
   for (const memory of [Buffer.alloc(body.length), Buffer.alloc(body.length)]) {
@@ -33,7 +33,7 @@ test('reads one large answer after the other into the given memory', async () =>
   }
 });
 
-test('reads an answer that comes byte by byte', async () => {
+test('reads a response that arrives byte by byte', async () => {
   const { get } = await connectTo(async (socket) => {
     for (const byte of `${head(3, 'Content-Range: bytes 0-2/9\r\n')}abc`) await setImmediate(socket.write(byte));
   });
@@ -46,7 +46,7 @@ test.each([
   ['a body that does not fit', head(9)],
   ['a length that is none', head('-1')],
   ['a head without an end', 'x'.repeat(20_000)],
-])('leaves %s to others', async (_, text) => {
+])('leaves %s to the standard client', async (_, text) => {
   const { connection, get } = await connectTo((socket) => socket.write(text));
   expect([await get(), connection.isOpen]).toEqual([undefined, false]);
 });
@@ -61,9 +61,9 @@ test.each([`${head(3)}abcdef`, `${head(3, 'Connection: close\r\n')}abc`])(
 
 test.each([
   ['end', {}, 'closed'],
-  ['write', { idleMs: 20 }, 'nothing moved for 20 ms'],
-  ['write', { callMs: 20 }, 'in time'],
-] as const)('rejects half an answer (%s, %j)', async (method, limits, message) => {
+  ['write', { idleMs: 20 }, 'idle for 20 ms'],
+  ['write', { callMs: 20 }, 'timed out'],
+] as const)('rejects a truncated response (%s, %j)', async (method, limits, message) => {
   const { get } = await connectTo((socket) => socket[method](`${head(3)}a`), limits);
   await expect(get()).rejects.toThrow(message);
 });

@@ -1,9 +1,8 @@
 /**
- * A connection that GETs ranges straight into the caller's memory, one at a time, for scans of whole topics.
+ * Reads ranges into the caller's memory, one at a time, for scans of whole topics.
  *
- * Node's HTTP client allocates every byte twice and reads up to 2 MB of each socket in one turn of the event loop, so
- * that producers wait behind it and behind the garbage collector. This one understands a single kind of answer, status
- * 206 with a length, and leaves all others to Node's.
+ * Node's HTTP client allocates every byte twice and reads up to 2 MB per socket and event loop turn, which delays
+ * producers and loads the garbage collector. This handles only status 206 with a length, and leaves the rest to Node.
  */
 import { validateHeaderValue } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
@@ -26,7 +25,7 @@ interface Reading {
 const TURN_BYTES = 256 * 1024;
 const HEAD_BYTES_MAX = 16 * 1024;
 const HEAD_END = '\r\n\r\n';
-/** Shorter than servers and firewalls keep an unused connection. */
+/** Shorter than the idle timeouts of servers and firewalls. */
 const UNUSED_MS = 4_000;
 
 export class RangeConnection {
@@ -48,7 +47,7 @@ export class RangeConnection {
       : connect(options);
     // While a request is under way, its deadline keeps the process alive.
     this.#socket = socket.setNoDelay().unref();
-    socket.on('timeout', () => socket.destroy(new Error(`nothing moved for ${socket.timeout} ms`)));
+    socket.on('timeout', () => socket.destroy(new Error(`the connection was idle for ${socket.timeout} ms`)));
     socket.on('error', (error) => this.#reading?.reject(explained(error)));
     socket.on('close', () => this.#reading?.reject(new Error('the connection was closed')));
   }
@@ -57,10 +56,10 @@ export class RangeConnection {
     return this.#socket.readyState === 'open';
   }
 
-  /** Undefined: the answer is of another kind or does not fit, and the connection is closed. Rejects without an answer. */
+  /** Closes and resolves to undefined if the response is unsupported or too large. Rejects if there is none. */
   async get({ path, headers, idleMs, deadline }: RangeRequest, memory: Uint8Array): Promise<HttpAnswer | undefined> {
     const socket = this.#socket;
-    const giveUp = (): void => void socket.destroy(new Error('no whole answer in time'));
+    const giveUp = (): void => void socket.destroy(new Error('timed out reading the response'));
     deadline.allowFor(memory.length);
     deadline.signal.addEventListener('abort', giveUp);
     try {
@@ -126,7 +125,7 @@ function requestText(path: string, headers: RangeRequest['headers']): string {
   return `GET ${path} HTTP/1.1${lines.join('')}${HEAD_END}`;
 }
 
-/** With a body that is yet to be filled. */
+/** The returned body is not filled yet. */
 function expectedAnswer(head: string, memory: Uint8Array): HttpAnswer | undefined {
   if (!/^HTTP\/1\.1 206\b/.test(head)) return undefined;
   const fields = Array.from(head.matchAll(/\r\n([^:\r]+):(.*)/g), ([, name, value]) => [

@@ -1,7 +1,4 @@
-/**
- * Owns requests to one bucket: their address, signature, attempts and end. What it gives back is settled; an
- * {@link S3Error} says what went wrong last, without any secret.
- */
+/** Signs, sends and retries requests to one bucket. An {@link S3Error} reports the last failure, without secrets. */
 import type { SecureContext } from 'node:tls';
 import { messageOf } from '../../std/message-of.ts';
 import { ObjectStoreError, type ObjectStoreErrorKind, READ_BYTES_MAX } from '../../std/object-store.ts';
@@ -28,15 +25,15 @@ export interface S3Settings extends BucketLocation {
 }
 
 export interface S3Limits {
-  /** An attempt ends when no byte moved for so long. */
+  /** The socket inactivity timeout of an attempt. */
   readonly idleMs: number;
-  /** A call ends after so long, and two seconds more for each MiB that it moves. */
+  /** The timeout of a whole call, extended by two seconds per MiB transferred. */
   readonly callMs: number;
   readonly attemptsMax: number;
-  /** Mean wait before the second attempt; it doubles with each. */
+  /** The mean backoff before the first retry. It doubles each time. */
   readonly retryMs: number;
   readonly connectionsMax: number;
-  /** Larger objects go up in parts. */
+  /** Larger objects use multipart upload. */
   readonly singleBytesMax: number;
   readonly partBytes: number;
 }
@@ -53,24 +50,24 @@ export const DEFAULT_LIMITS: S3Limits = {
 
 export interface S3Request {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
-  /** Undefined: the bucket. */
+  /** Undefined for requests on the bucket itself. */
   readonly key?: string;
   readonly query?: Readonly<Record<string, string>>;
   /** With lower-case names. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: UploadBody;
-  /** Statuses that are answers and no errors, besides those of success. */
+  /** Non-2xx statuses to return instead of throwing. */
   readonly expects?: readonly number[];
-  /** For the answer to a GET of a range, if it fits. */
+  /** Receives the response to a range GET, if it fits. */
   readonly memory?: Uint8Array | undefined;
 }
 
 export interface S3Answer extends HttpAnswer {
-  /** Above 1: an earlier attempt may have taken place without an answer. */
+  /** If above 1, an earlier attempt may have taken effect. */
   readonly attempts: number;
 }
 
-/** What is wrong with an answer. Without any, `status` is 0. */
+/** `status` is 0 if there was no response. */
 interface Problem {
   readonly status: number;
   readonly code: string;
@@ -91,7 +88,7 @@ export class S3Error extends ObjectStoreError {
 const RETRY_MS_MAX = 10_000;
 const RETRY_AFTER_MS_MAX = 30_000;
 const TRANSIENT_STATUSES = [0, 408, 409, 429, 500, 502, 503, 504, 507];
-/** Sent with statuses that mean something else otherwise: the body came too slowly, or broken. */
+/** Retriable despite their status, for example because the body arrived too slowly or corrupted. */
 const TRANSIENT_CODES = ['RequestTimeout', 'BadDigest', 'SlowDown'];
 const STALE_CREDENTIALS = [
   'ExpiredToken',
@@ -100,11 +97,11 @@ const STALE_CREDENTIALS = [
   'InvalidAccessKeyId',
   'TokenRefreshRequired',
 ];
-/** Each store has its own, with statuses that mean something else otherwise. */
+/** Vendor-specific codes, whose statuses vary. */
 const FULL_CODES = ['QuotaExceeded', 'XMinioAdminBucketQuotaExceeded', 'XMinioStorageFull'];
 const TEXT_MAX = 300;
 const COMPLETED = /<\/CompleteMultipartUploadResult\s*>|<CompleteMultipartUploadResult[^>]*\/>/;
-/** Statuses of errors that come in the body of an answer with status 200. */
+/** The equivalent statuses of errors that arrive in the body of a 200 response. */
 const STATUS_OF_CODE: Record<string, number> = {
   PreconditionFailed: 412,
   ConditionalRequestConflict: 409,
@@ -117,7 +114,7 @@ export class S3Client {
   readonly #address: BucketAddress;
   readonly #routes: HttpRoutes;
   #unusedConnections: RangeConnection[] = [];
-  /** What the store's clock is ahead of ours. It refuses signatures that are a quarter of an hour off. */
+  /** How far the store's clock is ahead of ours. It rejects signatures that are 15 minutes off. */
   #aheadMs = 0;
 
   constructor(settings: S3Settings) {
@@ -142,7 +139,7 @@ export class S3Client {
         TRANSIENT_CODES.includes(problem.code) ||
         isForeign(request, problem);
       if (attempt < attemptsMax && !deadline.isOver) {
-        // The answer to a HEAD has no body that would name a wrong clock or an expired token.
+        // A HEAD response has no body to report clock skew or an expired token.
         const isUnexplained = mayGuess && (problem.status === 400 || problem.status === 403);
         const maySkew = isUnexplained || problem.code === 'RequestTimeTooSkewed';
         if (maySkew && 'body' in answer && this.#setClock(answer)) continue;
@@ -198,7 +195,7 @@ export class S3Client {
       return method === 'POST' && answer.status === 200 ? outcomeOfPost(request, answer) : answer;
     } catch (error) {
       if (error instanceof ObjectStoreError) throw error;
-      // After an earlier attempt the request may have taken place, which `refused` would deny.
+      // `refused` promises that nothing happened, which is certain only on the first attempt.
       if (error instanceof UntrustedServerError && call.attempt === 1) {
         throw new ObjectStoreError('refused', `${address.host}: ${error.message}`);
       }
@@ -223,12 +220,12 @@ export class S3Client {
     return answer ?? exchange(request);
   }
 
-  /** Never longer than the call may take, whoever gives them out. */
+  /** Bounded by the deadline, however slow the credentials source is. */
   async #credentials(deadline: Deadline, refused?: Credentials): Promise<Credentials> {
     const { signal } = deadline;
     let end = (): void => undefined;
     const isOver = new Promise<never>((_, reject) => {
-      end = () => reject(new ObjectStoreError('unavailable', 'The credentials for S3 did not come in time'));
+      end = () => reject(new ObjectStoreError('unavailable', 'Timed out waiting for S3 credentials'));
       signal.addEventListener('abort', end);
       if (signal.aborted) end();
     });
@@ -239,7 +236,7 @@ export class S3Client {
     }
   }
 
-  /** False if that is no news. */
+  /** Adopts the store's clock. Returns false if the offset is unknown or barely changed. */
   #setClock({ headers }: HttpAnswer): boolean {
     const aheadMs = Date.parse(headers.date ?? '') - nodeClock.wallMs();
     if (Number.isNaN(aheadMs) || Math.abs(aheadMs - this.#aheadMs) < 60_000) return false;
@@ -254,7 +251,8 @@ export class S3Client {
   ): S3Error {
     const { status, code, message } = problem;
     const what = `${method} s3://${this.#settings.bucket}${key === undefined ? '' : `/${key}`}`;
-    const hint = isTransient && status === 404 ? '(no S3 error: a proxy has no backend, or replaces error pages)' : '';
+    const hint =
+      isTransient && status === 404 ? '(not an S3 error: a proxy has no backend, or replaces error pages)' : '';
     const details = [status === 0 ? '' : `${status}`, code, message, hint].filter((part) => part !== '').join(' ');
     const attempts = attempt === 1 ? '' : ` (attempt ${attempt})`;
     const text = withoutSecrets(`${what}: ${details}${attempts}`, [
@@ -268,14 +266,14 @@ export class S3Client {
   }
 }
 
-/** S3 sends status 200, and then white space, before it knows whether it can complete an upload: only the body says how that ended. */
+/** S3 sends status 200 before it has completed a multipart upload, so only the body has the outcome. */
 function outcomeOfPost({ query }: S3Request, answer: HttpAnswer): HttpAnswer | Problem {
   const text = Buffer.from(answer.body).toString();
   if (textOf(text, 'Error') !== undefined) {
     return { ...answer, status: STATUS_OF_CODE[textOf(text, 'Code') ?? ''] ?? 500 };
   }
   if (query?.uploadId === undefined || COMPLETED.test(text)) return answer;
-  return { status: 0, code: '', message: 'the answer ended without the result of the upload' };
+  return { status: 0, code: '', message: 'the response ended without the result of the upload' };
 }
 
 /** `Retry-After` has seconds or a date. */

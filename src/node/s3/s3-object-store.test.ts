@@ -26,7 +26,7 @@ function openStore(limits: Partial<S3Limits> = {}, source = credentials): S3Obje
     limits: { retryMs: 1, ...limits },
   });
 }
-/** Gives one request after the other of that method its fault; later ones have none. */
+/** Injects one fault into each of the next requests with that method. */
 function fail(method: string, ...faults: (FakeS3Fault | undefined)[]): void {
   server.onRequest = (request) => (request.method === method ? faults.shift() : undefined);
 }
@@ -56,7 +56,7 @@ describe('S3ObjectStore', () => {
     expect(server.objects.size).toBe(0);
   });
 
-  describe('with objects in parts', () => {
+  describe('with multipart objects', () => {
     const limits = { singleBytesMax: 10, partBytes: 7 };
     const large = [Buffer.from('0123456789'), Buffer.from('abcdefghij')];
 
@@ -70,7 +70,7 @@ describe('S3ObjectStore', () => {
       await expect.poll(() => server.uploads.size).toBe(0);
     });
 
-    it('knows its own completion again when the answer was lost', async () => {
+    it('recognizes its own completion after a lost response', async () => {
       const store = openStore(limits);
       fail('POST', undefined, 'loseAnswer');
       expect(await store.create('large', large)).toBe('created');
@@ -79,17 +79,17 @@ describe('S3ObjectStore', () => {
       expect(server.uploads.size).toBe(0);
     });
 
-    it('takes an error in the body of a success for one, and begins again after a conflict', async () => {
+    it('detects an error in the body of a 200, and restarts after a conflict', async () => {
       const store = openStore(limits);
       const error = (code: string) => ({ status: 200, body: `\n<Error><Code>${code}</Code></Error>` });
       fail('POST', undefined, error('InternalError'), error('ConditionalRequestConflict'));
       expect(await store.create('large', large)).toBe('created');
-      // Nobody waits for the removal of the first parts.
+      // The first upload is aborted in the background.
       expect(methods().replace('DELETE ', '')).toBe('POST PUT PUT PUT POST POST HEAD POST PUT PUT PUT POST');
     });
 
     it.each(['<?xml version="1.0"?>\n   ', '<CompleteMultipartUploadResult><Key>lar', '<html>Welcome</html>'])(
-      'does not count a completion as done that ends with %j',
+      'does not accept a completion that ends with %j',
       async (body) => {
         const store = openStore(limits);
         fail('POST', undefined, { status: 200, body });
@@ -109,7 +109,7 @@ describe('S3ObjectStore', () => {
     });
   });
 
-  it('knows its own creation again when the answer was lost, and that of others', async () => {
+  it("tells its own creation from another writer's after a lost response", async () => {
     const store = openStore();
     fail('PUT', 'loseAnswer');
     expect(await store.create('mine', CONTENT)).toBe('created');
@@ -119,7 +119,7 @@ describe('S3ObjectStore', () => {
     expect(await store.create('theirs', CONTENT)).toBe('exists');
   });
 
-  it('tries again what passes, with the same content', async () => {
+  it('retries transient errors with the same content', async () => {
     const store = openStore();
     fail('PUT', { status: 503, code: 'SlowDown' }, { status: 409, code: 'ConditionalRequestConflict' }, 'break', {
       status: 400,
@@ -141,7 +141,7 @@ describe('S3ObjectStore', () => {
     [{ status: 403, code: 'AccessDenied' }, 'denied', /403 AccessDenied/],
     [{ status: 404, code: 'NoSuchBucket' }, 'refused', /404 NoSuchBucket/],
     [{ status: 301, headers: { 'x-amz-bucket-region': 'eu-west-1' } }, 'refused', /set s3\.region=eu-west-1/],
-  ] as const)('gives up at once at %j', async (answer, kind, message) => {
+  ] as const)('does not retry %j', async (answer, kind, message) => {
     const store = openStore();
     server.onRequest = () => answer;
     await expect(store.put('a', CONTENT)).rejects.toEqual(failure(kind, message));
@@ -154,7 +154,7 @@ describe('S3ObjectStore', () => {
     { status: 403, code: 'QuotaExceeded' },
     { status: 400, code: 'XMinioAdminBucketQuotaExceeded' },
     { status: 507, code: 'XMinioStorageFull' },
-  ])('tells a full bucket from missing rights and bad requests: %j', async (answer) => {
+  ])('distinguishes a full bucket from denied and bad requests: %j', async (answer) => {
     const store = openStore();
     server.onRequest = () => answer;
     await expect(store.create('a', CONTENT)).rejects.toMatchObject({ kind: 'unavailable', isFull: true });
@@ -162,16 +162,19 @@ describe('S3ObjectStore', () => {
     await expect(store.create('a', CONTENT)).rejects.toMatchObject({ kind: 'denied', isFull: false });
   });
 
-  it('never waits longer than its deadline, for more frozen calls than connections too', async () => {
+  it('meets its deadline, even with more frozen calls than connections', async () => {
     const store = openStore({ idleMs: 100, callMs: 400, connectionsMax: 2 });
     server.onRequest = () => 'freeze';
     const startMs = performance.now();
     const calls = Array.from({ length: 10 }, (_, i) => store.put(`${i}`, [Buffer.alloc(2 ** 20 + i)]));
     const reads = Array.from({ length: 10 }, (_, i) => store.read(`${i}`));
     for (const result of await Promise.allSettled([...calls, ...reads])) {
-      expect(result).toEqual({ status: 'rejected', reason: failure('unavailable', /no answer in time|nothing moved/) });
+      expect(result).toEqual({
+        status: 'rejected',
+        reason: failure('unavailable', /timed out waiting for a response|was idle/),
+      });
     }
-    // 2 ms a KiB and more for the content, and a machine that has other things to do.
+    // Allows for the per-byte extension and a busy machine.
     expect(performance.now() - startMs).toBeLessThan(15_000);
     server.onRequest = () => undefined;
     await store.put('a', CONTENT);
@@ -194,7 +197,7 @@ describe('S3ObjectStore', () => {
     expect(server.objects.get('large')?.content.toString()).toBe('contentcontent');
   });
 
-  it('does not take a wrong answer for a right one', async () => {
+  it('rejects malformed responses', async () => {
     const store = openStore();
     await store.put('digits', [Buffer.from('0123456789')]);
     const page = { status: 200, body: '<html>Please log in</html>' };
@@ -202,7 +205,9 @@ describe('S3ObjectStore', () => {
     await expect(store.list('')).rejects.toEqual(failure('unavailable', /no list of objects/));
     await expect(store.list('')).rejects.toEqual(failure('unavailable', /no list of objects/));
     fail('GET', { status: 206, body: '01', headers: { 'content-range': 'bytes 0-1/10' } });
-    await expect(store.read('digits', { from: 3, to: 5 })).rejects.toEqual(failure('unavailable', /other bytes/));
+    await expect(store.read('digits', { from: 3, to: 5 })).rejects.toEqual(
+      failure('unavailable', /a range other than/),
+    );
     fail('GET', { status: 200, body: '0123456789' });
     expect(Buffer.from((await store.read('digits', { from: 3, to: 5 }))!).toString()).toBe('34');
   });
@@ -229,7 +234,7 @@ describe('S3ObjectStore', () => {
     expect(inspect([error, store], { depth: 10, showHidden: true })).not.toMatch(/test-secret|token-of/);
   });
 
-  it('fetches other credentials once the store refuses them, and gives up if there are none', async () => {
+  it('renews rejected credentials, and gives up if they are unchanged', async () => {
     const old: Credentials = { accessKeyId: 'OLD', secretAccessKey: 'old' };
     const asked: (Credentials | undefined)[] = [];
     const store = openStore({}, async (refused) => {
@@ -268,7 +273,7 @@ describe('S3ObjectStore', () => {
     expect(pause.mock.calls.flat()).toEqual([2_000, 5_000, 30_000]);
   });
 
-  it('goes by the clock of the store when its own is wrong', async () => {
+  it("uses the store's clock when the local one is wrong", async () => {
     const store = openStore();
     const date = new Date(Date.now() + 3_600_000);
     fail('PUT', { status: 403, code: 'RequestTimeTooSkewed', headers: { date: date.toUTCString() } });
@@ -281,27 +286,27 @@ describe('S3ObjectStore', () => {
 describe('probeObjectStore', () => {
   const options = { prefix: 'lake/', random: new SeededRandom(1) };
 
-  it('takes a store that keeps its promises, and leaves nothing behind', async () => {
+  it('accepts a conforming store and cleans up', async () => {
     await probeObjectStore(openStore(), options);
     expect(server.objects.size).toBe(0);
     expect(server.requests[0]!.key).toMatch(/^lake\/\.flotilla-probe-/);
   });
 
-  it('refuses a store that overwrites what should only be created', async () => {
+  it('rejects a store that ignores conditional writes', async () => {
     server.ignoresConditions = true;
     await expect(probeObjectStore(openStore(), options)).rejects.toEqual(
-      failure('refused', /^s3:\/\/lake can not be used: it overwrites objects .*If-None-Match/),
+      failure('refused', /^s3:\/\/lake cannot be used: it overwrites objects .*If-None-Match/),
     );
     expect(server.objects.size).toBe(0);
   });
 
-  it('refuses a web server that answers 200 to everything', async () => {
+  it('rejects a web server that answers 200 to everything', async () => {
     server.onRequest = () => ({ status: 200, body: '<html>Welcome</html>' });
     await expect(probeObjectStore(openStore(), options)).rejects.toEqual(failure('refused', /does not keep them/));
   });
 
   it.each(['PUT', 'HEAD', 'GET'])(
-    'shows that the right to %s is missing, also without the right to delete',
+    'reports a missing %s permission, also without permission to delete',
     async (denied) => {
       server.forbidsDeletes = true;
       server.onRequest = ({ method }) => (method === denied ? { status: 403, code: 'AccessDenied' } : undefined);
@@ -309,7 +314,7 @@ describe('probeObjectStore', () => {
     },
   );
 
-  it('passes without the right to delete', async () => {
+  it('passes without permission to delete', async () => {
     server.forbidsDeletes = true;
     await probeObjectStore(openStore(), options);
     expect(server.objects.size).toBe(1);

@@ -1,8 +1,6 @@
 /**
- * {@link ObjectStore} in a bucket that speaks S3.
- *
- * Each write carries an id of its own. When a creation finds the key taken after an attempt that was not answered, the id on the
- * object tells whether that attempt was it.
+ * An {@link ObjectStore} on S3. Each write stores a unique id in the object's metadata. If a retried create finds the
+ * key taken, that id shows whether its own earlier attempt succeeded.
  */
 import { toHex } from '../../std/hex.ts';
 import { checkObjectKey } from '../../std/object-key.ts';
@@ -29,7 +27,7 @@ const NOTHING = new Uint8Array(0);
 export class S3ObjectStore implements ObjectStore {
   readonly location: string;
   readonly #client: S3Client;
-  /** What the server takes; found out by the first upload. */
+  /** Falls back to MD5 once the server rejects CRC32C. */
   #checksum: ChecksumKind = 'crc32c';
 
   constructor(settings: S3Settings) {
@@ -68,7 +66,7 @@ export class S3ObjectStore implements ObjectStore {
       // Without this header, only the body of a GET tells the store's 404 from that of a load balancer.
       if ('x-amz-request-id' in answer.headers || (await this.read(key, { from: 0, to: 1 })) === undefined)
         return undefined;
-      throw new ObjectStoreError('unavailable', `HEAD ${this.location}/${key} gets 404, but the object is there`);
+      throw new ObjectStoreError('unavailable', `HEAD ${this.location}/${key} returned 404, but the object exists`);
     }
     const length = answer.headers['content-length'];
     if (length === undefined) throw this.#misread(key, 'no content-length');
@@ -89,7 +87,7 @@ export class S3ObjectStore implements ObjectStore {
         const { body } = await this.#client.send({ method: 'GET', query }, deadline);
         const page = parsePage(Buffer.from(body).toString());
         if (page === undefined) throw this.#misread(prefix, 'no list of objects');
-        // An empty page may have others behind it: versions that were removed take their time.
+        // More pages can follow an empty one, for example while the store skips deleted versions.
         const { objects, isLast } = page;
         if (isLast || objects.length > 0) return { objects, isLast };
         token = page.token;
@@ -142,18 +140,18 @@ export class S3ObjectStore implements ObjectStore {
   #cut(key: string, range: ByteRange | undefined, { status, headers, body }: HttpAnswer): Uint8Array {
     if (range === undefined) return body;
     const given = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(headers['content-range'] ?? '');
-    // A server, or a cache before it, that does not know ranges sends everything.
+    // A server or cache without range support sends the whole object.
     const size = status === 200 ? body.length : Number(given?.[3]);
     const { from, to } = resolveRange(range, size || 0);
     if (status === 200) return body.slice(from, to);
     if (Number(given?.[1]) !== from || Number(given?.[2]) !== to - 1 || body.length !== to - from) {
-      throw this.#misread(key, `other bytes than ${toHeader(range)}`);
+      throw this.#misread(key, `a range other than ${toHeader(range)}`);
     }
     return body;
   }
 
   #misread(key: string, what: string): ObjectStoreError {
-    return new ObjectStoreError('unavailable', `The answer for ${this.location}/${key} has ${what}`);
+    return new ObjectStoreError('unavailable', `The response for ${this.location}/${key} has ${what}`);
   }
 
   async #call<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
@@ -171,7 +169,7 @@ function toHeader({ from, to }: ByteRange): string {
   return `bytes=${from}-${to === undefined ? '' : to - 1}`;
 }
 
-/** Some servers know no checksum headers, or not this one. */
+/** Some servers do not support CRC32C, or any checksum header. */
 function refusesChecksum(error: unknown): boolean {
   if (!(error instanceof S3Error)) return false;
   return (

@@ -1,4 +1,4 @@
-/** Credentials that AWS's SDK finds: of a profile, a web identity, a container or an EC2 instance. The SDK is loaded when they are first needed. */
+/** Credentials from the lazily loaded AWS SDK: a profile, web identity, container or EC2 instance. */
 import { readFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import type { HttpClient } from '../../std/http-client.ts';
@@ -8,9 +8,9 @@ import { type Credentials, toCredentials, withoutSecrets } from './credentials.t
 import { encodeQuery } from './sign-request.ts';
 
 export interface SdkCredentialsOptions {
-  /** The only source to use; undefined: any but profiles. */
+  /** If set, the only source used. Otherwise all sources except profiles are tried. */
   readonly profile: string | undefined;
-  /** Of STS. */
+  /** The STS region. */
   readonly region: string;
   /** For STS and SSO, so that they get the bucket's proxy and CAs. */
   readonly http: HttpClient;
@@ -42,9 +42,9 @@ export async function fetchSdkCredentials(options: SdkCredentialsOptions): Promi
   }
 }
 
-/** A new one each time: the caller keeps and renews the credentials, also when the store refuses them. */
+/** Created each time to bypass the SDK's cache, because the caller decides when to renew. */
 async function createProvider({ profile, region, http }: SdkCredentialsOptions) {
-  // Its notice about future versions of Node is no line of the broker's log, and concerns no pinned version.
+  // The SDK's notice about Node versions would pollute the log, and does not affect a pinned version.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   const requestHandler = { handle: (request: SdkRequest) => send(http, request) };
   const shared = {
@@ -52,7 +52,7 @@ async function createProvider({ profile, region, http }: SdkCredentialsOptions) 
     parentClientConfig: { region, requestHandler },
     clientConfig: { requestHandler },
   };
-  // The SDK's chain would pass over a profile that fails, and the broker would act as the machine's role.
+  // The default chain would skip a failing profile, and the broker would silently use the machine's role.
   if (profile !== undefined) return (await import('@aws-sdk/credential-provider-ini')).fromIni({ ...shared, profile });
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
   const roleSessionName = process.env.AWS_ROLE_SESSION_NAME || 'flotilla';
@@ -75,7 +75,7 @@ async function send(http: HttpClient, request: SdkRequest) {
 
 function inTime<T>(promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = nodeTimers.after(FETCH_MS, () => reject(new Error('no answer in time')));
+    const timer = nodeTimers.after(FETCH_MS, () => reject(new Error('timed out waiting for a response')));
     promise.then(resolve, reject).finally(() => timer.cancel());
   });
 }
@@ -86,7 +86,7 @@ async function toStoreError(
 ): Promise<ObjectStoreError> {
   if (error.message.includes('from any providers')) {
     const places = 's3.access-key-id and s3.secret-access-key; s3.profile; AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
-    const role = 'a role of the container or machine, whose service gave none just now';
+    const role = 'a container or instance role (its metadata service returned no credentials)';
     return new ObjectStoreError('denied', `There are no credentials for S3. Set one of: ${places}; ${role}`);
   }
   const status = error.$metadata?.httpStatusCode;
@@ -94,8 +94,8 @@ async function toStoreError(
   const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_CONTAINER_AUTHORIZATION_TOKEN: token } = process.env;
   const identity = tokenFile && (await readFile(tokenFile, 'utf8').catch(() => '')).trim();
   // A parser's message quotes the text, which may hold a secret.
-  const reason = /JSON/.test(error.message) ? 'the answer is not the JSON of credentials' : error.message.trim();
-  const source = profile === undefined ? 'The role of the container or machine' : `The AWS profile ${profile}`;
-  const message = withoutSecrets(`${source} gives no credentials: ${reason}`, [identity, token]);
+  const reason = /JSON/.test(error.message) ? 'the response is not valid credentials JSON' : error.message.trim();
+  const source = profile === undefined ? 'The container or instance role' : `The AWS profile ${profile}`;
+  const message = withoutSecrets(`${source} returned no credentials: ${reason}`, [identity, token]);
   return new ObjectStoreError(isPassing ? 'unavailable' : 'denied', message);
 }

@@ -1,4 +1,4 @@
-/** Owns AWS Signature Version 4: a request's headers with the one that proves who sends it. */
+/** AWS Signature Version 4. */
 import { createHash, createHmac } from 'node:crypto';
 import type { Credentials } from './credentials.ts';
 
@@ -8,7 +8,7 @@ export interface SignableRequest {
   readonly path: string;
   /** From {@link encodeQuery}. */
   readonly query: string;
-  /** With lower-case names; `host` is one of them. All get signed: who removes one on the way breaks the signature. */
+  /** Lowercase names, including `host`. All are signed, so a proxy cannot silently drop one. */
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body in hex, or UNSIGNED-PAYLOAD. */
   readonly payloadHash: string;
@@ -54,7 +54,7 @@ export function signRequest(
   return headers;
 }
 
-/** A key as a path; its slashes stay. */
+/** Encodes a key, keeping its slashes. */
 export function encodePath(key: string): string {
   return key.split('/').map(encode).join('/');
 }
@@ -66,7 +66,7 @@ export function encodeQuery(parameters: Readonly<Record<string, string>>): strin
     .join('&');
 }
 
-/** Everything but unreserved characters, of which JavaScript thinks there are more. */
+/** Like encodeURIComponent, but leaves only RFC 3986's unreserved characters. */
 function encode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

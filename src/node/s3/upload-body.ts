@@ -1,4 +1,4 @@
-/** Bytes to upload, in pieces, with their checksums. Large ones are read a few megabytes a turn: the event loop has other things to do. */
+/** An upload body. Checksums are computed a few megabytes per turn, so that the event loop is not blocked. */
 import { createHash } from 'node:crypto';
 import { crc32c } from '../../std/crc32c.ts';
 import { nodeTimers } from '../node-time.ts';
@@ -54,7 +54,6 @@ export class UploadBody {
   }
 }
 
-/** As S3 writes it. */
 export function toBase64(checksum: number): string {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(checksum);

@@ -1,4 +1,4 @@
-/** What uploads have in common, and the upload of a large object in parts: all of them, or none. */
+/** Upload helpers, and atomic multipart uploads. */
 import { crc32cShifted } from '../../std/crc32c-combine.ts';
 import { ObjectStoreError } from '../../std/object-store.ts';
 import { Deadline } from '../http/deadline.ts';
@@ -6,15 +6,15 @@ import type { S3Client } from './s3-client.ts';
 import { toBase64, UploadBody } from './upload-body.ts';
 import { escapeXml, textOf } from './xml.ts';
 
-/** MD5 costs ten times as much, and every server takes it. */
+/** MD5 is ten times slower, but every server supports it. */
 export type ChecksumKind = 'crc32c' | 'md5';
 
 export interface Upload {
   readonly key: string;
   readonly body: UploadBody;
-  /** Is kept with the object, so that it tells whose it is. */
+  /** Stored in the object's metadata to identify this write. */
   readonly writeId: string;
-  /** Nobody may have made it before. */
+  /** Create only if the key does not exist. */
   readonly isNew: boolean;
   readonly checksum: ChecksumKind;
 }
@@ -22,7 +22,7 @@ export interface Upload {
 export const WRITE_ID = 'x-amz-meta-flotilla-write';
 const CRC32C = 'x-amz-checksum-crc32c';
 const CHECKSUM_TYPE = 'x-amz-checksum-type';
-/** Each uploads everything again. */
+/** Each conflict restarts the whole upload. */
 const CONFLICTS_MAX = 3;
 
 export async function checksumHeaders(body: UploadBody, kind: ChecksumKind): Promise<Record<string, string>> {
@@ -30,7 +30,7 @@ export async function checksumHeaders(body: UploadBody, kind: ChecksumKind): Pro
   return { [CRC32C]: toBase64(await body.crc32c()) };
 }
 
-/** Whether the object that is there came from this upload. */
+/** Whether the stored object came from this upload. */
 export async function isWrittenBy(client: S3Client, { key, writeId }: Upload, deadline: Deadline): Promise<boolean> {
   const { headers } = await client.send({ method: 'HEAD', key, expects: [404] }, deadline);
   return headers[WRITE_ID] === writeId;
@@ -45,7 +45,7 @@ export async function uploadInParts(
     const outcome = await tryInParts(client, upload, deadline);
     if (outcome !== 'conflict') return outcome;
   }
-  throw new ObjectStoreError('unavailable', `Others write ${upload.key} at the same time, again and again`);
+  throw new ObjectStoreError('unavailable', `The upload of ${upload.key} keeps conflicting with concurrent writes`);
 }
 
 async function tryInParts(
@@ -61,7 +61,7 @@ async function tryInParts(
   };
   const begun = await client.send({ method: 'POST', key, query: { uploads: '' }, headers }, deadline);
   const uploadId = textOf(Buffer.from(begun.body).toString(), 'UploadId');
-  if (!uploadId) throw new ObjectStoreError('unavailable', `The store began no upload of ${key}`);
+  if (!uploadId) throw new ObjectStoreError('unavailable', `The store returned no upload id for ${key}`);
   let isFinished = false;
   try {
     const { parts, crc } = await sendParts(client, { ...upload, uploadId }, deadline);
@@ -83,13 +83,13 @@ async function tryInParts(
     if (isFinished) return 'created';
     if (answer.status === 409) return 'conflict';
     if (answer.status === 412 && isNew) return 'exists';
-    throw new ObjectStoreError('unavailable', `The upload of ${key} was ended by somebody else`);
+    throw new ObjectStoreError('unavailable', `The multipart upload of ${key} was aborted by another client`);
   } finally {
     if (!isFinished) abort(client, key, uploadId);
   }
 }
 
-/** One after the other: a connection is rarely what holds them up, and each is in memory already. */
+/** Sequential, since one connection is rarely the bottleneck and all parts are already in memory. */
 async function sendParts(
   client: S3Client,
   { key, body, checksum, uploadId }: Upload & { readonly uploadId: string },
@@ -119,7 +119,7 @@ function xmlBody(parts: readonly string[]): UploadBody {
   return new UploadBody([Buffer.from(xml)]);
 }
 
-/** Nobody waits for it: parts that stay behind are only paid for, until a rule of the bucket removes them. */
+/** Best effort, in the background. Leftover parts only cost storage until a lifecycle rule removes them. */
 function abort(client: S3Client, key: string, uploadId: string): void {
   const deadline = new Deadline(client.limits.callMs);
   client

@@ -1,10 +1,10 @@
 /**
- * The little XML that S3 answers with: elements without attributes that matter, text in them, never the same name inside itself.
- * Text has its `<` and `&` escaped, so a tag is always a tag.
+ * Just enough XML for S3 responses, in which attributes do not matter and no element nests inside one of the same name.
+ * Text has `<` and `&` escaped, so regular expressions can find the tags.
  */
 const ENTITIES: Record<string, string> = { lt: '<', gt: '>', amp: '&', quot: '"', apos: "'" };
 
-/** What is inside each element of that name, as it is written. */
+/** The raw contents of each element with that name. */
 export function elementsOf(xml: string, name: string): string[] {
   const elements = xml.matchAll(new RegExp(`<${name}(?:\\s[^>]*)?(?:/>|>([^]*?)</${name}\\s*>)`, 'g'));
   return Array.from(elements, ([, content = '']) => content);

@@ -4,14 +4,14 @@ import { type CheckedTls, readClientTls, type StoreFile } from './client-tls.ts'
 
 type Properties = Readonly<Record<string, string | undefined>>;
 
-/** From the `ssl.*` properties of a Kafka client. Throws an error for people. */
+/** Reads the `ssl.*` properties of a Kafka client. Error messages are user-facing. */
 export function clientTlsOf(properties: Properties): CheckedTls {
   const keyPassword = secretOf(properties['ssl.key.password']);
   const tls = readClientTls({
     trustStore: storeOf(properties, 'ssl.truststore', properties['ssl.truststore.certificates']),
     keyStore: withKeyPassword(storeOf(properties, 'ssl.keystore', ownPem(properties)), keyPassword),
   });
-  // Java's and librdkafka's ways to say that certificates may be for other hosts.
+  // Java disables host name verification with an empty value, and librdkafka with `none`.
   const checksHost = !['', 'none'].includes(properties['ssl.endpoint.identification.algorithm']?.trim() ?? 'https');
   return checksHost ? tls : { ...tls, checkServerIdentity: () => undefined };
 }

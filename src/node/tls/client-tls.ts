@@ -1,4 +1,4 @@
-/** The files by which a client of brokers knows whom to trust and who it is, in the formats that brokers take, too. */
+/** Reads a client's trust store and key store, in the same formats as a broker's. */
 
 import { readFileSync } from 'node:fs';
 import type { Secret } from '../../std/secret.ts';
@@ -12,23 +12,23 @@ export interface StoreFile {
   readonly source: string;
   readonly isText: boolean;
   readonly password: Secret | undefined;
-  /** Of the private key, if it has another one. */
+  /** Set if the private key has its own password. */
   readonly keyPassword?: Secret | undefined;
 }
 
 export interface ClientStores {
-  /** Undefined: those whom Node trusts. */
+  /** Undefined for Node's default CAs. */
   readonly trustStore: StoreFile | undefined;
   readonly keyStore: StoreFile | undefined;
 }
 
-/** What {@link connectSocket} takes, and hands on to Node. */
+/** TLS options for {@link connectSocket}. */
 export interface CheckedTls extends ClientTls {
-  /** Set: a certificate may be for another host. */
+  /** Set to disable host name verification. */
   readonly checkServerIdentity?: () => undefined;
 }
 
-/** Throws an error for people. */
+/** Error messages are user-facing. */
 export function readClientTls({ trustStore, keyStore }: ClientStores): CheckedTls {
   const ca = trustStore && trustAnchors(read(trustStore).trusted);
   if (ca?.length === 0) throw new Error(`${nameOf(trustStore!)} has no certificates to trust`);
@@ -52,7 +52,7 @@ function read(store: StoreFile) {
     return readKeyStore(bytes, { store: password?.reveal(), key: keyPassword?.reveal() });
   } catch (error) {
     const reason =
-      error instanceof KeyStoreError ? error.message : `it can not be read (${(error as NodeJS.ErrnoException).code})`;
+      error instanceof KeyStoreError ? error.message : `it cannot be read (${(error as NodeJS.ErrnoException).code})`;
     throw new Error(`${nameOf(store)}: ${reason}`);
   }
 }

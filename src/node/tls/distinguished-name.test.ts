@@ -33,11 +33,11 @@ const BY_JAVA = [
   ],
 ];
 
-test.each(BY_JAVA)("distinguishedName() is Java's %s", (expected, hex) => {
+test.each(BY_JAVA)('distinguishedName() matches Java for %s', (expected, hex) => {
   expect(distinguishedName(readBer(Buffer.from(hex, 'hex')))).toBe(expected);
 });
 
-test('subjectOf() finds it in a certificate', () => {
+test("subjectOf() reads a certificate's subject", () => {
   const { certificate } = issueCertificate({
     subject: [
       ['C', 'DE'],

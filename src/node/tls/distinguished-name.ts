@@ -1,11 +1,11 @@
 /**
- * The subject of a certificate as Java's `X500Principal.getName()` prints it (RFC 2253), since that text stands in the ACLs that people have: last attribute first, no blank after a comma.
- * `X509Certificate.subject` of Node has another order, other names and other escapes.
+ * Formats a certificate subject like Java's `X500Principal.getName()` (RFC 2253), because existing ACLs use that form:
+ * last attribute first, no space after a comma. Node's `X509Certificate.subject` differs in order, names and escapes.
  */
 import type { X509Certificate } from 'node:crypto';
 import { type BerElement, childrenOf, objectIdOf, readBer } from '../key-stores/ber.ts';
 
-/** The others are printed as numbers. */
+/** Other attributes are printed as OIDs. */
 const ATTRIBUTES: Readonly<Record<string, string>> = {
   '2.5.4.3': 'CN',
   '2.5.4.6': 'C',
@@ -19,7 +19,7 @@ const ATTRIBUTES: Readonly<Record<string, string>> = {
 };
 /** Tags of UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString. */
 const TEXTS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e]);
-/** In front of it stands the version, if it is not the first. */
+/** The subject's index, not counting the version field, which v1 certificates omit. */
 const SUBJECT_AFTER_VERSION = 4;
 const VERSION_TAG = 0xa0;
 

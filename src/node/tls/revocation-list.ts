@@ -1,9 +1,9 @@
-/** What is read of a revocation list (RFC 5280, section 5.1) in PEM. OpenSSL checks its signature and obeys it. */
+/** Reads fields of a PEM revocation list (RFC 5280, section 5.1). OpenSSL verifies and enforces it. */
 import { type BerElement, childrenOf, readBer } from '../key-stores/ber.ts';
 
 const SEQUENCE = 0x30;
 
-/** When the next list is due: the second of the times, which come after version, algorithm and issuer. */
+/** Returns `nextUpdate`, the second time field, or Infinity if it is absent. */
 export function expiryOf(list: string): number {
   const next = fieldsOf(list).filter(isTime)[1];
   if (next === undefined) return Number.POSITIVE_INFINITY;
@@ -14,7 +14,7 @@ export function expiryOf(list: string): number {
   return Date.parse(`${century}${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
 }
 
-/** Serial numbers in hexadecimal digits. They follow the times, if there are any. */
+/** Serial numbers in hex. The optional list follows the time fields. */
 export function revokedSerialsOf(list: string): string[] {
   const fields = fieldsOf(list);
   const entries = fields[fields.findLastIndex(isTime) + 1];

@@ -1,16 +1,15 @@
-/** Settings and keys of a listener → what Node's TLS servers take. */
 import { constants } from 'node:crypto';
 import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import type { TlsSettings } from '../../std/tls-settings.ts';
 import type { TlsMaterial } from './tls-material.ts';
 
-/** Has to be set where clients show certificates, or their sessions can not be taken up again, which Java's clients try. */
+/** Required for session resumption with client certificates, which Java clients attempt. */
 const SESSION_CONTEXT = 'flotilla';
 
 interface Resumption {
   /**
-   * Only for servers that look at the certificate themselves: Node calls a resumed TLS 1.3 session `authorized` even if
-   * the client never showed one, and does not notice that one has expired since.
+   * Only for servers that check the certificate themselves. Node reports a resumed TLS 1.3 session as `authorized` even
+   * if the client never presented a certificate, or it has expired since.
    */
   readonly resumes: boolean;
 }
@@ -25,18 +24,18 @@ export function serverOptions(settings: TlsSettings, material: TlsMaterial, { re
     ...protocolOptions(settings, { resumes }),
     sessionIdContext: SESSION_CONTEXT,
     requestCert: clientAuth !== 'none',
-    // With "requested", whoever shows none is let in, and a bad one is refused afterwards.
+    // With "requested", a missing certificate is accepted, and an invalid one is rejected after the handshake.
     rejectUnauthorized: clientAuth === 'required',
   };
 }
 
-/** What is spoken, at either end and whatever the keys. */
+/** Protocol options for both servers and clients. */
 export function protocolOptions(
   { protocols, cipherSuites }: TlsSettings,
   { resumes }: Resumption,
 ): SecureContextOptions {
   return {
-    // A certificate that is trusted itself is enough, as for Java. Only clients heed this: see trust-anchors.ts.
+    // As in Java, any trusted certificate ends a chain. Only clients honor this: see trust-anchors.ts.
     allowPartialTrustChain: true,
     minVersion: protocols.includes('TLSv1.2') ? 'TLSv1.2' : 'TLSv1.3',
     maxVersion: protocols.includes('TLSv1.3') ? 'TLSv1.3' : 'TLSv1.2',

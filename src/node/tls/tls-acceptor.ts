@@ -1,6 +1,6 @@
 /**
- * Speaks TLS on connections that were accepted elsewhere, when their turn comes. The server in here never listens: Node verifies the certificates of clients only for sockets that a server of its own
- * has made.
+ * Runs TLS handshakes on sockets that were accepted elsewhere. Its server never listens. It exists because Node
+ * verifies client certificates only on a TLS server's sockets.
  */
 import type { Socket as TcpSocket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
@@ -11,16 +11,16 @@ import { subjectOf } from './distinguished-name.ts';
 import { serverOptions } from './server-options.ts';
 import { TlsFiles } from './tls-files.ts';
 
-/** Within which clients have to show their certificates again when others are trusted than before. */
+/** After a trust store change, clients must reconnect within this time. */
 const PROVE_AGAIN_MS = 60_000;
 
-/** The socket to go on with, or a sentence for people, which is empty if there is nothing to say. */
+/** The TLS socket, or the reason for the failure. An empty reason is not worth logging. */
 export type Secured = { readonly socket: TLSSocket; readonly certificate: PeerCertificate | undefined } | string;
 
 interface Handshake {
   readonly socket: TcpSocket;
   readonly done: (result: Secured) => void;
-  /** When it began: it goes by the trust store of that moment. */
+  /** The trust store version at the start, which this handshake uses. */
   readonly trustChanges: number;
 }
 
@@ -29,7 +29,7 @@ export class TlsAcceptor {
   readonly #server: Server;
   /** By the client's address and port. */
   readonly #handshakes = new Map<string, Handshake>();
-  /** Connections that ended in their handshake, until Node says why: in the order in which they ended. */
+  /** Connections that closed during the handshake, in order, until Node reports the error. */
   readonly #ended: Handshake[] = [];
   readonly #certificates = new Set<{ subject: string; expiresMs: number }>();
   #trustChanges = 0;
@@ -40,12 +40,12 @@ export class TlsAcceptor {
     this.#server.on('secureConnection', (socket) => this.#finish(socket));
     this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const handshake = this.#take(socket) ?? this.#ended.shift();
-      // Load balancers look like that whether somebody listens.
+      // A load balancer's TCP health check.
       const isProbe = error.code === 'ECONNRESET' && handshake?.socket.bytesRead === 0;
       handshake?.done(isProbe ? '' : reasonOf(error, socket));
     });
     files.watch((material, changed) => {
-      // A new context: sessions that began with the old one can not be taken up again.
+      // A new context also invalidates all resumable sessions.
       this.#server.setSecureContext(serverOptions(files.settings, material, { resumes: true }));
       if (changed.trust) this.#askAgain();
     });
@@ -56,7 +56,7 @@ export class TlsAcceptor {
     return new TlsAcceptor(await TlsFiles.open(settings, log));
   }
 
-  /** Begins the handshake; nothing was read from `socket` before. */
+  /** Nothing may have been read from `socket` yet. */
   secure(socket: TcpSocket, done: (result: Secured) => void): void {
     const key = keyOf(socket);
     const handshake = { socket, done, trustChanges: this.#trustChanges };
@@ -88,7 +88,7 @@ export class TlsAcceptor {
     const refusal = this.#refuse(socket, handshake, expiresMs);
     if (refusal !== undefined) {
       socket.destroy();
-      handshake.done(`Its certificate is not accepted: ${refusal}`);
+      handshake.done(`The client certificate is not accepted: ${refusal}`);
       return;
     }
     const certificate = { subject: subjectOf(shown), expiresMs };
@@ -99,7 +99,7 @@ export class TlsAcceptor {
 
   #refuse(socket: TLSSocket, { trustChanges }: Handshake, expiresMs: number): string | undefined {
     if (!socket.authorized) return `${socket.authorizationError}`;
-    // OpenSSL does not look at the certificate of a resumed session, which gives the client a ticket for the next one.
+    // OpenSSL does not recheck the certificate of a resumed session, and each resumption issues a new ticket.
     if (expiresMs <= Date.now()) return 'CERT_HAS_EXPIRED';
     return trustChanges === this.#trustChanges ? undefined : 'the trust store changed during the handshake';
   }
@@ -111,7 +111,7 @@ export class TlsAcceptor {
     return handshake;
   }
 
-  /** Not all at once, as each comes back with a new handshake. */
+  /** Expires connections at random times, to spread out the new handshakes. */
   #askAgain(): void {
     this.#trustChanges++;
     const nowMs = Date.now();
@@ -126,24 +126,24 @@ function keyOf({ remoteAddress, remotePort }: TcpSocket): string {
 }
 
 function reasonOf({ code, message }: NodeJS.ErrnoException, { authorizationError }: TLSSocket): string {
-  if (authorizationError) return `Its certificate is not accepted: ${authorizationError}`;
+  if (authorizationError) return `The client certificate is not accepted: ${authorizationError}`;
   switch (code) {
     case 'ERR_SSL_WRONG_VERSION_NUMBER':
     case 'ERR_SSL_HTTP_REQUEST':
     case 'ERR_SSL_PACKET_LENGTH_TOO_LONG':
-      return 'It does not speak TLS, but this listener does (security.protocol of the client)';
+      return "The client is not using TLS, but this listener requires it (check the client's security.protocol)";
     case 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE':
-      return 'It shows no certificate, but this listener wants one (ssl.client.auth)';
+      return 'The client sent no certificate, but this listener requires one (ssl.client.auth)';
     case 'ERR_SSL_UNSUPPORTED_PROTOCOL':
-      return 'It speaks only versions of TLS that this listener does not (ssl.enabled.protocols)';
+      return "The client supports none of this listener's versions of TLS (ssl.enabled.protocols)";
     case 'ERR_SSL_NO_SHARED_CIPHER':
-      return 'It knows none of the cipher suites of this listener (ssl.cipher.suites)';
+      return "The client supports none of this listener's cipher suites (ssl.cipher.suites)";
     case 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA':
     case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN':
     case 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE':
-      return 'It does not trust the certificate of this broker (its trust store, or the host name)';
+      return "The client does not trust this broker's certificate (check its trust store and the host name)";
     case 'ECONNRESET':
-      return 'It left during the TLS handshake; clients that do not trust the certificate do that';
+      return "The client disconnected during the TLS handshake; it may not trust this broker's certificate";
     default:
       return `The TLS handshake failed: ${code ?? message}`;
   }

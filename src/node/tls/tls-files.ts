@@ -1,8 +1,8 @@
 /**
- * The keys and certificates of a listener, read again when their files change: nobody has to restart a broker for a new certificate. What can not be used leaves the old in place, with an error in
- * the log.
+ * A listener's keys and certificates, reloaded when their files change. If the new ones are unusable, an error is
+ * logged and the old ones stay in use.
  *
- * Files are looked at by size, time and inode, because mounted secrets are swapped by a link, which watchers of files miss.
+ * Files are polled by size, mtime and inode, because file watchers miss the symlink swap of mounted secrets.
  */
 import { stat } from 'node:fs/promises';
 import type { Log } from '../../std/log.ts';
@@ -58,7 +58,7 @@ export class TlsFiles implements ListenerCertificate {
     return this.#isRefused;
   }
 
-  /** Calls back with what is new from now on. */
+  /** Starts polling, and calls `onNew` after each reload. */
   watch(onNew: OnNewMaterial): void {
     this.#onNew = onNew;
     this.#timer = setInterval(() => void this.check(), INTERVAL_MS).unref();
@@ -73,7 +73,7 @@ export class TlsFiles implements ListenerCertificate {
     this.#warnOfEnd();
     const state = await stateOf(this.settings);
     const isNew = state !== this.#state;
-    // What was refused may have become valid, or readable, without a change that shows here.
+    // Rejected files can become valid or readable without changing.
     if (!isNew && !this.#isRefused) return;
     this.#state = state;
     const paths = pathsOf(this.settings);
@@ -91,7 +91,7 @@ export class TlsFiles implements ListenerCertificate {
     } catch (error) {
       this.#isRefused = true;
       const reason = messageOf(error);
-      if (isNew) this.#log.error({ paths, reason }, 'New certificates can not be used, so the old ones stay');
+      if (isNew) this.#log.error({ paths, reason }, 'The new certificates cannot be used; keeping the old ones');
     }
   }
 
@@ -103,27 +103,31 @@ export class TlsFiles implements ListenerCertificate {
     const { leaf, expiresMs, revocationListExpiresMs = Number.POSITIVE_INFINITY } = this.#material;
     const fields = { paths: pathsOf(this.settings), subject: leaf.subject };
     if (expiresMs <= nowMs) {
-      this.#log.error({ ...fields, validTo: leaf.validTo }, 'The certificate has ended: clients refuse this broker');
+      this.#log.error(
+        { ...fields, validTo: leaf.validTo },
+        'The certificate has expired: clients will reject this broker',
+      );
     } else if (expiresMs - nowMs < WARN_DAYS * DAY_MS) {
-      this.#log.warn({ ...fields, validTo: leaf.validTo }, 'The certificate ends soon');
+      this.#log.warn({ ...fields, validTo: leaf.validTo }, 'The certificate expires soon');
     }
     if (revocationListExpiresMs <= nowMs) {
-      this.#log.error(fields, 'The revocation list is out of date: every client certificate is refused');
+      this.#log.error(fields, 'The revocation list has expired: all client certificates are being rejected');
     }
   }
 }
 
-/** What may change while the broker runs, as in Kafka: a certificate of somebody else is more likely a mistake. */
+/** As in Kafka, a reloaded certificate with a different identity is treated as a mistake. */
 function refuseChange(previous: TlsMaterial, next: TlsMaterial, { allowedChanges }: TlsSettings): void {
   const { leaf } = next;
   const nowMs = Date.now();
-  if (next.expiresMs <= nowMs) throw new TlsFilesError(`The certificate ended on ${leaf.validTo}`);
-  if (Date.parse(leaf.validFrom) > nowMs) throw new TlsFilesError(`The certificate begins on ${leaf.validFrom}`);
+  if (next.expiresMs <= nowMs) throw new TlsFilesError(`The certificate expired on ${leaf.validTo}`);
+  if (Date.parse(leaf.validFrom) > nowMs)
+    throw new TlsFilesError(`The certificate is not valid until ${leaf.validFrom}`);
   if (!allowedChanges.subject && leaf.subject !== previous.leaf.subject) {
-    throw new TlsFilesError('The certificate has another subject. Allowed with ssl.allow.dn.changes=true');
+    throw new TlsFilesError('The certificate has a different subject. Set ssl.allow.dn.changes=true to allow this');
   }
   if (!allowedChanges.hosts && hostsOf(leaf) !== hostsOf(previous.leaf)) {
-    throw new TlsFilesError('The certificate is for other hosts. Allowed with ssl.allow.san.changes=true');
+    throw new TlsFilesError('The certificate is for other hosts. Set ssl.allow.san.changes=true to allow this');
   }
 }
 

@@ -1,4 +1,4 @@
-/** Reads the keys and certificates that a listener is configured with, and finds out whether they can be used together. */
+/** Reads and validates a listener's keys and certificates. */
 
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -11,21 +11,21 @@ import { trustAnchors } from './trust-anchors.ts';
 
 const PURPOSES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
-/** PEM texts for Node, and what is known of them. */
+/** All strings are PEM. */
 export interface TlsMaterial {
   readonly key: string;
-  /** With those of its issuers. */
+  /** The whole chain. */
   readonly certificate: string;
   readonly leaf: X509Certificate;
   readonly authorities: readonly string[];
   readonly revocationLists: readonly string[];
-  /** Wall clock: when the certificate of the broker ends. */
+  /** The leaf certificate's expiry, in wall-clock time. */
   readonly expiresMs: number;
-  /** Undefined: there is none. Infinity: it does not say. */
+  /** Undefined without a list; Infinity if it has no expiry. */
   readonly revocationListExpiresMs: number | undefined;
 }
 
-/** Keys or certificates that a listener can not use. The message is the line to print. */
+/** Unusable keys or certificates. The message is printed as is. */
 export class TlsFilesError extends Error {
   override name = 'TlsFilesError';
 }
@@ -34,16 +34,16 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
   const store = await open(settings.keyStore, 'ssl.keystore', settings.keyPassword?.reveal());
   const [first, ...others] = store.keys;
   const place = nameOf(settings.keyStore, 'ssl.keystore');
-  if (first === undefined) throw new TlsFilesError(`${place} can not be used: it has no private key`);
+  if (first === undefined) throw new TlsFilesError(`${place} cannot be used: it has no private key`);
   if (others.length > 0) {
     const aliases = store.keys.map(({ alias }) => alias).join(', ');
     throw new TlsFilesError(
-      `${place} can not be used: it has several private keys (${aliases}). Leave one, as with keytool -delete -alias NAME`,
+      `${place} cannot be used: it has several private keys (${aliases}). Keep only one: keytool -delete -alias NAME`,
     );
   }
   const trusted = settings.trustStore === undefined ? [] : (await open(settings.trustStore, 'ssl.truststore')).trusted;
   if (settings.trustStore !== undefined && trusted.length === 0) {
-    throw new TlsFilesError(`${nameOf(settings.trustStore, 'ssl.truststore')} can not be used: it has no certificate`);
+    throw new TlsFilesError(`${nameOf(settings.trustStore, 'ssl.truststore')} cannot be used: it has no certificate`);
   }
   const revocationLists =
     settings.revocationList === undefined ? [] : await readRevocationLists(settings.revocationList);
@@ -51,7 +51,7 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
   const intermediate = hasRoot ? undefined : trusted.find(({ ca }) => ca);
   if (intermediate !== undefined && revocationLists.length > 0 && settings.clientAuth !== 'none') {
     throw new TlsFilesError(
-      `ssl.crl.location can not be used with ${nameOf(settings.trustStore!, 'ssl.truststore')}: revocation is checked up to the root, and the issuer of ${intermediate.subject.replaceAll('\n', ',')} is missing there. Add the root and its revocation list`,
+      `ssl.crl.location cannot be used with ${nameOf(settings.trustStore!, 'ssl.truststore')}: revocation is checked up to the root, and the issuer of ${intermediate.subject.replaceAll('\n', ',')} is missing there. Add the root and its revocation list`,
     );
   }
   const leaf = first.chain[0]!;
@@ -59,7 +59,7 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
   const lacking = Object.entries(PURPOSES).find(([, id]) => leaf.keyUsage?.includes(id) === false);
   if (settings.isClientToo && lacking !== undefined) {
     throw new TlsFilesError(
-      `${place} can not be used between brokers: its extended key usage lacks ${lacking[0]}. Brokers dial each other, so it needs both serverAuth and clientAuth`,
+      `${place} cannot be used between brokers: its extended key usage lacks ${lacking[0]}. Brokers dial each other, so it needs both serverAuth and clientAuth`,
     );
   }
   return {
@@ -73,7 +73,6 @@ export async function readTlsMaterial(settings: TlsSettings): Promise<TlsMateria
   };
 }
 
-/** Files that the material comes from. */
 export function pathsOf({
   keyStore,
   trustStore,
@@ -91,7 +90,7 @@ async function open(source: KeyStoreSource, property: string, key?: string): Pro
   const read = (path: string) =>
     readFile(path).catch((error: NodeJS.ErrnoException) => {
       throw new TlsFilesError(
-        `${place} can not be read: ${error.code === 'ENOENT' ? 'there is no such file' : error.code}`,
+        `${place} cannot be read: ${error.code === 'ENOENT' ? 'there is no such file' : error.code}`,
       );
     });
   const bytes =
@@ -108,7 +107,7 @@ async function open(source: KeyStoreSource, property: string, key?: string): Pro
     return readKeyStore(bytes, { store: source.kind === 'file' ? source.password?.reveal() : undefined, key });
   } catch (error) {
     if (!(error instanceof KeyStoreError)) throw error;
-    throw new TlsFilesError(`${place} can not be used: ${error.message}`);
+    throw new TlsFilesError(`${place} cannot be used: ${error.message}`);
   }
 }
 
@@ -119,10 +118,9 @@ function nameOf(source: KeyStoreSource, property: string): string {
 
 async function readRevocationLists(path: string): Promise<string[]> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    throw new TlsFilesError(`ssl.crl.location=${path} can not be read: ${error.code}`);
+    throw new TlsFilesError(`ssl.crl.location=${path} cannot be read: ${error.code}`);
   });
   const lists = text.match(/-----BEGIN X509 CRL-----[\s\S]+?-----END X509 CRL-----/g);
-  if (lists === null)
-    throw new TlsFilesError(`ssl.crl.location=${path} can not be used: it has no PEM revocation list`);
+  if (lists === null) throw new TlsFilesError(`ssl.crl.location=${path} cannot be used: it has no PEM revocation list`);
   return lists;
 }

@@ -1,12 +1,12 @@
-/** The certificates of a trust store, as OpenSSL has to get them to trust what Java trusts. */
+/** Converts a trust store so that OpenSSL trusts the same certificates as Java. */
 import type { X509Certificate } from 'node:crypto';
 
 /** OpenSSL's trust settings that follow a certificate: trusted for TLS servers and clients. */
 const TRUSTED_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
 
 /**
- * PEM texts. OpenSSL follows a chain up to a self-signed root, and Node's servers drop the option that changes this.
- * So an intermediate CA whose issuer is not in the store is marked as trusted itself, and its siblings stay out.
+ * Returns PEM. OpenSSL requires a chain to a self-signed root, and Node's servers ignore the option that relaxes this.
+ * So an intermediate CA whose issuer is not in the store is marked as trusted itself, which excludes its siblings.
  */
 export function trustAnchors(trusted: readonly X509Certificate[]): string[] {
   return trusted.map((certificate) => {

@@ -6,10 +6,10 @@ const UNKNOWN_AUTHORITY = [
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ];
 
-/** A server's certificate is signed by an unknown CA. Waiting does not help. */
+/** A server's certificate is signed by an unknown CA, so retrying does not help. */
 export class UntrustedServerError extends Error {}
 
-/** The error of a connection, with the remedy if it is an unknown CA. */
+/** Adds the fix to an unknown-CA error. */
 export function explained(error: NodeJS.ErrnoException): Error {
   if (!UNKNOWN_AUTHORITY.includes(error.code ?? '')) return error;
   const remedy = "start the broker with NODE_EXTRA_CA_CERTS=FILE, a PEM file with the server's CA";

@@ -15,7 +15,7 @@ function writeCommand(name: string, program: string): string {
   return path;
 }
 
-it('a command runs as Node in the environment, with its arguments, also through a link; what was set stays', () => {
+it('a command runs under Node with its arguments, also through a symlink, and keeps preset variables', () => {
   const command = writeCommand('command.cjs', 'console.log(JSON.stringify([process.env, process.argv.slice(2)]))');
   const link = join(directory, 'a link');
   symlinkSync(command, link);
@@ -26,7 +26,7 @@ it('a command runs as Node in the environment, with its arguments, also through 
   expect(run(process.execPath, command, 'x')[1]).toEqual(['x']);
 });
 
-it('large buffers that were freed are no memory of the process any more, although small ones between them stay', () => {
+it('freed large buffers are returned to the OS, even between live small ones', () => {
   const command = writeCommand(
     'memory.cjs',
     `require('node:v8').setFlagsFromString('--expose-gc');

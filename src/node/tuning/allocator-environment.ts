@@ -1,18 +1,19 @@
 /**
- * How the C library keeps the memory of buffers that were freed. Left alone, glibc takes ever larger buffers from its one heap once a large one was freed, and what is free between buffers in use there never goes
- * back to the system. With a fixed threshold large buffers are mapped and unmapped one by one. It reads these before the first line of a program runs, so whoever starts the process sets them; other C libraries
- * ignore them and have no such heap.
+ * glibc malloc settings. By default glibc raises its mmap threshold after a large buffer is freed, and holes in its
+ * heap never return to the OS. A fixed threshold keeps large buffers individually mapped. glibc reads these at process
+ * start, so the launcher must set them. Other C libraries ignore them and do not need them.
  */
 export const ALLOCATOR_ENVIRONMENT: Readonly<Record<string, string>> = {
-  // Below the usual message between brokers: those that pile up during a disk stall must not grow the heap for good.
+  // Below the typical inter-broker message, so that a backlog during a disk stall cannot grow the heap for good.
   MALLOC_MMAP_THRESHOLD_: `${128 * 1024}`,
-  // Below the threshold memory is used again at once: giving it back in between costs more than it frees.
+  // Smaller buffers are reused at once, so trimming often would cost more than it frees.
   MALLOC_TRIM_THRESHOLD_: `${64 * 1024 * 1024}`,
   MALLOC_TOP_PAD_: `${1024 * 1024}`,
 };
 
 /**
- * First lines of a command in JavaScript that runs in this environment. To a shell they say: go on as Node, with the same arguments. To Node they are a comment and a string. What the caller has set stays.
+ * A header that is valid as both shell and JavaScript. The shell sets any unset variables and execs Node with the same
+ * arguments. Node sees only a string and comments.
  */
 export function commandHeader(): string {
   const settings = Object.entries(ALLOCATOR_ENVIRONMENT).map(([name, value]) => `${name}="\${${name}:-${value}}"`);

@@ -21,7 +21,7 @@ function write(result: string): void {
   writeFileSync(path, `#!/usr/bin/env node\nfunction join() { ${body} }\nglobalThis.programResult = join();\n`);
 }
 
-/** In a process of its own: V8 remembers what it compiled in this one. */
+/** Uses a child process, because V8 caches what this one has compiled. */
 function run(): { result: string; isPrecompiled: boolean } {
   const code = `
     import { CompiledProgram } from ${JSON.stringify(MODULE)};
@@ -47,7 +47,7 @@ describe('CompiledProgram', () => {
     expect(statSync(bytecodePath(path)).mode & 0o777, 'other users run it too').toBe(0o644);
   });
 
-  test('compiles the source where the bytecode is cut, has a flipped bit, or is that of another program', () => {
+  test('compiles from source if the bytecode is truncated, corrupt or from another program', () => {
     write('one');
     run();
     const bytecode = readFileSync(bytecodePath(path));

@@ -1,6 +1,6 @@
 /**
- * A program in one CommonJS file, with the bytecode that V8 made of it in an earlier run beside it. A process that finds bytecode of its own version of V8 neither parses nor compiles what ran then; any
- * other compiles the source as usual.
+ * A CommonJS bundle with a V8 code cache from an earlier run. With the same V8 version, cached code is neither parsed
+ * nor compiled. Other versions compile the source as usual.
  */
 import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -23,7 +23,7 @@ export class CompiledProgram {
   readonly #source: Buffer;
   readonly #script: Script;
 
-  /** Throws if there is no file at `path`. The bytecode depends on V8's flags: the program sets its own afterwards. */
+  /** Throws if `path` is missing. The cache depends on V8's flags, so the program must set its own afterwards. */
   constructor(path: string) {
     this.#path = path;
     this.#source = readFileSync(path);
@@ -44,23 +44,22 @@ export class CompiledProgram {
     execute(module.exports, createRequire(this.#path), module, this.#path, dirname(this.#path));
   }
 
-  /** Leaves the bytecode of all that ran so far for later processes. */
+  /** Saves the bytecode of everything that has run so far. */
   writeBytecode(): void {
     const path = bytecodePath(this.#path);
     const bytecode = this.#script.createCachedData();
     writeFileSync(`${path}.next`, Buffer.concat([bytecode, checksumOf(this.#source, bytecode)]), { flush: true });
-    // The broker that ran in this process has made its files private. Another user will run the program.
+    // The broker has set a private umask, but other users will run the program.
     chmodSync(`${path}.next`, 0o644);
     renameSync(`${path}.next`, path);
   }
 }
 
-/** Where the bytecode of the program at `path` is. */
 export function bytecodePath(path: string): string {
   return `${path}.bytecode`;
 }
 
-/** Undefined unless it is as it was written, and of this source: V8 compares the length of the source only, and runs whatever it finds. */
+/** Undefined unless the checksum matches. V8 checks only the source's length, and would run corrupt bytecode. */
 function readBytecode(path: string, source: Buffer): Buffer | undefined {
   let file: Buffer;
   try {

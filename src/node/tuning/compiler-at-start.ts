@@ -1,6 +1,6 @@
 /**
- * Keeps V8 from optimizing what runs only once. A broker that starts with a thousand partitions calls hundreds of
- * functions just often enough to have them optimized, which took a fifth of its CPU time until the first record.
+ * Keeps V8 from optimizing startup code. With a thousand partitions, hundreds of functions run just often enough to be
+ * optimized, which costs a fifth of the CPU time until the first record.
  */
 import { setFlagsFromString } from 'node:v8';
 

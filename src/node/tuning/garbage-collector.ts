@@ -1,18 +1,16 @@
 /**
- * How V8 collects garbage in a broker.
- *
- * A broker's garbage is nearly all record bytes: buffers outside of V8's heap, which is small (some 20 MB) and hardly
- * changes. Those that die young are freed by a scavenge, in a millisecond. The others take a mark of the whole heap,
- * which V8 starts when buffers have grown by 64 MB since the last one: that limit stays, and bounds the memory.
+ * Most of a broker's garbage is record buffers outside V8's heap, which is small (about 20 MB) and stable. A 1 ms
+ * scavenge frees short-lived buffers. The rest need a full mark, which V8 starts after buffers have grown by 64 MB.
+ * That trigger is left in place, and bounds memory use.
  */
 import { setFlagsFromString } from 'node:v8';
 
 const FLAGS = [
-  // Buffers count as growth of the heap, which would otherwise be marked for every 20 MB that pass through.
+  // Buffers count as heap growth, which would otherwise trigger a full mark for every 20 MB of traffic.
   '--heap-growing-percent=500',
   // Buffers that another thread has freed still count against the 64 MB for a while.
   '--no-concurrent-array-buffer-sweeping',
-  // Little survives a scavenge, and on a busy machine it would wait for threads that get no core.
+  // Little survives a scavenge, and on a busy machine it would wait for helper threads to be scheduled.
   '--no-parallel-scavenge',
 ];
 

@@ -1,15 +1,15 @@
 /**
- * Lets a connection that was accepted read into memory of its receiver's choice. Left alone, Node reads 64 KiB at a time
- * into a new buffer each, which is copied once more and then has to be collected.
+ * Lets an accepted connection read into a caller's buffer. By default Node allocates a buffer per 64 KiB read, which
+ * must then be copied and collected.
  *
- * Node offers `onread` only to those who make the socket themselves, so the connection's handle moves to a new one, as
- * it does when a socket is passed to another process.
+ * `onread` is available only when constructing a socket, so the handle is moved to a new one, as Node does when passing
+ * a socket to another process.
  */
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 
 /**
- * The socket to use in the place of `accepted`, which is not flowing and has no unread bytes in its buffer. On
- * a runtime without such handles that is `accepted` itself, whose bytes then come as `data` events.
+ * Returns the socket that replaces `accepted`, which must be paused with nothing buffered. On a runtime without such
+ * handles, returns `accepted` itself, which emits `data` events.
  */
 export function readInto(accepted: Socket, onread: OnReadOpts): Socket {
   const holder = accepted as { _handle?: { useUserBuffer?: unknown; reading?: boolean; readStop(): void } | null };

@@ -1,4 +1,4 @@
-/** This folder relies on internals of Node, and falls back in silence. These tests notice when a version changes them. */
+/** This folder relies on Node internals and falls back silently. These tests detect when they change. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
