@@ -1,8 +1,7 @@
 /**
- * Second step of the build: puts the broker and what it imports into one file. A broker that loads 500 modules takes 0.4 s of CPU time to start, one that loads one file 0.1, and three start at once on a machine. CommonJS,
- * because only that can be compiled ahead (precompile.ts).
- *
- * The native modules stay outside, each loads a binary that lies beside it.
+ * The second step of the build bundles each program into one file, which cuts a broker's load time from 0.4 to 0.1 s of
+ * CPU. The format is CommonJS, because only that can be precompiled (precompile.ts). Native modules stay external,
+ * because each loads a binary from its own directory.
  */
 import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,21 +27,21 @@ const options: BuildOptions = {
   minifyWhitespace: true,
   legalComments: 'inline',
   logLevel: 'warning',
-  // grpc-js loads proto-loader only for channelz and load reports, which are off. It would add 0.3 MB to every start.
-  // So would AWS's SDK, which only brokers without static keys load. Kerberos is an option of proxy agents that we leave off.
+  // grpc-js needs proto-loader (0.3 MB) only for channelz and load reports, which are off. AWS's SDK is loaded only
+  // without static keys. Kerberos is an unused option of the proxy agents.
   external: ['@node-rs/crc32', '@cloudpss/zstd', '@grpc/proto-loader', '@aws-sdk/*', '@smithy/*', 'kerberos'],
   // A program that is compiled ahead cannot call import().
   supported: { 'dynamic-import': false },
-  // What an ES module calls its own place.
+  // CommonJS has no import.meta.
   define: { 'import.meta.url': 'importMetaUrl', FLOTILLA_VERSION: JSON.stringify(version) },
   banner: { js: banner },
 };
 const commandOptions: BuildOptions = { ...options, banner: { js: `${commandHeader()}\n${banner}` } };
 
-// It would be that of another program.
+// The bytecode belongs to the previous bundle.
 rmSync(bytecodePath(join(root, program)), { force: true });
 await build({ ...options, entryPoints: ['src/bin/main.ts'], outfile: program });
-// Found by table-encoder.ts beside the bundle that it is in.
+// table-encoder.ts expects it beside the bundle.
 await build({ ...options, entryPoints: ['src/server/node/encoder-thread.ts'], outfile: 'dist/src/encoder-thread.cjs' });
 for (const [source, command] of [
   ['src/bin/flotilla-broker.ts', 'dist/src/flotilla-broker.cjs'],
@@ -72,7 +71,7 @@ await build({
   outfile: 'dist/src/kafkajs.cjs',
 });
 copyFileSync(join(root, 'src/kafkajs/kafkajs.d.cts'), join(root, 'dist/src/kafkajs.d.cts'));
-// A test that builds has another value, with which Vite makes larger pages.
+// Tests set NODE_ENV=test, with which Vite builds larger pages.
 process.env.NODE_ENV = 'production';
 await buildSite({
   configFile: false,
@@ -83,7 +82,7 @@ await buildSite({
     emptyOutDir: true,
     modulePreload: false,
     license: { fileName: 'licenses.md' },
-    // The first that know light-dark() in styles.
+    // The first versions that support light-dark() in CSS.
     target: ['chrome123', 'firefox120', 'safari17.5'],
   },
 });

@@ -1,7 +1,4 @@
-/**
- * The commands of cluster.sh: a cluster of brokers as processes of this machine. Every command exits non-zero with a sentence
- * when it did not do what it says.
- */
+/** The commands of cluster.sh, which runs brokers as local processes. A failure prints why and exits non-zero. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { Command, CommanderError } from 'commander';
@@ -31,12 +28,12 @@ const ids = (texts: readonly string[]): number[] => [...new Set(texts.map(parseI
 
 program
   .command('start')
-  .description('start the cluster, with its data if there is one; returns when every broker serves')
+  .description('start the cluster, keeping any data, and wait until every broker is ready')
   .argument('[KEY=VALUE...]', "properties for each broker's file")
   .option('--nodes <N>', 'number of brokers, 1 to 100 (default: 3); later starts can add some')
-  .option('--keep-level', 'leave the feature level, so that the version from before can still open the data', false)
-  .option('--secure', 'clients log in over TLS: makes certificates, an admin and a user, and says how', false)
-  .option('--no-console', 'without the web console')
+  .option('--keep-level', 'do not raise the feature level, so that the previous version can still open the data', false)
+  .option('--secure', 'require TLS and authentication; creates certificates, an admin and a user', false)
+  .option('--no-console', 'do not start the web console')
   .action((properties: string[], options: { nodes?: string; keepLevel: boolean; secure: boolean; console: boolean }) =>
     start({
       nodes: options.nodes === undefined ? undefined : parseNodes(options.nodes),
@@ -48,53 +45,51 @@ program
   );
 program
   .command('kill')
-  .description('end brokers at once (SIGKILL)')
-  .argument('<N...>', 'numbers of brokers')
+  .description('kill brokers (SIGKILL)')
+  .argument('<N...>', 'broker ids')
   .action((texts: string[]) => kill(ids(texts)));
 program
   .command('pause')
   .description('freeze brokers (SIGSTOP)')
-  .argument('<N...>', 'numbers of brokers')
+  .argument('<N...>', 'broker ids')
   .action((texts: string[]) => pause(ids(texts)));
 program
   .command('resume')
-  .description('let paused brokers go on (SIGCONT)')
-  .argument('<N...>', 'numbers of brokers')
+  .description('resume paused brokers (SIGCONT)')
+  .argument('<N...>', 'broker ids')
   .action((texts: string[]) => resume(ids(texts)));
 program
   .command('restart')
-  .description('start a broker again with its data, stopping it before if it runs; returns when it serves')
-  .argument('<N>', 'number of the broker')
+  .description('restart a broker with its data, and wait until it is ready')
+  .argument('<N>', 'broker id')
   .action((text: string) => restart(parseId(text)));
 program
   .command('stop')
-  .description('stop brokers, or all of them, gracefully: leaders move away first')
-  .argument('[N...]', 'numbers of brokers')
+  .description('stop brokers gracefully (default: all)')
+  .argument('[N...]', 'broker ids')
   .action((texts: string[]) => stop(ids(texts)));
 program
   .command('status')
   .description('show the brokers')
-  .option('--json', 'as JSON', false)
+  .option('--json', 'print JSON', false)
   .action((options: { json: boolean }) => status(options));
 program
   .command('scrub')
-  .description(
-    'read all partition files and compare the replicas; damage is repaired, and the exit code is 1 if there was any',
-  )
-  .option('--json', 'as JSON', false)
+  .description('verify all partition files and repair corruption; exits with 1 if any was found')
+  .option('--json', 'print JSON', false)
   .action((options: { json: boolean }) => scrub(options));
 program
   .command('logs')
   .description("follow a broker's log")
-  .argument('<N>', 'number of the broker')
+  .argument('<N>', 'broker id')
   .action((text: string) => logs(parseId(text)));
 program.command('wipe').description('stop all brokers and delete all data').action(wipe);
 program
   .command('certs')
-  .description('make a test CA, and certificates for brokers on other machines and for their clients')
-  .argument('<HOSTS...>', 'of each broker, its names and addresses with commas between them')
-  .option('--client <NAMES>', 'users that get a certificate, with commas between them', 'client')
-  .option('--out <DIRECTORY>', 'where the files go', 'certs')
+  .description('create a test CA, and certificates for remote brokers and their clients')
+  .argument('<HOSTS...>', 'comma-separated host names and addresses, one argument per broker')
+  .option('--client <NAMES>', 'comma-separated users that get a certificate', 'client')
+  .option('--out <DIRECTORY>', 'output directory', 'certs')
   .action((brokers: string[], { client, out }: { client: string; out: string }) => {
     process.stdout.write(makeCerts({ brokers, clients: client.split(','), directory: out }));
   });
@@ -124,7 +119,7 @@ function demo(args: readonly string[]): Promise<void> {
   });
 }
 
-// Who reads only the first lines of it (`| head`) has what he wanted; the command still finishes.
+// Finish the command even if the reader closes the pipe early, as `| head` does.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
 });

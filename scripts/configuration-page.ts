@@ -1,4 +1,4 @@
-/** Writes docs/configuration.md from the tables that the broker itself reads. Its test fails while the page is out of date: `npm run generate`. */
+/** `npm run generate` writes docs/configuration.md from the broker's property tables. */
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { BROKER_PROPERTIES } from '../src/broker/config/broker-properties.ts';

@@ -6,7 +6,7 @@ import { ALARMS, METRICS, METRICS_PAGE, metricsPage } from './metrics-page.ts';
 const metrics = [...METRICS.values()].flat();
 const names = new Set(metrics.map(({ name }) => name));
 
-test('docs/metrics.md is what the code is; run `npm run generate`', () => {
+test('docs/metrics.md is up to date (`npm run generate`)', () => {
   expect(readFileSync(METRICS_PAGE, 'utf8')).toBe(metricsPage());
 });
 

@@ -1,4 +1,4 @@
-/** Writes docs/metrics.md from what the broker registers. Its test fails while the page is out of date: `npm run generate`. */
+/** `npm run generate` writes docs/metrics.md from the metrics that a broker registers. */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Registry } from 'prom-client';
@@ -13,7 +13,7 @@ interface Alarm {
   readonly meaning: string;
 }
 
-/** Those without a rule in monitoring/. */
+/** Suggested alerts that have no rule in monitoring/. */
 export const ALARMS: readonly Alarm[] = [
   {
     expression: 'flotilla_ready == 0',

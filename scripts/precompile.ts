@@ -1,6 +1,7 @@
 /**
- * Third step of the build: leaves V8's bytecode of what a broker runs from its start to its first record beside the bundle. Three brokers start as a scratch cluster, one of them in this process, and a topic and a
- * record are made. Without bytecode, as after a failure here or with another version of Node, a broker starts more slowly and is the same otherwise.
+ * The third step of the build saves V8's bytecode for everything that a broker runs up to its first record. To collect
+ * it, one broker of a temporary cluster runs in this process. Without matching bytecode, a broker only starts more
+ * slowly.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,15 +22,15 @@ const COMMAND = fileURLToPath(new URL('../src/flotilla-broker.cjs', import.meta.
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-precompile-'));
 const others: ChildProcess[] = [];
 
-let problem: unknown = 'it ended by itself';
+let problem: unknown = 'the broker exited';
 
-// Also when the broker in this process ends it.
+// This also runs if the in-process broker calls exit.
 process.on('exit', () => {
   for (const other of others) other.kill('SIGKILL');
   rmSync(directory, { recursive: true, force: true });
   process.exitCode = 0;
   if (problem === undefined) return;
-  console.error(`The broker is built, but not compiled ahead, and starts more slowly: ${String(problem)}`);
+  console.error(`The broker is built, but will start more slowly because precompiling failed: ${String(problem)}`);
 });
 setTimeout(() => {
   problem = `it took more than ${LIMIT_MS / 1000} s`;

@@ -1,4 +1,4 @@
-/** Three brokers as processes of this machine, for benchmarks that start and kill them. They belong to the benchmark: it ends them, and deletes their data. */
+/** Three local broker processes, for benchmarks that start and kill them. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,20 +7,20 @@ import { ALLOCATOR_ENVIRONMENT } from '../../src/node/tuning/allocator-environme
 import type { Endpoint } from './raw-client.ts';
 
 const HOST = '127.0.0.1';
-/** Ticks a second of /proc (USER_HZ), the same on every Linux that Node runs on. */
+/** The unit of CPU times in /proc (USER_HZ). It is the same on every Linux that Node supports. */
 const TICKS_PER_SECOND = 100;
 const POLL_MS = 10;
 const READY_TIMEOUT_MS = 120_000;
-/** As cluster.sh starts them. */
+/** The same as in cluster.sh. */
 const THREAD_POOL_SIZE = 24;
 
 export interface BenchClusterOptions {
   readonly directory: string;
-  /** Kafka ports from here on, Raft 100 above, HTTP 200 above. */
+  /** The first Kafka port. Raft ports are 100 higher, and HTTP ports 200. */
   readonly port: number;
   /** The broker's main file. */
   readonly main: string;
-  /** Of Node, for profiles. */
+  /** For example, to write profiles. */
   readonly nodeArguments: readonly string[];
   readonly properties?: Readonly<Record<string, string | number>>;
 }
@@ -54,7 +54,7 @@ export class BenchCluster {
       [...this.#options.nodeArguments, this.#options.main, this.#propertiesFile(id)],
       {
         cwd: directory,
-        // A session of its own: the scheduler divides the machine among sessions, as it would with brokers started one by one.
+        // The scheduler divides the CPU among sessions, so each broker gets its own, as in production.
         detached: true,
         stdio: ['ignore', log, log],
         env: {
@@ -87,7 +87,6 @@ export class BenchCluster {
     return Math.max(...(await Promise.all(this.ids.map((id) => this.readyMs(id, sinceMs)))));
   }
 
-  /** Milliseconds from `sinceMs` until the broker was ready. */
   async readyMs(id: number, sinceMs: number): Promise<number> {
     const url = `http://${HOST}:${this.#options.port + 200 + id - 1}/readyz`;
     const limitMs = performance.now() + READY_TIMEOUT_MS;
@@ -128,12 +127,10 @@ export class BenchCluster {
     return this.#memoryMb(id, 'VmRSS');
   }
 
-  /** The most that the running process ever had. */
   peakRssMb(id: number): number {
     return this.#memoryMb(id, 'VmHWM');
   }
 
-  /** Size of the files of the WAL. */
   walMb(id: number): number {
     const directory = join(this.#brokerDirectory(id), 'data', 'wal');
     const files = readdirSync(directory).filter((name) => name.endsWith('.wal'));
@@ -161,7 +158,7 @@ export class BenchCluster {
 
   #pid(id: number): number {
     const pid = this.#running.get(id)?.pid;
-    if (pid === undefined) throw new Error(`Broker ${id} does not run`);
+    if (pid === undefined) throw new Error(`Broker ${id} is not running`);
     return pid;
   }
 

@@ -1,6 +1,6 @@
 /**
- * `npm run bench`: measures Flotilla, alone or in turns with another system, with named workloads; prints ratio tables in Markdown, writes JSON and pictures. It starts and wipes its clusters
- * itself, in a directory and on ports of their own. `--list` shows the workloads, docs/internals/benchmarking.md how its figures are to be read.
+ * `npm run bench`: runs named workloads against Flotilla, alone or in turns with another system, on temporary clusters.
+ * docs/internals/benchmarking.md explains the method and the output.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ import { WORKLOADS } from './workloads/index.ts';
 
 const FSYNC_PORT_OFFSET = 200;
 const EARLIER_PORT_OFFSET = 50;
-/** Of each stretch of load that heats a cluster. */
+/** The length of each warm-up run on a new cluster. */
 const HEAT_SECONDS = 5;
 const AGAIN_MAX = 10;
 const MARK_BEGIN = '<!-- bench: begin -->';
@@ -73,36 +73,32 @@ const options = new Command()
   )
   .option('--short', 'fewer cells, shorter runs: below 3 minutes without --workload')
   .option('--rounds <N>', 'rounds; medians are printed (default: 3, with --short 1)', wholeNumber(1))
-  .option('--seconds <N>', 'length of a measured stretch (default: 8, with --short 4)', positiveNumber)
-  .option('--warmup-seconds <N>', 'load before each stretch (default: 2, with --short 1)', positiveNumber)
-  .option('--heat-seconds <N>', 'load on each new cluster before anything counts, at least', positiveNumber)
-  .option(
-    '--again <N>',
-    'so many runs that were not quiet are done once more (default: 10, with --short 0)',
-    wholeNumber(0),
-  )
-  .option('--minutes <N>', 'no run begins after so many minutes; what is left counts as failed', positiveNumber)
+  .option('--seconds <N>', 'duration of each measurement (default: 8, with --short 4)', positiveNumber)
+  .option('--warmup-seconds <N>', 'warm-up before each measurement (default: 2, with --short 1)', positiveNumber)
+  .option('--heat-seconds <N>', 'minimum warm-up of each new cluster', positiveNumber)
+  .option('--again <N>', 'how many noisy runs to repeat (default: 10, with --short 0)', wholeNumber(0))
+  .option('--minutes <N>', 'start no run after this time; the remaining runs count as failed', positiveNumber)
   .option('--earlier <DIRECTORY>', 'work tree of an earlier version of Flotilla to compare with')
   .option('--peer-script <PATH>', 'script of the system to compare with; without it only Flotilla is measured')
   .addOption(
-    new Option('--peer <VARIANT>', 'as it comes, with an fsync before each acknowledgement, both, or only its tools')
+    new Option('--peer <VARIANT>', 'default settings, an fsync before each acknowledgement, both, or only its tools')
       .choices(['default', 'fsync', 'both', 'none'])
       .default('default'),
   )
-  .option('--fsync-property <KEY=VALUE>', 'what makes the peer fsync', 'log.flush.interval.messages=1')
+  .option('--fsync-property <KEY=VALUE>', 'the property that makes the peer fsync', 'log.flush.interval.messages=1')
   .option('--property <KEY=VALUE>', 'property of the Flotilla brokers, for experiments; repeatable', words, [])
-  .option('--bootstrap <TARGET...>', 'measure clusters that run already: [NAME=]HOST:PORT[,…] of each')
+  .option('--bootstrap <TARGET...>', 'measure running clusters, each given as [NAME=]HOST:PORT[,…]')
   .option('--pids <LIST...>', 'PID,… of the brokers of each cluster of --bootstrap: adds their CPU time')
-  .option('--ca <FILE>', 'the clusters of --bootstrap speak TLS, with certificates of this CA (PEM)')
+  .option('--ca <FILE>', 'connect to --bootstrap over TLS, trusting this CA (PEM)')
   .option('--replication-factor <N>', 'replicas of the topics', wholeNumber(1), 3)
-  .option('--directory <PATH>', 'where the clusters have their data (default: a new one among the temporary files)')
+  .option('--directory <PATH>', 'data directory of the clusters (default: a temporary directory)')
   .option('--port <N>', 'Flotilla uses ports from here to 300 above', wholeNumber(1024, 65_235), 25_000)
   .option('--peer-port <N>', 'the peer uses ports from here to 400 above', wholeNumber(1024, 65_135), 25_500)
   .option('--json <FILE>', 'write all figures of all runs, after each run')
-  .option('--markdown <FILE>', 'write goals and curves; into a page with marks only between them')
+  .option('--markdown <FILE>', 'write goals and charts; if the file has markers, only between them')
   .option('--tables <FILE>', 'write a table of each workload')
   .option('--pictures <DIRECTORY>', 'write curves as SVG')
-  .option('--render <FILES...>', 'measure nothing; make tables and pictures of these JSON files')
+  .option('--render <FILES...>', 'render tables and charts from these JSON files, without measuring')
   .parse()
   .opts<Options>();
 
@@ -163,7 +159,7 @@ async function measure(): Promise<void> {
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
-      // At once and without a turn of the event loop: whoever sends this may not wait.
+      // Clean up synchronously, because the sender of the signal may not wait.
       runner.wipeNow();
       cleanUp();
       console.error(`${signal}: the clusters are wiped`);
@@ -173,7 +169,7 @@ async function measure(): Promise<void> {
   const quiet = takeSnapshot([], []);
   await sleep(1_000);
   const { othersShare } = usageBetween(quiet, takeSnapshot([], []));
-  console.error(`Before anything is started others have ${(othersShare * 100).toFixed(0)} % of the CPU`);
+  console.error(`Other processes use ${(othersShare * 100).toFixed(0)} % of the CPU before the benchmark starts`);
   const startedMs = performance.now();
   try {
     await runner.run(selection, results);
@@ -208,7 +204,7 @@ function linksTo(pictures: readonly string[], page: string): string {
   return `\n${links.join('\n\n')}`;
 }
 
-/** A page that has the two marks keeps everything outside of them. */
+/** If the page has the two markers, only the text between them is replaced. */
 function writeMarkdown(file: string, text: string): void {
   const page = existsSync(file) ? readFileSync(file, 'utf8') : '';
   const begin = page.indexOf(MARK_BEGIN);
@@ -217,7 +213,6 @@ function writeMarkdown(file: string, text: string): void {
   writeFileSync(file, `${page.slice(0, begin)}${MARK_BEGIN}\n\n${text.trim()}\n\n${page.slice(end)}`);
 }
 
-/** The workloads asked for, each with the cells asked for. */
 function select(): { workload: Workload; cells: readonly Cell[] }[] {
   const wanted = options.workload;
   if (wanted === undefined) {

@@ -1,4 +1,4 @@
-/** Line charts as SVG: panels side by side that share their series, logarithmic axes where values span a factor of 20, whiskers for the spread. Legible on light and dark pages. */
+/** Draws SVG line charts as panels with shared series. Whiskers show the spread between rounds. */
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -21,7 +21,6 @@ export interface Panel {
 interface Scale {
   readonly logarithmic: boolean;
   readonly ticks: readonly number[];
-  /** Position from 0 to 1. */
   at(value: number): number;
 }
 
@@ -107,7 +106,6 @@ function labelOf(text: string, { logarithmic }: Scale): string {
   return logarithmic ? `${text} (logarithmic)` : text;
 }
 
-/** A linear axis begins at zero if `fromZero`. */
 function makeScale(values: readonly number[], fromZero: boolean): Scale {
   const min = Math.min(...values);
   const max = Math.max(...values);
@@ -120,7 +118,7 @@ function makeScale(values: readonly number[], fromZero: boolean): Scale {
   return { logarithmic: false, ticks, at: (value) => (high === low ? 0.5 : (value - low) / (high - low)) };
 }
 
-/** `whole`: the axis begins and ends at a power of ten or its double or fivefold. */
+/** With `whole`, the axis starts and ends at 1, 2 or 5 times a power of ten. */
 function logarithmicScale(min: number, max: number, whole: boolean): Scale {
   const steps: number[] = [];
   for (let power = Math.floor(Math.log10(min)); power <= Math.ceil(Math.log10(max)); power++) {

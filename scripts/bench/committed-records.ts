@@ -1,4 +1,4 @@
-/** What a `read_committed` consumer gets from Flotilla, whose brokers leave aborted records out themselves. */
+/** Reads as a `read_committed` consumer. It relies on Flotilla's brokers to filter out aborted records. */
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
 import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
 import { readRecords } from '../../src/kafka-protocol/records.ts';
@@ -18,7 +18,7 @@ const READ_COMMITTED = 1;
 
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString();
 
-/** Fetch by fetch, up to the highest last stable offset that any answer names. */
+/** Yields each fetch, up to the highest last stable offset of any response. */
 export async function* committedRecords(
   router: Router,
   { topic, partition }: { readonly topic: string; readonly partition: number },
@@ -51,7 +51,6 @@ export async function* committedRecords(
   } while (to < stableOffset);
 }
 
-/** The same in one piece. */
 export async function readCommitted(...reading: Parameters<typeof committedRecords>): Promise<CommittedRecords> {
   const fetches: CommittedRecords[] = [];
   for await (const fetched of committedRecords(...reading)) fetches.push(fetched);

@@ -1,4 +1,4 @@
-/** Reads a topic from the beginning to the high watermarks that it has meanwhile. Batches are walked by their headers only. */
+/** Reads a topic from the start to its high watermarks. Only batch headers are parsed. */
 import { fetchApi } from '../../src/kafka-protocol/messages/fetch.ts';
 import { iterateBatches } from '../../src/kafka-protocol/record-batch.ts';
 import { isMoved, type Lane, LeaderLanes } from './leader-lanes.ts';
@@ -16,7 +16,7 @@ export interface ConsumeResult {
 export async function readAll(target: TopicLeaders, topic: string): Promise<ConsumeResult> {
   let records = 0;
   let bytes = 0;
-  /** Where to read on, of partitions that are not read to their end. */
+  /** The next offset of each unfinished partition. */
   const positions = new Map([...target.leaders.keys()].map((partition) => [partition, 0]));
   let lanes: LeaderLanes | undefined;
   const read = async (lane: Lane): Promise<void> => {
@@ -48,7 +48,7 @@ export async function readAll(target: TopicLeaders, topic: string): Promise<Cons
             continue;
           }
           let position = positions.get(partitionIndex);
-          // Read to its end over another connection, if its leader changed meanwhile.
+          // After a leader change, another connection may have finished the partition.
           if (position === undefined) continue;
           if (data !== null) {
             bytes += data.length;

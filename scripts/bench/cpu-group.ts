@@ -1,19 +1,19 @@
 /**
- * Puts this process, and so everything that it starts, into one scheduling group.
+ * Puts this process and its children into one cgroup.
  *
- * Linux shares the CPU between sessions first (autogroup) and between the threads of a session second. Brokers that were started detached are a session each, those of another system perhaps
- * all in one with the load generator: the same load would then get different shares. In a control group of its own the whole measurement is one group, whoever started what.
+ * Linux divides the CPU between sessions first (autogroup). Detached brokers each have a session, while another
+ * system's brokers may share one with the load generator. One cgroup gives both systems the same share.
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Version 1 of control groups; with version 2 a login session is a group already, and autogroup has no say. */
+/** cgroup v1. In v2 a login session is already a group, and autogroup has no effect. */
 const CPU_CONTROLLER = '/sys/fs/cgroup/cpu';
-/** As much as three brokers and a client would have as sessions of their own. */
+/** The share that three brokers and a client would get as separate sessions. */
 const SHARES = 4 * 1024;
 
 export class CpuGroup {
-  /** For the environment of the results. */
+  /** Recorded with the results. */
   readonly description: string;
   readonly #directory: string | undefined;
 
@@ -31,7 +31,7 @@ export class CpuGroup {
         writeFileSync(join(directory, 'cgroup.procs'), `${process.pid}`);
         return new CpuGroup('one control group for all brokers and clients', directory);
       } catch {
-        // Not allowed: only root may.
+        // This needs root.
       }
     }
     return new CpuGroup(
@@ -48,7 +48,7 @@ export class CpuGroup {
       writeFileSync(join(CPU_CONTROLLER, 'cgroup.procs'), `${process.pid}`);
       rmdirSync(this.#directory);
     } catch {
-      // A process that we started still ends; an empty group does nobody harm.
+      // A child is still exiting. The empty group that remains is harmless.
     }
   }
 }
@@ -57,7 +57,7 @@ function autogroupIsOn(): boolean {
   try {
     return readFileSync('/proc/sys/kernel/sched_autogroup_enabled', 'utf8').trim() === '1';
   } catch {
-    // A kernel without it.
+    // The kernel has no autogroup.
     return false;
   }
 }

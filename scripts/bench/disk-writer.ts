@@ -1,6 +1,7 @@
 /**
- * Writes records as a broker does, without being one: each piece is durable in a preallocated log before the next, and is then appended to a partition's file that is synced every few megabytes.
- * A process of its own, because a broker has a thread pool of its own. Arguments: directory, seconds, `twice` or `once` (without the partitions' files). Says how many bytes of records it wrote.
+ * Imitates a broker's writes: each piece is synced to a preallocated log, then appended to a partition file that is
+ * synced every few megabytes. It is a separate process so that it has its own thread pool. Arguments: directory,
+ * seconds, and `twice` or `once` (no partition files). It reports the bytes written.
  */
 import { fileURLToPath } from 'node:url';
 import { NodeDisk } from '../../src/node/disk/node-disk.ts';
@@ -12,7 +13,7 @@ const PIECE_BYTES = MIB;
 const LOG_BYTES = 256 * MIB;
 const PARTITIONS = 4;
 const SYNC_BYTES = 2 * MIB;
-/** Pieces that the partitions' files may be behind, as with log.tail.cache.bytes. */
+/** How many pieces the partition files may lag, like log.tail.cache.bytes. */
 const BEHIND_MAX = 16;
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

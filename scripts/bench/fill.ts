@@ -1,4 +1,4 @@
-/** Fills partitions with so many bytes of records as fast as brokers take them, each batch acknowledged before the next of its slot. */
+/** Fills partitions with a given number of bytes, as fast as the brokers accept them. */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { type Lane, LeaderLanes } from './leader-lanes.ts';
@@ -11,7 +11,7 @@ const BATCH_BYTES = RECORD_BYTES * RECORDS_PER_BATCH;
 const PARTITIONS_PER_REQUEST = 8;
 const IN_FLIGHT = 4;
 
-/** Resolves with the records that each partition got. */
+/** Resolves with the record count of each partition. */
 export async function fill(
   target: TopicLeaders & { readonly topic: string },
   totalBytes: number,
@@ -22,7 +22,7 @@ export async function fill(
   const batchesPerPartition = Math.max(1, Math.ceil(totalBytes / BATCH_BYTES / target.leaders.size));
   const filled = new Map<number, number>();
   let lanes: LeaderLanes | undefined;
-  /** Batches that a partition has not been sent yet. */
+  /** The remaining batches of each partition. */
   const unsent = new Map([...target.leaders.keys()].map((partition) => [partition, batchesPerPartition]));
   let unacknowledged = batchesPerPartition * target.leaders.size;
   await new Promise<void>((resolve, reject) => {

@@ -1,4 +1,3 @@
-/** A broker that never answers must not hold up a measurement for ever. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { untilFirstRecord } from './first-record.ts';
@@ -15,7 +14,7 @@ test('gives up on brokers that accept connections and never answer', async () =>
   server = createServer((socket) => sockets.push(socket));
   await new Promise<void>((resolve) => server!.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as { port: number };
-  // As if it had tried for long already, so that only the time-out of one attempt is waited for.
+  // Start in the past, so that the test waits for only one attempt.
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   const startMs = performance.now() - 200_000;
   const first = untilFirstRecord([{ host: '127.0.0.1', port }], 'topic', { startMs, create: 3 });

@@ -1,4 +1,4 @@
-/** Tries until a record is acknowledged, as a client does that was told to start before the brokers are there. */
+/** Retries until a record is acknowledged, like a client that starts before the brokers. */
 import { metadataApi } from '../../src/kafka-protocol/messages/metadata.ts';
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
@@ -12,7 +12,10 @@ const ANSWER_TIMEOUT_MS = 3_000;
 const RETRY_MS = 20;
 const GIVE_UP_MS = 180_000;
 
-/** Milliseconds since `startMs` until a record of `topic` partition 0 was acknowledged; rejects after three minutes. `create`: the topic is made first, with so many replicas. */
+/**
+ * The milliseconds from `startMs` until partition 0 acknowledges a record. Rejects after three minutes. If `create` is
+ * set, the topic is first created with that replication factor.
+ */
 export async function untilFirstRecord(
   endpoints: readonly Endpoint[],
   topic: string,
@@ -30,7 +33,7 @@ export async function untilFirstRecord(
       if (await soon(sendOne(endpoint, topic))) return performance.now() - startMs;
       lastError = 'the record was refused, or no leader is known';
     } catch (error) {
-      // Not up yet, or not ready: said by a closed connection, or by an error code, or by silence.
+      // The broker is not up or not ready yet.
       lastError = (error as Error).message;
     }
     if (performance.now() - startMs > GIVE_UP_MS) {
@@ -40,7 +43,7 @@ export async function untilFirstRecord(
   }
 }
 
-/** An attempt that got no answer may have made it. */
+/** An earlier attempt may have created it and lost the response. */
 async function createIfMissing(endpoint: Endpoint, name: string, replicationFactor: number): Promise<void> {
   try {
     await createTopic(endpoint, { name, partitions: 1, replicationFactor });
@@ -49,7 +52,7 @@ async function createIfMissing(endpoint: Endpoint, name: string, replicationFact
   }
 }
 
-/** Rejects if it takes too long; what was asked for may still happen. */
+/** Rejects after a timeout, without cancelling the work. */
 async function soon<T>(work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -63,7 +66,6 @@ async function soon<T>(work: Promise<T>): Promise<T> {
   }
 }
 
-/** Asks one broker who leads partition 0 and sends that one a record. */
 async function sendOne(endpoint: Endpoint, topic: string): Promise<boolean> {
   const asked = await openConnection(endpoint, CONNECT_TIMEOUT_MS);
   try {

@@ -1,10 +1,13 @@
-/** The receiving side of the floor measurements, in a process of its own: `socket` or `grpc`, and how many bytes will come. Says its port, and at the end the CPU seconds that receiving took. */
+/**
+ * The receiver process of the `floor` workload. Arguments: `socket` or `grpc`, and the byte count. It reports its port,
+ * and finally its CPU time.
+ */
 import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 
 export const STREAM_PATH = '/floor/Stream';
-/** Windows that never stand in the way. */
+/** Large enough that flow control never limits the sender. */
 export const FLOOR_OPTIONS = {
   'grpc-node.flow_control_window': 8 * 1024 * 1024,
   'grpc.max_receive_message_length': -1,

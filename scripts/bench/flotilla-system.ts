@@ -1,4 +1,4 @@
-/** Our brokers in their shipped configuration, driven by the program behind cluster.sh in a directory of its own. */
+/** Flotilla with default settings, run through cluster.sh in a separate directory. */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ const HTTP_PORT_OFFSET = 200;
 const PORTS_PER_SLOT = 10;
 const SCRIPT_TIMEOUT_MS = 150_000;
 
-/** Builds what is out of date, once, so that no start that is timed does it. */
+/** Builds in advance, so that no timed start includes a build. */
 export async function buildFlotilla(repository = REPOSITORY): Promise<void> {
   await run(join(repository, 'cluster.sh'), ['help']);
 }

@@ -1,4 +1,4 @@
-/** A cluster that runs already: it is measured, and nothing else is done to it. */
+/** An existing cluster, which the benchmark never starts or stops. */
 import { type Endpoint, parseEndpoints } from './raw-client.ts';
 import type { System, SystemKind } from './system.ts';
 
@@ -45,7 +45,7 @@ class GivenSystem implements System {
   }
 
   revive(): Promise<void> {
-    throw new Error('A cluster that was not started here is not restarted here');
+    throw new Error('Cannot restart a cluster that the benchmark did not start');
   }
 
   async stop(): Promise<void> {}

@@ -1,4 +1,4 @@
-/** What this project wants to reach, as one table: each goal is a figure of a cell, compared with a limit, with another system, or with another cell of our own. */
+/** The project's performance goals. Each compares a figure with a limit, another system or another cell. */
 
 import { number, renderRatio, renderSpread } from './number-format.ts';
 import { type CellResult, ratioOf, type Spread, type Summary, spreadOf, summarize } from './results.ts';
@@ -7,13 +7,11 @@ interface Goal {
   readonly text: string;
   readonly cell: string;
   readonly figure: string;
-  /** Ours over theirs: at least, or at most. */
   readonly ratio?: { readonly atLeast: number } | { readonly atMost: number };
-  /** Ours at most. */
   readonly atMost?: number;
-  /** The system that a ratio is to; the first other one if not given. */
+  /** The system to compare with. The default is the first other one. */
   readonly to?: string;
-  /** The ratio is to this cell of our own. */
+  /** Compare with this cell of Flotilla instead. */
   readonly toCell?: string;
 }
 
@@ -22,7 +20,7 @@ const DEFAULT_PEER = 'Kafka';
 const FSYNC_PEER = 'Kafka-fsync';
 const EARLIER = 'Earlier';
 const CPU = 'CPU of all brokers';
-/** Less than 5 % is not distinguishable on a machine that shares its host. */
+/** Differences below 5% are noise on a shared host. */
 const NO_LOWER = { atLeast: 0.95 };
 const NO_HIGHER = { atMost: 1.05 };
 
@@ -115,7 +113,7 @@ const GOALS: readonly Goal[] = [
   },
 ];
 
-/** Rows for the goals that the results say something about; undefined if there are none. */
+/** Undefined if the results cover no goal. */
 export function renderGoals(cells: readonly CellResult[]): string | undefined {
   const rows = GOALS.flatMap((goal) => {
     const row = rowOf(goal, cells);
@@ -130,7 +128,7 @@ function rowOf(goal: Goal, cells: readonly CellResult[]): string[] | undefined {
   const ours = cell === undefined ? undefined : summarize(cell, OURS, goal.figure);
   if (cell === undefined || ours === undefined) return undefined;
   if (goal.ratio === undefined) {
-    // A pause is judged by the longest of all, everything else by the median of the rounds.
+    // Pauses are judged by the worst round, and everything else by the median.
     const value = goal.figure.includes('worst') ? ours.max : ours.median;
     return [goal.text, renderSpread(ours), '', '', `≤ ${goal.atMost}`, value <= goal.atMost! ? 'yes' : '**no**'];
   }

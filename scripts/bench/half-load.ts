@@ -1,4 +1,4 @@
-/** Half of the maximum: 12 partitions, a request has a batch of 16 records of 1 KB for each partition of its leader. The maximum is measured before, with requests of the same shape. */
+/** A load of half the maximum throughput. The maximum is measured first, with the same requests. */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { Histogram, type Quantiles } from './histogram.ts';
@@ -11,7 +11,7 @@ import { type Context, sleep, syncDisks } from './workload.ts';
 
 const HALF = { partitions: 12, recordBytes: 1024, batchBytes: 16 * 1024, inFlight: 5 };
 const PRODUCE_VERSION = 7;
-/** Pause for what the brokers do after the load before. */
+/** Lets the brokers finish the background work of the previous load. */
 const CALM_MS = 5_000;
 
 export interface HalfResult {

@@ -1,4 +1,4 @@
-/** Latencies in buckets of 1 % width, from 1 µs to minutes: constant memory, quantiles exact to the bucket. */
+/** Latencies from 1 µs to minutes, in buckets that are 1% wide. */
 const GROWTH = Math.log(1.01);
 const BUCKETS = 2_000;
 
@@ -22,7 +22,7 @@ export class Histogram {
     if (valueMs > this.maxMs) this.maxMs = valueMs;
   }
 
-  /** Milliseconds below which the share `quantile` (0…1) of all values lies. */
+  /** `quantile` is between 0 and 1. */
   quantileMs(quantile: number): number {
     let remaining = quantile * this.count;
     for (let i = 0; i < BUCKETS; i++) {

@@ -1,4 +1,7 @@
-/** `npx tsx scripts/bench/large-scrape.ts`: what `/metrics` costs with many partitions. Exit code 1 if a turn of the event loop takes more than 50 ms of CPU during the scrapes. */
+/**
+ * `npx tsx scripts/bench/large-scrape.ts`: the cost of `/metrics` with many partitions. Exits with 1 if a turn of the
+ * event loop takes more than 50 ms of CPU during the scrapes.
+ */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

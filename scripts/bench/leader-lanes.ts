@@ -1,7 +1,4 @@
-/**
- * Connections to the leaders of a topic's partitions, each with the partitions that it is for. Learns new leaders as clients do: a partition that was refused by who does not lead it (or does not know
- * it yet) makes it ask for metadata.
- */
+/** Connections to the leaders of a topic's partitions. Like a client, it refreshes metadata when a leader moves. */
 import type { Connection } from '../../src/client/connection.ts';
 import { type Endpoint, openConnection, RETRY_BACKOFF_MS, requestLeaders, type TopicLeaders } from './raw-client.ts';
 
@@ -15,7 +12,6 @@ export interface Lane {
 const NOT_LEADER_OR_FOLLOWER = 6;
 const UNKNOWN_TOPIC_OR_PARTITION = 3;
 
-/** Whether an error code says that another broker is to be asked, or the same one later. */
 export function isMoved(errorCode: number): boolean {
   return errorCode === NOT_LEADER_OR_FOLLOWER || errorCode === UNKNOWN_TOPIC_OR_PARTITION;
 }
@@ -42,7 +38,7 @@ export class LeaderLanes {
     return lanes;
   }
 
-  /** To be told of each refused partition. */
+  /** Call for each rejected partition. */
   refused(errorCode: number): void {
     if (!isMoved(errorCode) || this.#asking !== undefined || this.#closed) return;
     this.#asking = this.#learn()
@@ -60,17 +56,17 @@ export class LeaderLanes {
   }
 
   async #learn(): Promise<void> {
-    // On a connection of its own: answers come in the order of requests, and produce requests take long.
+    // Use a new connection, or the response would wait behind slow Produce requests.
     const connection = await openConnection(this.#lanes[0]!.endpoint);
     try {
       const { leaders } = await requestLeaders(connection, this.#topic);
-      // One without a leader stays where it was, and its next refusal asks again.
+      // A leaderless partition keeps its connection. Its next error refreshes again.
       const before = this.#lanes.flatMap(({ endpoint, partitions }) => partitions.map((at) => [at, endpoint] as const));
       await this.#assign({ leaders: new Map([...before, ...leaders]) });
     } finally {
       connection.close();
     }
-    // Whoever was asked may not know it yet; then the next refusal asks again.
+    // Back off, because the broker's metadata may have been stale.
     await new Promise((resolve) => setTimeout(resolve, RETRY_BACKOFF_MS));
   }
 
@@ -96,15 +92,14 @@ export class LeaderLanes {
 
 export interface LaneOptions {
   readonly topic: string;
-  /** Its partitions are shared out among them; 1 unless given. */
+  /** They share the leader's partitions. The default is 1. */
   readonly connectionsPerLeader?: number | undefined;
-  /** Called for each new connection. */
   readonly onLane: (lane: Lane) => void;
-  /** Metadata could not be had, or a new leader not be connected to. */
+  /** Called if fetching metadata or connecting to a new leader fails. */
   readonly onFailure: (error: Error) => void;
 }
 
-/** The partitions of each leader, dealt to its connections; none stays without a partition. */
+/** Distributes each leader's partitions over its connections. Every connection gets at least one. */
 export function shareOut(
   { leaders }: TopicLeaders,
   connectionsPerLeader: number,

@@ -1,4 +1,4 @@
-/** Load over all partitions of a topic for a while, so that there is something to recover: not a measurement of throughput. */
+/** Writes to all partitions for a while, so that a restart has something to recover. */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { type Endpoint, openConnection, type TopicLeaders } from './raw-client.ts';

@@ -1,14 +1,11 @@
-/**
- * What a figure needs beside it to be believed: the machine and versions it was measured with, and who used the CPU meanwhile. Reads /proc, so it sees Linux only; elsewhere everything that it
- * cannot see is undefined.
- */
+/** Records the machine, the versions and other CPU load. Most of it needs Linux's /proc. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, type as osType, release, totalmem } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
-/** Ticks a second of /proc (USER_HZ), the same on every Linux that Node runs on. */
+/** The unit of CPU times in /proc (USER_HZ). It is the same on every Linux that Node supports. */
 const TICKS_PER_SECOND = 100;
 /** Parent of all kernel threads. */
 const KTHREADD = 2;
@@ -75,15 +72,15 @@ export interface CpuSnapshot {
   readonly steal: number;
 }
 
-/** What was used between two snapshots: seconds, and shares (0…1) of what all cores could give. */
+/** CPU use between two snapshots. Shares are fractions of all cores. */
 export interface CpuUsage {
   readonly elapsedMs: number;
   readonly brokersSeconds: number;
   readonly clientSeconds: number;
-  /** By processes that have nothing to do with the measurement. */
+  /** Unrelated processes. */
   readonly othersShare: number;
   readonly restingShare: number;
-  /** By kernel threads, mostly writing back what the measurement wrote. */
+  /** Kernel threads, mostly writeback. */
   readonly kernelShare: number;
   readonly stealShare: number;
 }
@@ -132,7 +129,7 @@ export function usageBetween(before: CpuSnapshot, after: CpuSnapshot): CpuUsage 
   };
 }
 
-/** CPU seconds, user and system, that these processes have used so far; those that are gone count nothing. */
+/** User plus system time. Processes that have exited count as 0. */
 export function cpuSecondsOf(pids: readonly number[]): number {
   let sum = 0;
   for (const seconds of cpuByProcess(pids).values()) sum += seconds;
@@ -148,14 +145,14 @@ function cpuByProcess(pids: readonly number[]): ReadonlyMap<number, number> {
   return used;
 }
 
-/** Of processes that are still there; what was killed meanwhile cannot be seen any more, and what was started has used nothing before. */
+/** Processes that have exited are not counted, and new ones count from 0. */
 function secondsBetween(before: ReadonlyMap<number, number>, after: ReadonlyMap<number, number>): number {
   let sum = 0;
   for (const [pid, seconds] of after) sum += seconds - (before.get(pid) ?? 0);
   return sum;
 }
 
-/** What share (0…1) of a core a thread gets that wants all of it: looks for 150 ms. */
+/** The fraction of a core that a busy loop gets during 150 ms. */
 export function ownedShare(): number {
   const before = process.cpuUsage();
   const startMs = performance.now();
@@ -165,7 +162,7 @@ export function ownedShare(): number {
   return (user + system) / 1000 / elapsedMs;
 }
 
-/** Of this process and of those of its children that have ended. */
+/** Includes children that have exited. */
 function ownCpuSeconds(): number {
   const { user, system } = process.cpuUsage();
   const fields = statOf(process.pid);
@@ -178,19 +175,19 @@ export function rssMegabytesOf(pids: readonly number[]): number[] {
     try {
       return [Number(/^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1024];
     } catch {
-      // It ended.
+      // The process has exited.
       return [];
     }
   });
 }
 
-/** The fields behind the program's name, which stands in brackets and may contain spaces: state, parent, … */
+/** The fields after the program's name, which is in parentheses and may contain spaces. */
 function statOf(pid: number): string[] | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   } catch {
-    // It ended.
+    // The process has exited.
     return undefined;
   }
 }

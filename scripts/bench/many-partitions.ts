@@ -1,6 +1,7 @@
 /**
- * `npx tsx scripts/bench/many-partitions.ts`: what thousands of partitions cost a cluster of its own on this machine, and how soon they serve again. In this order: an empty start, creation, load, idle CPU
- * and memory, `kill -9` of one broker, its return, `kill -9` of all, and a graceful restart of all. "Served" is always an acknowledged record: each partition is probed over the raw protocol until it takes one.
+ * `npx tsx scripts/bench/many-partitions.ts`: the cost of thousands of partitions. It measures an empty start, topic
+ * creation, load, idling, the kill and return of one broker, a kill of all, and a graceful restart. A partition counts
+ * as available once it acknowledges a record.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +19,7 @@ const FIRST_TOPIC = 'first';
 const CREATE_ATTEMPTS = 200;
 const CREATE_AGAIN_MS = 10;
 const IDLE_SETTLE_MS = 3_000;
-/** Killed brokers that are needed for nothing else get this long before the next step. */
+/** The pause between steps. */
 const SETTLE_MS = 1_000;
 
 const COMMAND = fileURLToPath(new URL('../../dist/src/flotilla-broker.cjs', import.meta.url));
@@ -74,13 +75,12 @@ const cluster = new BenchCluster({
 });
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => {
-    // Brokers are sessions of their own: nobody else would end them.
+    // The brokers are detached, so the signal does not reach them.
     void cluster.kill(cluster.ids).then(() => process.exit(1));
   });
 }
 const skips = (step: string): boolean => options.skip.includes(step);
 
-/** Partitions of the topic as a list. */
 const all = Array.from({ length: options.partitions }, (_, partition) => partition);
 
 async function measureStart(what: string): Promise<void> {
@@ -97,7 +97,7 @@ async function measureStart(what: string): Promise<void> {
   for (const id of cluster.ids) note(`${what}: broker ${id}, highest RSS`, cluster.peakRssMb(id), 'MB');
 }
 
-/** The other brokers may not be known yet to the first one that is ready. */
+/** Retries, because the first ready broker may not know the others yet. */
 async function createFirstTopic(): Promise<void> {
   for (let attempt = 0; ; attempt++) {
     try {

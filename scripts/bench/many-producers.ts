@@ -1,6 +1,6 @@
 /**
- * `npx tsx scripts/bench/many-producers.ts`: short-lived idempotent producers, each of which writes one record to a few partitions. Exit code 1
- * if a broker remembers more than max.producer.states, or if the topic does not have each acknowledged record once after some were sent again.
+ * `npx tsx scripts/bench/many-producers.ts`: short-lived idempotent producers each write one record to a few
+ * partitions. Exits with 1 if a broker exceeds max.producer.states, or if retries lose or duplicate a record.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
@@ -19,7 +19,7 @@ const AT_ONCE = 500;
 const TIMEOUT_MS = 120_000;
 const RETRY_MS = 1_000;
 const SAMPLE_MS = 3_000;
-/** Every so many producers send their batches a second time at the end. */
+/** Every nth producer resends its batches at the end. */
 const REPEATED_EVERY = 100;
 const RETRIABLE: readonly number[] = [
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -44,7 +44,7 @@ interface Written {
 }
 
 class Producers {
-  /** Answers for batches, by the name of their code. */
+  /** Response counts by error name. */
   readonly answers = new Map<string, number>();
   readonly #connections: ReadonlyMap<number, Connection>;
   #leaders: TopicLeaders['leaders'];
@@ -58,7 +58,7 @@ class Producers {
     this.#leaders = leaders;
   }
 
-  /** The whole life of producer `number`. */
+  /** Runs one producer from initialization to its last record. */
   async live(number: number): Promise<Written> {
     const connection = [...this.#connections.values()][number % this.#connections.size]!;
     const asked = { transactionalId: null, transactionTimeoutMs: 0 };

@@ -1,7 +1,6 @@
 /**
- * How long producers wait while the partitions that they write to move: `tsx scripts/bench/moves.ts`, against a cluster
- * of four brokers or more. In each round every partition gives up its first replica, the leader, for a new one.
- * Rest and rounds take turns, so that both get their share of whatever else the machine does.
+ * `tsx scripts/bench/moves.ts`: produce latency during reassignments, on at least four brokers. Each round replaces the
+ * leader replica of every partition. Rounds alternate with idle phases, so that noise affects both.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';

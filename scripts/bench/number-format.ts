@@ -1,6 +1,6 @@
 import type { Spread } from './results.ts';
 
-/** Three digits that matter, thousands separated: as figures stand in tables. */
+/** Three significant digits, with thousands separators. */
 export function number(value: number): string {
   if (!Number.isFinite(value)) return '–';
   const magnitude = Math.abs(value);

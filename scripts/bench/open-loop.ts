@@ -1,12 +1,12 @@
-/** Above this, a call that came late counts from when it should have come. Below, it is the grain of Node's timers. */
+/** Smaller delays are the imprecision of Node's timers, and do not count as latency. */
 const TIMER_GRAIN_MS = 2;
 
 /**
- * Calls `send(index, dueMs)` `perSecond` times a second, whatever became of the calls before, and resolves when all were made. `dueMs` (of `performance.now()`) is the time from which a latency
- * counts: the moment of the call, or when it should have come if this process was held up, so that a stall counts for all that should have been sent meanwhile (no coordinated omission).
+ * Calls `send` `perSecond` times a second, regardless of earlier calls. Latency counts from `dueMs`, which is the
+ * scheduled time if this process was delayed. That avoids coordinated omission.
  *
- * Between two calls the process sleeps: one that spins until the exact moment takes a core away from the brokers that it measures. So calls come on ticks of Node's timers, about a millisecond
- * apart, several at once if need be.
+ * It sleeps between calls, because spinning would take a core from the brokers. So calls arrive on timer ticks, about a
+ * millisecond apart and sometimes several at once.
  */
 export function openLoop(
   { perSecond, total }: { readonly perSecond: number; readonly total: number },

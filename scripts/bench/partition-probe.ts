@@ -1,6 +1,6 @@
 /**
- * Asks every partition of a topic to take one record until it acknowledged one, and notes when that was. Asks all brokers, because who leads is what nobody knows after a failure: a broker that does not lead a
- * partition says so at once, and a metadata request for thousands of partitions would be work of its own.
+ * Measures when each partition first acknowledges a record. It sends to all brokers, because non-leaders reject at
+ * once, while fetching metadata for thousands of partitions would add load.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../src/client/connection.ts';
@@ -9,7 +9,7 @@ import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { type Endpoint, openConnection } from './raw-client.ts';
 
 const PRODUCE_VERSION = 7;
-/** Partitions of one request: those of a request are answered together, and one that takes long shall not hide the others. */
+/** Partitions per request. A slow partition delays the response for all of them. */
 const CHUNK = 50;
 const CONNECT_AGAIN_MS = 10;
 const ASK_AGAIN_MS = 20;

@@ -1,9 +1,10 @@
 /**
- * Another system to compare with, driven by a script that is not part of this project. It is called as
+ * Another system to compare with, driven by a script that the user supplies:
  *
  *     SCRIPT install | start [KEY=VALUE ...] | restart N | stop | wipe | produce ARGS | consume ARGS
  *
- * with KAFKA_PEER_HOME (its data: node1, node2, … with a file `pid` each; everything else in there is installed software), KAFKA_PEER_NODES, and KAFKA_PEER_PORT (broker N listens on it + N).
+ * Its environment has KAFKA_PEER_NODES, KAFKA_PEER_PORT (broker N listens on that port + N) and KAFKA_PEER_HOME. The
+ * home has the data directories node1, node2, …, each with a `pid` file, and the installed software.
  */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -60,7 +61,10 @@ export async function runPeerTool(script: string, args: readonly string[]): Prom
   return stdout;
 }
 
-/** Runs one of the script's tools, which must become the script's own process, until `onLine` returns true for a line of its output; then kills it. Rejects if it ends before, or after `timeoutMs`. */
+/**
+ * Runs a tool until `onLine` returns true, then kills it. The script must `exec` the tool. Rejects if the tool exits
+ * first or times out.
+ */
 export function watchPeerTool(
   script: string,
   args: readonly string[],
@@ -85,7 +89,7 @@ export function watchPeerTool(
       lastLine = data.toString().trim();
     });
     child.on('error', reject);
-    // Not before its CPU time can be seen.
+    // Wait for the exit, because only then is its CPU time visible.
     child.on('close', (code, signal) => {
       clearTimeout(timer);
       if (isDone) resolve();
@@ -142,19 +146,19 @@ class PeerSystem implements System {
 
   async wipe(): Promise<void> {
     if (!existsSync(this.dataDirectory)) return;
-    // Nothing of theirs is kept, so nothing needs to be finished.
+    // The data is discarded, so a graceful stop is unnecessary.
     for (const pid of this.pids().values()) {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // It ended before.
+        // It has already exited.
       }
     }
     await this.#script('wipe');
     rmSync(this.dataDirectory, { recursive: true, force: true });
   }
 
-  /** A home whose data are its own and whose software is the installed one. */
+  /** Creates a home with separate data and links to the installed software. */
   #prepareHome(): void {
     mkdirSync(this.dataDirectory, { recursive: true });
     for (const entry of readdirSync(peerHome())) {

@@ -1,4 +1,4 @@
-/** Which curves are drawn of which results: one file for each workload that has a curve, one panel for each of its figures. */
+/** Draws one chart for each workload that has a curve, with one panel for each figure. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { drawChart, type Panel } from './chart.ts';

@@ -1,6 +1,6 @@
 /**
- * Open loop: records come at their times whatever the brokers do. They leave as a client without linger sends them: at once while fewer than five requests are open, otherwise they wait for the next
- * answer and leave together. One partition (0); a consumer on a connection of its own may read along with long polls.
+ * Open-loop latency on partition 0. Like a client without linger, it sends at once while fewer than five requests are
+ * in flight, and otherwise batches the waiting records. A consumer can follow with long polls.
  */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
@@ -11,7 +11,7 @@ import { openConnection, type TopicLeaders } from './raw-client.ts';
 import { tailPartitions } from './tail-reader.ts';
 
 export interface LatencyOptions {
-  /** Empty: the n-th record has offset n. */
+  /** Must be empty, so that the nth record has offset n. */
   readonly topic: string;
   readonly recordBytes: number;
   readonly recordsPerSecond: number;
@@ -20,7 +20,7 @@ export interface LatencyOptions {
   /** Whether a consumer reads along; it costs the leader about as much as the producer. */
   readonly consume: boolean;
   readonly takeSnapshot: () => CpuSnapshot;
-  /** Takes the times until the acknowledgement, where several runs count as one. */
+  /** Collects the acknowledgement latencies of several runs. */
   readonly acknowledged?: Histogram;
 }
 
@@ -29,16 +29,15 @@ export interface LatencyResult {
   readonly errors: ReadonlyMap<number, number>;
   /** From sending to the acknowledgement. */
   readonly acknowledged: Quantiles;
-  /** From sending until the consumer has it; of nothing without a consumer. */
+  /** From sending to delivery. Empty without a consumer. */
   readonly consumed: Quantiles;
   readonly before: CpuSnapshot;
   readonly after: CpuSnapshot;
 }
 
 const PRODUCE_VERSION = 7;
-/** As Kafka's clients have it (max.in.flight.requests.per.connection). */
+/** The default of max.in.flight.requests.per.connection. */
 const IN_FLIGHT_MAX = 5;
-/** Records that wait are sent in batches of so many at most. */
 const BATCH_RECORDS_MAX = 128;
 
 export async function produceLatency(target: TopicLeaders, options: LatencyOptions): Promise<LatencyResult> {
@@ -109,7 +108,7 @@ export async function produceLatency(target: TopicLeaders, options: LatencyOptio
     });
     Promise.all([coming, reading]).catch(reject);
   });
-  // Refused records never come; what was read until now is the result.
+  // The consumer would wait forever for rejected records.
   if (errors.size === 0) await reading;
   const after = options.takeSnapshot();
   producer.close();

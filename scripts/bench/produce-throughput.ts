@@ -1,4 +1,4 @@
-/** Closed loop: as many records as the brokers take with `inFlight` requests open on each connection. Batches are built once and sent again: encoding is not what is measured. */
+/** Closed-loop throughput with `inFlight` requests on each connection. Batches are encoded once and reused. */
 import { produceApi } from '../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../src/kafka-protocol/records.ts';
 import { Histogram } from './histogram.ts';
@@ -26,7 +26,7 @@ export interface ThroughputResult {
   readonly megabytesPerSecond: number;
   readonly requestP50Ms: number;
   readonly requestP99Ms: number;
-  /** Refused batches by error code, also of the warm-up. */
+  /** Rejected batches by error code, including the warm-up. */
   readonly errors: ReadonlyMap<number, number>;
   /** At the start and the end of what was measured. */
   readonly before: CpuSnapshot;

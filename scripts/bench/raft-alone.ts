@@ -1,6 +1,8 @@
 /**
- * Measures cores, driver and WAL alone: three brokers in one process, links in memory, real disk. What it shows is the cost of Raft without gRPC and Kafka's protocol; the three brokers share
- * one core and one disk. Usage: npx tsx scripts/bench/raft-alone.ts [--groups 12] [--bytes 1024] [--inflight 64] [--seconds 5] [--dir DIRECTORY]
+ * Measures Raft and the WAL without gRPC or Kafka's protocol: three brokers in one process, with in-memory links and a
+ * real disk.
+ *
+ *     npx tsx scripts/bench/raft-alone.ts [--groups 12] [--bytes 1024] [--inflight 64] [--seconds 5] [--dir DIR]
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -57,10 +59,10 @@ class CountingStateMachine implements StateMachine {
     return new Uint8Array(0);
   }
   openCatchUp(): never {
-    throw new Error('Nobody falls behind in this benchmark');
+    throw new Error('This benchmark does not support snapshot transfers');
   }
   installCatchUp(): never {
-    throw new Error('Nobody falls behind in this benchmark');
+    throw new Error('This benchmark does not support snapshot transfers');
   }
   async close(): Promise<void> {}
   async destroy(): Promise<void> {}

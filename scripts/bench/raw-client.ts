@@ -1,7 +1,4 @@
-/**
- * What measurements and chaos need of a Kafka client, without a library that could be their ceiling. Works against any Kafka
- * ≥ 0.11: it uses versions that every broker of the field serves.
- */
+/** A minimal Kafka client for benchmarks and chaos tests, in which a library could be the bottleneck. */
 import { createSecureContext } from 'node:tls';
 import { Connection } from '../../src/client/connection.ts';
 import { apiVersionsApi } from '../../src/kafka-protocol/messages/api-versions.ts';
@@ -15,7 +12,7 @@ const CLIENT_ID = 'flotilla-bench';
 const METADATA_VERSION = 8;
 const CREATE_TOPICS_VERSION = 4;
 const DELETE_TOPICS_VERSION = 3;
-/** What clients wait before they ask again, or send again what was refused. */
+/** The default of retry.backoff.ms. */
 export const RETRY_BACKOFF_MS = 100;
 const LEADER_ATTEMPTS = 1200;
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -27,9 +24,9 @@ export interface Endpoint {
 
 let tls: ClientTls | undefined;
 
-/** From now on all connections speak TLS, with brokers that `ca` vouches for (PEM). */
+/** Turns on TLS for all later connections. `ca` is in PEM format. */
 export function speakTls(ca: string): void {
-  // The order of Java's, librdkafka's and Node's clients as they come. A machine's OpenSSL may be set to prefer a dearer one.
+  // The default order of Java, librdkafka and Node. The machine's OpenSSL may prefer a costlier curve.
   tls = { secureContext: createSecureContext({ ca, ecdhCurve: 'X25519:P-256:P-384' }) };
 }
 
@@ -46,7 +43,6 @@ export async function openBareConnection(endpoint: Endpoint, timeoutMs = CONNECT
   return new Connection(socket, { timers: nodeTimers, clientId: CLIENT_ID });
 }
 
-/** Where a topic's partitions are led. */
 export interface TopicLeaders {
   readonly leaders: ReadonlyMap<number, Endpoint>;
 }
@@ -99,7 +95,7 @@ export async function createTopic(
   }
 }
 
-/** Deletes a topic; that there is none is not an error. */
+/** Succeeds if the topic does not exist. */
 export async function deleteTopic(bootstrap: Endpoint, name: string): Promise<void> {
   const connection = await openConnection(bootstrap);
   try {
@@ -111,7 +107,7 @@ export async function deleteTopic(bootstrap: Endpoint, name: string): Promise<vo
   }
 }
 
-/** Kafka's controller may be another broker; one asks where it is. */
+/** Kafka needs these requests to go to the controller. */
 async function openController(connection: Connection): Promise<Connection> {
   const { brokers, controllerId } = await connection.request(metadataApi, METADATA_VERSION, { topics: [] });
   return openConnection(brokers.find(({ nodeId }) => nodeId === controllerId) ?? brokers[0]!);
@@ -135,7 +131,7 @@ async function awaitLeaders(connection: Connection, topic: string, partitions: n
   throw new Error(`Topic ${topic} has partitions without a leader after 2 minutes`);
 }
 
-/** What the broker knows: partitions without a leader are missing. */
+/** Leaderless partitions are omitted. */
 export async function requestLeaders(
   connection: Connection,
   topic: string,

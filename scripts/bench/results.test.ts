@@ -51,7 +51,7 @@ describe('results', () => {
     expect(ratioOf(result, 'Flotilla', 'Kafka', 'throughput')).toEqual({ median: 3, min: 1, max: 3, runs: 3 });
   });
 
-  test('ratioOf() takes only rounds that both have, and nothing that cannot be divided', () => {
+  test('ratioOf() uses only rounds that both systems have, and never divides by zero', () => {
     const uneven = cell('produce-12', { Flotilla: [100, 60], Kafka: [50] });
     expect(ratioOf(uneven, 'Flotilla', 'Kafka', 'throughput')).toEqual({ median: 2, min: 2, max: 2, runs: 1 });
     const zero = cell('produce-12', { Flotilla: [100], Kafka: [0] });
@@ -68,7 +68,7 @@ describe('results', () => {
     expect(ratio).toEqual({ median: 2, min: 1, max: 3, runs: 2 });
   });
 
-  test('runs that were not quiet count only if they are most', () => {
+  test('noisy runs count only if they are the majority', () => {
     const result = cell('produce-12', { Flotilla: [1, 100] });
     const [quiet, noisy] = result.runs;
     const mixed = { ...result, runs: [quiet!, { ...noisy!, stealShare: 0.3 }] };
@@ -79,7 +79,7 @@ describe('results', () => {
     expect(countedRuns({ ...result, runs: [quiet!, ...allNoisy.runs] }, 'Flotilla')).toHaveLength(3);
   });
 
-  test('describeNoise() says who had the CPU', () => {
+  test('describeNoise() names the source of the noise', () => {
     const run = { system: 'Flotilla', round: 0, load: 0, figures: [], othersShare: 0 };
     expect(describeNoise(run)).toBeUndefined();
     expect(describeNoise({ ...run, stealShare: 0.4 })).toBe('40 % stolen by the hypervisor');
@@ -102,7 +102,7 @@ describe('tables', () => {
     ...{ loadAtStart: 0, loadAtEnd: 0 },
   };
 
-  test('a cell that failed on one system says so, and the other has its figure', () => {
+  test('shows a failure on one system beside the figure of the other', () => {
     const failures = [{ system: 'Kafka', round: 0, error: 'It did not start' }];
     const failed = { ...cell('produce-12', { Flotilla: [100] }), failures };
     const report = renderReport([failed], [environment]);
@@ -130,13 +130,13 @@ describe("the output of Kafka's producer tool", () => {
   const summary = (p50: number, p99: number): string =>
     `3000 records sent, 199.9 records/sec (0.02 MB/sec), 1.91 ms avg latency, 42.00 ms max latency, ${p50} ms 50th, 9 ms 95th, ${p99} ms 99th, 40 ms 99.9th.`;
 
-  test('intervals are told from summaries and warnings', () => {
+  test('distinguishes interval lines from summaries and warnings', () => {
     expect(parseReport(interval)).toEqual({ records: 52_341, meanMs: 2123.4 });
     expect(parseReport(summary(1, 2))).toBeUndefined();
     expect(parseReport('Option --producer-props has been deprecated')).toBeUndefined();
   });
 
-  test('of two summaries the last counts', () => {
+  test('uses the last of two summaries', () => {
     expect(parseSteadyState(`${interval}\n${summary(5, 50)}\n${summary(2, 20)}\n`)).toEqual({ p50Ms: 2, p99Ms: 20 });
     expect(() => parseSteadyState(interval)).toThrow('not understood');
   });
@@ -148,12 +148,12 @@ describe('goals', () => {
     expect(renderGoals([cell('produce-12', { Flotilla: [119], Kafka: [100] })])).toContain('**no**');
   });
 
-  test('a pause is judged by the longest', () => {
+  test('a pause is judged by the worst round', () => {
     expect(renderGoals([cell('failover-kill', { Flotilla: [100, 100, 301] }, 'pause, worst')])).toContain('**no**');
     expect(renderGoals([cell('failover-kill', { Flotilla: [100, 100, 300] }, 'pause, worst')])).toContain('yes');
   });
 
-  test('nothing is said about what was not measured', () => {
+  test('omits goals that were not measured', () => {
     expect(renderGoals([cell('floor-append', { machine: [1] })])).toBeUndefined();
   });
 });

@@ -1,4 +1,4 @@
-/** What runs measured, as it is kept in JSON files, and what is made of several runs: medians and spread. */
+/** Benchmark results as stored in JSON, and their medians and spreads. */
 import type { Environment } from './machine.ts';
 import type { Figure } from './workload.ts';
 
@@ -6,13 +6,13 @@ import type { Figure } from './workload.ts';
 export interface RunResult {
   readonly system: string;
   readonly round: number;
-  /** Which of several files it is from. */
+  /** The index of the result file. */
   readonly session?: number;
   readonly figures: readonly Figure[];
-  /** Shares (0…1) of the CPU that others had meanwhile; undefined if the cell does not look. */
+  /** The fraction of the CPU that other processes used, if the cell measures it. */
   readonly othersShare?: number;
   readonly stealShare?: number;
-  /** By brokers of the systems that are up beside the one measured. */
+  /** The fraction that the idle systems' brokers used. */
   readonly restingShare?: number;
   readonly load: number;
   readonly remark?: string;
@@ -41,7 +41,7 @@ export interface Results {
   readonly cells: CellResult[];
 }
 
-/** Above these shares the machine was not quiet, and the figures are no proof. */
+/** Above these shares a run counts as noisy. */
 const OTHERS_SHARE_MAX = 0.05;
 const STEAL_SHARE_MAX = 0.02;
 const RESTING_SHARE_MAX = 0.05;
@@ -50,7 +50,7 @@ export function isNoisy(run: RunResult): boolean {
   return describeNoise(run) !== undefined;
 }
 
-/** Who had too much of the CPU; undefined if nobody had. */
+/** Undefined for a quiet run. */
 export function describeNoise(run: RunResult): string | undefined {
   const parts = [
     { share: run.othersShare ?? 0, max: OTHERS_SHARE_MAX, text: 'others' },
@@ -61,7 +61,7 @@ export function describeNoise(run: RunResult): string | undefined {
   return parts.map(({ share, text }) => `${(share * 100).toFixed(0)} % ${text}`).join(', ');
 }
 
-/** Those that count: the quiet ones, or all if most were not: a few lucky runs are no median. */
+/** The quiet runs, or all runs if most were noisy: a few lucky runs would give a misleading median. */
 export function countedRuns(cell: CellResult, system: string): RunResult[] {
   const runs = cell.runs.filter((run) => run.system === system);
   const quiet = runs.filter((run) => !isNoisy(run));
@@ -88,8 +88,8 @@ export function summarize(cell: CellResult, system: string, name: string): Summa
 }
 
 /**
- * One system's figure over another's: the median of the ratios of the rounds that both have, and their spread. What was measured apart, and so shares no round, has the ratio of the medians. Undefined
- * if there is nothing to divide (by).
+ * The median and spread of the per-round ratios. If the systems share no round, it is the ratio of their medians.
+ * Undefined if a value is missing or the divisor is 0.
  */
 export function ratioOf(cell: CellResult, ours: string, theirs: string, name: string): Spread | undefined {
   const byRound = (system: string): Map<string, number> => {
@@ -116,14 +116,14 @@ export function ratioOf(cell: CellResult, ours: string, theirs: string, name: st
   return one === undefined || other === undefined ? undefined : spreadOf([one.median / other.median]);
 }
 
-/** Of the finite ones among these values; undefined if there are none. */
+/** Ignores values that are not finite. Undefined if none remain. */
 export function spreadOf(values: readonly number[]): Spread | undefined {
   const sorted = values.filter(Number.isFinite).sort((a, b) => a - b);
   if (sorted.length === 0) return undefined;
   return { median: medianOf(sorted), min: sorted[0]!, max: sorted.at(-1)!, runs: sorted.length };
 }
 
-/** Of sorted values. */
+/** `values` must be sorted. */
 function medianOf(values: readonly number[]): number {
   const middle = Math.floor(values.length / 2);
   return values.length % 2 === 1 ? values[middle]! : (values[middle - 1]! + values[middle]!) / 2;

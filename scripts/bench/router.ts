@@ -1,4 +1,4 @@
-/** Takes one client's requests to leaders and coordinators, and remembers where these are until a request fails. */
+/** Routes one client's requests to leaders and coordinators, and caches each route until a request fails. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../src/client/connection.ts';
@@ -41,7 +41,7 @@ export class Router {
     this.#options = options;
   }
 
-  /** One at a time for an addressee. Repeats what may succeed later; rejects with the last error if it never does. */
+  /** Allows one request per addressee at a time. Retries retriable errors until the delivery timeout. */
   async ask<A extends AnyApi>(addressee: Addressee, request: RoutedRequest<A>): Promise<DecodedResponseOf<A>> {
     const { requestTimeoutMs, deliveryTimeoutMs, onRequest } = this.#options;
     const { api, version, body, codeOf } = request;
@@ -96,7 +96,7 @@ export class Router {
   }
 }
 
-/** Whether a broker said no for good. */
+/** Whether the broker returned a non-retriable error. */
 export function isRefusal(error: unknown): error is RequestError {
   return error instanceof RequestError && !isRetriable(error.code);
 }

@@ -1,11 +1,9 @@
 /**
- * Runs cells on systems in turn, round after round (A B, B A, A B, …), never two under load at a time.
+ * Runs cells on the systems in alternating order (A B, B A, …), with only one system under load at a time.
  *
- * Cells that only put load on a cluster share one cluster for each system, which is started and warmed up once (a Java virtual machine needs that more than Node does); each cell has topics of its
- * own, deleted when it ends. Workloads that want to be alone have a cluster for each round and system, heated in their own way, with no other system up. Cells that start and kill brokers get
- * clusters of their own, started by themselves, and then no other one is up either.
- *
- * A cell that fails or takes too long is noted as failed, everything is wiped, and the next one goes on.
+ * Plain load cells share one warmed-up cluster per system, and each has its own topics. Workloads with `heatAlone` get
+ * a new cluster for each round and system. Cells with `ownCluster` start theirs themselves. In both cases no other
+ * cluster is running. After a failure or timeout, all clusters are wiped and the next cell runs.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -21,16 +19,15 @@ import { runProduce } from './workloads/produce.ts';
 const NODES_DEFAULT = 3;
 const SLOT_SHARED = 0;
 const SLOT_OWN = 1;
-/** What the brokers do after the last run (deletions, elections) shall not fall into the next. */
+/** Keeps the previous run's deletions and elections out of the next run. */
 const SETTLE_MS = 1_000;
 const CELL_LIMIT_SECONDS = 240;
 const START_LIMIT_SECONDS = 180;
 const WIPE_LIMIT_SECONDS = 60;
-/** Of the time of a short busy loop, what it had of a core at least while the machine is ours. */
+/** The machine counts as idle if a busy loop gets this fraction of a core. */
 const OWNED_SHARE_MIN = 0.9;
 const PATIENCE_STEP_MS = 3_000;
 const PATIENCE_MS = 45_000;
-/** Of all runs together. */
 const PATIENCE_TOTAL_MS = 300_000;
 
 export interface RunnerOptions {
@@ -39,16 +36,16 @@ export interface RunnerOptions {
   readonly scale: Scale;
   readonly seconds: number;
   readonly warmupSeconds: number;
-  /** Length of each kind of load on a shared cluster that was just started, before anything counts. */
+  /** The length of each warm-up load on a new shared cluster. */
   readonly heatSeconds: number;
-  /** That load goes on for so long in all, also when the cluster gets no faster. */
+  /** The minimum total warm-up. */
   readonly heatSecondsMin: number;
   readonly replicationFactor: number;
   readonly directory: string;
   readonly toolScript: string | undefined;
-  /** So many runs in all that were not quiet are done once more. */
+  /** How many noisy runs may be repeated in total. */
   readonly againMax: number;
-  /** After so many no run begins. */
+  /** No run starts after this time. */
   readonly limitMinutes: number;
   /** Called after each run. */
   readonly save: () => void;
@@ -70,7 +67,7 @@ export class Runner {
     this.#againLeft = options.againMax;
   }
 
-  /** Adds to `results`; a run that fails is noted there, and the next one goes on. */
+  /** Adds to `results`. A failed run is recorded and does not stop the others. */
   async run(
     selection: readonly { readonly workload: Workload; readonly cells: readonly Cell[] }[],
     results: Results,
@@ -110,19 +107,19 @@ export class Runner {
       into.runs.push(result);
       if (!isNoisy(result) || this.#againLeft === 0) return;
       this.#againLeft -= 1;
-      this.#say('once more, because the machine was not quiet');
+      this.#say('repeating the run, because the machine was not quiet');
       const again = await this.#runCell(workload, cell, kind, round);
       this.#report(again);
       into.runs.push(again);
     } catch (error) {
       into.failures?.push({ system: kind.name, round, error: (error as Error).message });
       this.#say(`FAILED: ${(error as Error).stack}`);
-      // Whatever state it left behind is not what the next one shall be measured on.
+      // The failed run may have left state that would distort the next one.
       await this.wipe();
     }
   }
 
-  /** Kills and deletes all clusters that were started; whatever cannot be done in order is killed. */
+  /** Deletes all clusters, by force if necessary. */
   async wipe(): Promise<void> {
     for (const system of this.#live) {
       await limited(system.wipe(), WIPE_LIMIT_SECONDS, 'Wiping the cluster').catch((error: Error) => {
@@ -135,7 +132,7 @@ export class Runner {
     this.#alone = undefined;
   }
 
-  /** The same without waiting for anything. */
+  /** A synchronous {@link wipe}. */
   wipeNow(): void {
     for (const system of this.#live) this.#destroy(system);
     this.#live.clear();
@@ -147,7 +144,7 @@ export class Runner {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // It ended before.
+        // It has already exited.
       }
     }
     rmSync(system.dataDirectory!, { recursive: true, force: true });
@@ -234,7 +231,7 @@ export class Runner {
     return system;
   }
 
-  /** Rejects when the time is up, and tells `work` so. */
+  /** On timeout, rejects and aborts `work`. */
   async #within<T>(
     limitSeconds: number,
     system: System,
@@ -273,13 +270,13 @@ export class Runner {
     });
   }
 
-  /** A virtual machine whose hypervisor gives the CPU to others just now is worth waiting for, but not for ever. */
+  /** Waits for a limited time while the hypervisor is giving the CPU to other guests. */
   async #awaitCpu(): Promise<void> {
     const startedMs = performance.now();
     while (ownedShare() < OWNED_SHARE_MIN) {
       const waitedMs = performance.now() - startedMs;
       if (waitedMs > Math.min(PATIENCE_MS, this.#patienceMs)) {
-        this.#say('the CPU is not ours, but time goes on');
+        this.#say('the CPU is still contended; running anyway');
         break;
       }
       await sleep(PATIENCE_STEP_MS);
@@ -316,11 +313,11 @@ function turnsOf(
   });
 }
 
-/** Stretches of load of each shape while a cluster gets faster: what V8 and the JVM compile takes longer the fewer cores there are. */
+/** Warm-up repeats while the cluster keeps getting faster. JIT compilation takes longer on few cores. */
 const HEAT_STRETCHES_MAX = 4;
 const FASTER = 1.07;
 
-/** Large and small batches over partitions of all brokers, and reading; no stretch counts. */
+/** Warms up with large batches, small batches and reads. */
 async function heatThroughput(context: Context, secondsMin: number): Promise<void> {
   const endMs = performance.now() + secondsMin * 1000;
   const stretches = context.scale === 'short' ? { min: 1, max: 1 } : { min: 2, max: HEAT_STRETCHES_MAX };
@@ -347,7 +344,7 @@ async function limited<T>(work: Promise<T>, seconds: number, what: string): Prom
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`${what} took more than ${seconds} s`)), seconds * 1000);
   });
-  // Whatever it still ends with, nobody waits for it any more.
+  // Ignore a failure after the timeout.
   work.catch(() => undefined);
   try {
     return await Promise.race([work, late]);

@@ -1,4 +1,4 @@
-/** What security costs in the event loop: to ask whether a client may use a topic, and to count a request against quotas. `tsx scripts/bench/security-cost.ts` */
+/** `tsx scripts/bench/security-cost.ts`: the CPU time of one ACL check and one quota check. */
 
 import { PersistentMap } from '../../src/broker/cluster/persistent-map.ts';
 import { ClientThrottle } from '../../src/broker/network/client-throttle.ts';
@@ -28,7 +28,7 @@ function aclsOf(count: number): PersistentMap<string, Acl> {
   return PersistentMap.from(acls.map((acl) => [aclKey(acl), acl]));
 }
 
-/** Of the best of some rounds: others had the CPU in the rest. */
+/** Uses the fastest round, because the others include noise. */
 function nanosecondsEach(count: number, ask: () => void): number {
   const rounds = Array.from({ length: 10 }, () => {
     const start = process.hrtime.bigint();
@@ -47,7 +47,7 @@ for (const count of [10, 10_000]) {
     allowsUnnamed: false,
   });
   const clients = [1, 2].map((user): Client => ({ principal: `User:${user}`, clientHost: '10.0.0.1', listener: 'A' }));
-  // As in requests: equal text, other strings.
+  // As in real requests, equal names are distinct string objects.
   const requests = Array.from({ length: ROUNDS / 10 }, (_, round) =>
     Array.from({ length: 10 }, (_, i) => Buffer.from(`topic-${(round * 10 + i) % TOPICS}`).toString()),
   );

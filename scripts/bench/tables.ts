@@ -1,4 +1,4 @@
-/** Results as Markdown: in short, and as a table for each workload, with medians, spread, ratios, and who else used the machine. */
+/** Renders results as Markdown: a summary, and one table for each workload. */
 import { renderGoals } from './goals.ts';
 import type { Environment } from './machine.ts';
 import { renderRatio, renderSpread } from './number-format.ts';
@@ -18,7 +18,7 @@ export function renderReport(cells: readonly CellResult[], environments: readonl
   return `${parts.join('\n\n')}\n`;
 }
 
-/** What a page shows of them: the goals, and on which machines and commits they were measured. */
+/** The goals, with the machines and commits on which they were measured. */
 export function renderSummary(cells: readonly CellResult[], environments: readonly Environment[]): string {
   const machines = environments.map(({ cores, cpu, memoryGb, node, java }) =>
     [`${cores} × ${cpu}`, `${memoryGb} GB`, `Node ${node}`, ...(java === undefined ? [] : [java])].join(', '),
@@ -88,7 +88,7 @@ function countsOf(cell: CellResult, system: string): string {
   return notes.length === 0 ? `${counted}` : `${counted} (${notes.join(', ')})`;
 }
 
-/** The largest share of others in these runs, and what was too much. */
+/** The highest CPU share of other processes, or the reason why a run was noisy. */
 function othersOf(runs: readonly RunResult[]): string {
   const shares = runs.flatMap(({ othersShare }) => (othersShare === undefined ? [] : [othersShare]));
   const noise = runs.map(describeNoise).find((text) => text !== undefined);
@@ -103,7 +103,7 @@ function remarksOf(cell: CellResult): string[] {
   return [...new Set(texts)];
 }
 
-/** What must be known before any figure is quoted: runs that were not quiet, and those that failed. */
+/** Warnings about noisy and failed runs. */
 export function warningsOf(cells: readonly CellResult[]): string[] {
   const warnings: string[] = [];
   const counted = cells.flatMap((cell) => {

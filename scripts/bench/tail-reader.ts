@@ -17,7 +17,7 @@ export interface TailReader {
   close(): void;
 }
 
-/** Reads all partitions from offset 0, over one connection to each leader (or more), and calls `received` for each batch with its first and last offset. */
+/** Reads all partitions from offset 0, and calls `received` with the first and last offset of each batch. */
 export async function tailPartitions(
   target: TopicLeaders & { readonly topic: string },
   received: (partition: number, first: number, last: number) => void,
@@ -31,7 +31,7 @@ export async function tailPartitions(
   const failed = new Promise<never>((_, reject) => {
     fail = reject;
   });
-  // Whoever does not ask learns of it from missing records.
+  // Callers that ignore this promise notice the missing records.
   failed.catch(() => undefined);
   let lanes: LeaderLanes | undefined;
   const onLane = (lane: Lane): void => {

@@ -11,7 +11,7 @@ import type { Addressee, Router } from './router.ts';
 export interface TransactionalProducerOptions {
   readonly transactionalId: string;
   readonly timeoutMs: number;
-  /** Kafka's `transaction.version`: with 2, partitions join by themselves and each transaction has its own epoch. */
+  /** Kafka's `transaction.version`. In 2, partitions are added implicitly and each transaction has its own epoch. */
   readonly protocol: 1 | 2;
 }
 
@@ -26,7 +26,7 @@ export class TransactionalProducer {
   readonly #router: Router;
   readonly #options: TransactionalProducerOptions;
   readonly #coordinator: Addressee;
-  /** By topic and partition, as is the next one. */
+  /** Both are keyed by topic and partition. */
   readonly #sequences = new Map<string, number>();
   readonly #joined = new Set<string>();
   #identity = { producerId: -1, producerEpoch: -1 };
@@ -67,7 +67,7 @@ export class TransactionalProducer {
     return responses[0]!.partitionResponses[0]!.baseOffset;
   }
 
-  /** Makes a group's position in partition 0 of a topic a part of the transaction. */
+  /** Adds a group's offset for partition 0 to the transaction. */
   async sendOffset(groupId: string, topic: string, committedOffset: number): Promise<void> {
     const { transactionalId, protocol } = this.#options;
     const body = { transactionalId, ...this.#identity, groupId };

@@ -1,5 +1,5 @@
-// Preloaded into a broker by large-scrape.ts. SIGUSR2 starts it, and the next one writes into the file `longest-turn` the most CPU time that
-// the main thread used without getting to a timer or an immediate. Unlike a delay, that hardly depends on the machine's load.
+// large-scrape.ts preloads this into a broker. Between two SIGUSR2 signals it measures the longest event loop turn in
+// CPU time, which hardly depends on the machine's load, and writes it to the file `longest-turn`.
 const { readFileSync, renameSync, writeFileSync } = require('node:fs');
 
 const cpuMs = () => Number(readFileSync('/proc/thread-self/schedstat', 'utf8').split(' ')[0]) / 1e6;

@@ -1,7 +1,8 @@
 /**
- * Measures the WAL on the real disk: appends entries, flushes as fast as group commit goes, then opens the log again.
+ * Measures the WAL on a real disk: appends and flushes at full speed, then reopens it.
  *
- *     npx tsx scripts/bench/wal-alone.ts [--megabytes 1024] [--entry-bytes 1024] [--in-flight-kib 256] [--replicas 100] [--directory /tmp/x]
+ *     npx tsx scripts/bench/wal-alone.ts [--megabytes 1024] [--entry-bytes 1024] [--in-flight-kib 256]
+ *       [--replicas 100] [--directory DIR]
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -48,13 +49,13 @@ async function measure(directory: string): Promise<void> {
   };
   const last = new Map(replicas.map((id) => [id, 0]));
   for (const id of replicas) wal.createReplica(id, new Uint8Array(100));
-  // A checkpoint is what a partition would write: here it only lets segments go.
+  // These checkpoints only serve to free segments.
   const checkpoint = (id: (typeof replicas)[number]): void => {
     const index = logIndex(last.get(id)!);
     if (index > 0) wal.setCheckpoint(id, { index, term: term(1), payload: new Uint8Array(200) });
   };
   wal.onPressure = (ids) => ids.forEach(checkpoint);
-  // As from a socket: pieces of larger buffers.
+  // Payloads are views of larger buffers, as from a socket.
   const bufferBytes = Math.max(entryBytes, 64 * 1024);
   let socketBuffer = Buffer.allocUnsafeSlow(bufferBytes);
   let used = 0;
@@ -129,7 +130,7 @@ async function measure(directory: string): Promise<void> {
       `segments ${wal.stats.segments}, reused ${wal.stats.segmentsReused}, moved ${(wal.stats.movedBytes / 1024 ** 2).toFixed(0)} MB`,
   );
 
-  // A tail that no checkpoint covers, as large as the limit lets it be, then a restart.
+  // Write the largest possible tail without a checkpoint, then restart.
   wal.onPressure = () => undefined;
   for (const id of replicas) checkpoint(id);
   const tailBytes = Math.min(totalBytes, 120 * 1024 * 1024);

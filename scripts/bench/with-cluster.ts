@@ -14,7 +14,7 @@ export async function withCluster(
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
   const cluster = new BenchCluster({ ...options, directory });
   const end = (): Promise<void> => cluster.kill(cluster.ids).then(() => rmSync(directory, { recursive: true }));
-  // Brokers are sessions of their own, so Ctrl-C does not reach them.
+  // The brokers are detached, so Ctrl-C does not reach them.
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void end().then(() => process.exit(1)));
   try {
     cluster.startAll();

@@ -1,4 +1,4 @@
-/** What can be measured: workloads made of cells, each of which is run on every system in turn and gives figures. */
+/** A workload consists of cells. Each cell runs on every system in turn and yields figures. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { CpuSnapshot, CpuUsage } from './machine.ts';
@@ -6,7 +6,7 @@ import { PartitionProbe } from './partition-probe.ts';
 import { createTopic, deleteTopic, leadersOf, type TopicLeaders } from './raw-client.ts';
 import type { System } from './system.ts';
 
-/** short: what one wants to know every day, in few minutes. full: what is published. */
+/** `short` takes a few minutes. `full` is for published figures. */
 export type Scale = 'short' | 'full';
 
 export interface Figure {
@@ -19,29 +19,28 @@ export interface Figure {
 
 export interface Outcome {
   readonly figures: readonly Figure[];
-  /** Who used the CPU while the figures were taken. */
+  /** CPU use during the measurement. */
   readonly usage?: CpuUsage | undefined;
-  /** What a reader must know of this run, e.g. that requests were refused. */
+  /** A caveat, for example that requests were rejected. */
   readonly remark?: string | undefined;
 }
 
 export interface Cell {
-  /** Name of the workload, a hyphen, and what is special. */
+  /** The workload's name, a hyphen and the variant. */
   readonly id: string;
   readonly label: string;
   /** Position on the curve of the workload. */
   readonly x?: number;
-  /** `true`: the cell gets a cluster that is not started yet, starts it itself, and nothing else runs meanwhile. */
+  /** The cell starts its own cluster, and no other cluster runs meanwhile. */
   readonly ownCluster?: boolean;
-  /** No other system has what this measures. */
   readonly flotillaOnly?: boolean;
   /** Brokers of the cluster; 3 unless given. */
   readonly nodes?: number;
   /** Runs once, without any cluster. */
   readonly machineOnly?: boolean;
-  /** Runs at most so often, whatever was asked for: what takes long and hardly varies. */
+  /** Limits the rounds of slow cells whose results hardly vary. */
   readonly roundsMax?: number;
-  /** What takes longer has failed. */
+  /** A run that takes longer fails. */
   readonly limitSeconds?: number;
   run(context: Context): Promise<Outcome>;
 }
@@ -53,8 +52,8 @@ export interface Workload {
   readonly everyday: boolean;
   cells(scale: Scale): readonly Cell[];
   /**
-   * Its cells run on clusters of their own, one in each round, and no other system is up meanwhile: for what an idle neighbor or the load of other workloads would disturb. This is the load that makes
-   * such a cluster hot after its start.
+   * If set, each round gets a new cluster that this function warms up, and no other system runs. It suits workloads
+   * that even an idle neighbor would disturb.
    */
   readonly heatAlone?: (context: Context) => Promise<void>;
   /** Pictures: one panel for each figure named, over `x`. */
@@ -64,7 +63,7 @@ export interface Workload {
 export class Context {
   readonly system: System;
   readonly scale: Scale;
-  /** Length of a measured stretch, and of the load before it that is not counted. */
+  /** The length of one measurement. */
   readonly seconds: number;
   readonly warmupSeconds: number;
   readonly replicationFactor: number;
@@ -112,8 +111,9 @@ export class Context {
   }
 
   /**
-   * A new topic that lives until the end of the cell. Resolves when every partition acknowledged a record; or, if the topic shall stay empty, a second after all leaders are known; or as soon as they
-   * are known. Metadata names leaders before they serve, Kafka's with 1,000 partitions by many seconds.
+   * Creates a topic for the duration of the cell. `serving` waits until every partition has acknowledged a record,
+   * `led` until all leaders are known, and `empty` one second longer. Metadata lists leaders before they serve; with
+   * 1,000 partitions, Kafka does so many seconds early.
    */
   async createTopic(
     partitions: number,
@@ -141,14 +141,14 @@ export class Context {
   }
 }
 
-/** What a broker does right after a topic came (files, elections, first fetches of followers) is not what is measured. */
+/** Keeps the work of creating a topic out of the measurement. */
 const SERVE_MS = 1_000;
 
 let topicsMade = 0;
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Everything written goes to the disk now, so that nobody pays for it later. */
+/** Flushes dirty pages, so that the next run does not pay for them. */
 export async function syncDisks(): Promise<void> {
   await promisify(execFile)('sync');
 }

@@ -1,8 +1,6 @@
 /**
- * `cluster.sh demo`: kills brokers under kafkajs producers with default settings and shows that every acknowledged
- * record is there afterwards. Exits non-zero if any number is wrong.
- *
- * First the cascade, one broker after the other until none is left; then all at once; then each in turn.
+ * `cluster.sh demo`: kills brokers under kafkajs producers with default settings, and verifies every acknowledged
+ * record. It kills them one by one until none is left, then all at once, then each in turn. A failure exits non-zero.
  */
 import { violations } from './ledger.ts';
 import { Load, PARTITIONS } from './load.ts';
@@ -147,7 +145,7 @@ try {
   await rolling(cluster);
 } catch (error) {
   failed = true;
-  say(`The demo could not go on: ${error instanceof Error ? error.message : String(error)}`);
+  say(`The demo failed: ${error instanceof Error ? error.message : String(error)}`);
 } finally {
   await cluster.destroy();
 }

@@ -9,7 +9,7 @@ function verdict(acknowledged: string[], read: [number, string][]) {
 }
 
 describe('Ledger', () => {
-  it('accepts a log that holds what was acknowledged, and what was not answered beside it', () => {
+  it('accepts a log with all acknowledged records and some unacknowledged ones', () => {
     const result = verdict(
       ['a', 'b'],
       [
@@ -42,7 +42,7 @@ describe('Ledger', () => {
   });
   it('finds a loss', () =>
     expect(violations(verdict(['a', 'b'], [[0, 'a']]))).toEqual(['1 acknowledged records lost']));
-  it('finds a double', () =>
+  it('finds a duplicate', () =>
     expect(
       violations(
         verdict(
@@ -53,8 +53,8 @@ describe('Ledger', () => {
           ],
         ),
       ),
-    ).toEqual(['1 records doubled']));
-  it('finds another order', () =>
+    ).toEqual(['1 records duplicated']));
+  it('finds reordering', () =>
     expect(
       violations(
         verdict(
@@ -66,7 +66,7 @@ describe('Ledger', () => {
         ),
       ),
     ).toEqual(['1 records reordered']));
-  it('finds a hole', () =>
+  it('finds a gap', () =>
     expect(
       violations(
         verdict(

@@ -1,4 +1,4 @@
-/** What a producer was told, against what a consumer reads: the whole of the promise in one comparison. */
+/** Compares the producers' acknowledgements with the records that a consumer reads. */
 
 export interface ReadRecord {
   /** `topic/partition`. */
@@ -77,11 +77,11 @@ export class Ledger {
   }
 }
 
-/** What is wrong with a verdict, in words; empty if it keeps the promise. */
+/** Describes each violation of the guarantee. */
 export function violations(verdict: Verdict): string[] {
   const found: string[] = [];
   if (verdict.lost.length > 0) found.push(`${verdict.lost.length} acknowledged records lost`);
-  if (verdict.doubled.length > 0) found.push(`${verdict.doubled.length} records doubled`);
+  if (verdict.doubled.length > 0) found.push(`${verdict.doubled.length} records duplicated`);
   if (verdict.reordered > 0) found.push(`${verdict.reordered} records reordered`);
   if (verdict.aborted > 0) found.push(`${verdict.aborted} records of aborted transactions read`);
   if (!verdict.offsetsDense) found.push('offsets are not dense');

@@ -1,4 +1,4 @@
-/** The demo's producers, one of each style, and the ledger of what they were told. */
+/** The demo's producers, one of each style, and the ledger of their acknowledgements. */
 import { EventEmitter, on } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';

@@ -29,7 +29,7 @@ export const PRODUCER_STYLES: readonly ProducerStyle[] = [
   { name: 'transactional', isKeyed: true, isIdempotent: true, isTransactional: true, lanes: 1 },
 ];
 
-/** Whether its acknowledged records are stored exactly once and in order. Those of other styles may be duplicated. */
+/** Whether acknowledged records are stored exactly once and in order. Other styles may produce duplicates. */
 export function isExactlyOnce({ isKeyed, isIdempotent, lanes }: ProducerStyle): boolean {
   return isKeyed === true && isIdempotent === true && lanes === 1;
 }

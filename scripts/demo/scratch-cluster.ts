@@ -1,4 +1,4 @@
-/** A cluster of its own beside the user's: three brokers in a scratch directory on free ports, driven through cluster.sh like a user's. */
+/** A temporary cluster on free ports, driven through cluster.sh, that leaves the user's cluster alone. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

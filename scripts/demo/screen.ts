@@ -1,4 +1,4 @@
-/** What the demo shows: a live line while something runs, a line when it is done, a table at the end. */
+/** The demo's output: progress lines and a final table. */
 import { styleText } from 'node:util';
 
 const isTerminal = process.stdout.isTTY === true;

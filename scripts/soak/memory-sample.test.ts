@@ -10,7 +10,7 @@ flotilla_memory_pool_used_bytes{pool="tail"} 30000000
 flotilla_memory_pool_used_bytes{pool="entries"} 31000000
 `;
 
-it('a minute has the lowest and highest memory, and what the last sample consists of', () => {
+it('a row shows the lowest and highest memory of a minute, and the breakdown of the last sample', () => {
   const minute = new MemoryMinute(3, 1);
   for (const resident of [3e8, 2.5e8, 4e8, 2.8e8]) minute.add(parseMemorySample(metrics(resident)));
   const numbers = minute.row().trim().split(/\s+/).map(Number);

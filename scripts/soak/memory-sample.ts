@@ -1,4 +1,4 @@
-/** What a broker's memory consists of, from its own metrics, in MB. */
+/** A breakdown of a broker's memory in MB, from its metrics. */
 import type { System } from '../bench/system.ts';
 
 const COLUMNS = {
@@ -6,7 +6,7 @@ const COLUMNS = {
   heap: 'process_heap_used_bytes',
   /** Outside of the heap, pools included. */
   buffers: 'process_external_memory_bytes',
-  /** What the broker holds for others, all pools together. */
+  /** The sum of all pools. */
   pools: 'memory_pool_used_bytes',
   /** Neither heap nor buffers. */
   unaccounted: 'process_unaccounted_memory_bytes',
@@ -25,14 +25,13 @@ export function parseMemorySample(metrics: string): MemorySample {
   return Object.fromEntries(NAMES.map((name) => [name, sumOf(metrics, COLUMNS[name]) / 1e6])) as MemorySample;
 }
 
-/** Of all label sets of a metric. */
+/** Sums over all label sets. */
 function sumOf(metrics: string, name: string): number {
   const values = [...metrics.matchAll(new RegExp(`^flotilla_${name}(?:\\{.*\\})? (\\S+)$`, 'gm'))];
   if (values.length === 0) throw new Error(`The broker has no metric flotilla_${name}`);
   return values.reduce((total, [, value]) => total + Number(value), 0);
 }
 
-/** One broker's memory during a minute. */
 export class MemoryMinute {
   static readonly header = ['minute', 'broker', 'lowest', 'highest', ...NAMES]
     .map((name) => name.padStart(WIDTH))
@@ -55,7 +54,7 @@ export class MemoryMinute {
     this.#last = sample;
   }
 
-  /** Under {@link header}; what the memory consists of is that of the last sample. */
+  /** The breakdown is that of the last sample. */
   row(): string {
     const last = this.#last;
     const parts = last === undefined ? [] : NAMES.map((name) => last[name]);

@@ -1,6 +1,6 @@
 /**
- * Everything at once, as a cluster has it that many applications share: batches from one byte to one megabyte, requests for one partition and for many, reads of every size from anywhere, connections that come
- * and go, topics that are deleted and made again. Nothing is measured here and nothing checked; refusals are part of it.
+ * The load of a shared cluster: batches of 1 byte to 1 MB, reads of any size and offset, short-lived connections, and
+ * recreated topics. It verifies nothing, and errors are expected.
  */
 import type { Connection } from '../../src/client/connection.ts';
 import { errorName } from '../../src/kafka-protocol/error-codes.ts';
@@ -14,7 +14,7 @@ const PRODUCE_VERSION = 7;
 const FETCH_VERSION = 11;
 const TOPICS = 10;
 const CLIENTS = 8;
-/** Below the largest batch that a broker takes as it comes, with room for headers. */
+/** Below the default message.max.bytes, with room for headers. */
 const BATCH_BYTES_MAX = 1_000_000;
 const READ_BYTES_MAX = 8_000_000;
 const PARTITIONS_PER_REQUEST_MAX = 16;
@@ -32,10 +32,10 @@ interface Place {
 }
 
 export class MixedLoad {
-  /** Of record batches, acknowledged and read. */
+  /** Bytes of record batches. */
   bytesIn = 0;
   bytesOut = 0;
-  /** Partitions refused, by error, and whatever else was asked for in vain. */
+  /** Error counts by name. */
   readonly refusals = new Map<string, number>();
   readonly #endpoints: readonly Endpoint[];
   readonly #partitionsPerTopic: number;
@@ -175,7 +175,7 @@ export class MixedLoad {
       }
       this.#places = new Map([...places].filter(([, led]) => led.length > 0));
     } catch (error) {
-      // The next refusal asks again.
+      // The next error triggers another refresh.
       this.#refused(error);
     }
     await sleep(PAUSE_MS);
@@ -194,7 +194,7 @@ export class MixedLoad {
     return encodeRecordBatch(Array.from({ length: count }, () => ({ timestamp, value })));
   }
 
-  /** From 1 to `most`, each order of magnitude as often as any other. */
+  /** Log-uniform between 1 and `most`. */
   #size(most: number): number {
     return Math.max(1, Math.round(most ** this.#random.next()));
   }

@@ -1,6 +1,6 @@
 /**
- * `npm run soak`: mixed load on a cluster of its own for some minutes, and what the memory of its brokers does meanwhile. Garbage comes and goes within seconds, so two things are judged: what a broker never went
- * below for a whole minute, and the most that it ever took. Exit code 1 if one of them is above its limit.
+ * `npm run soak`: watches the brokers' memory under mixed load. Garbage is collected within seconds, so there are two
+ * limits: one for each minute's minimum, and one for the peak. Exits with 1 if either is exceeded.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -36,12 +36,12 @@ interface Options {
 const options = new Command()
   .name('npm run soak --')
   .description('Mixed load for some minutes; fails when the memory of a broker grows above a limit.')
-  .option('--minutes <N>', 'how long', positiveNumber, 10)
+  .option('--minutes <N>', 'duration', positiveNumber, 10)
   .option('--limit-mb <N>', 'resident memory that no broker may exceed for a whole minute', positiveNumber, 350)
   .option('--peak-mb <N>', 'resident memory that no broker may ever exceed', positiveNumber, 500)
   .option('--partitions <N>', 'partitions, in ten topics', wholeNumber(10, 10_000), 500)
-  .option('--seed <N>', 'of sizes and choices; when they come also depends on the brokers', wholeNumber(0), 1)
-  .option('--directory <PATH>', 'where the cluster has its data (default: a new one among the temporary files)')
+  .option('--seed <N>', 'seed for sizes and choices; timing still varies', wholeNumber(0), 1)
+  .option('--directory <PATH>', 'data directory of the cluster (default: a temporary directory)')
   .option('--port <N>', 'the cluster uses ports from here to 300 above', wholeNumber(1024, 65_235), 25_000)
   .parse()
   .opts<Options>();
@@ -82,7 +82,7 @@ async function soak(): Promise<boolean> {
   load.stop();
   await work;
   console.log(`${megabytes(load.bytesIn)} MB written, ${megabytes(load.bytesOut)} MB read`);
-  for (const [reason, count] of load.refusals) console.log(`${count} times refused: ${reason}`);
+  for (const [reason, count] of load.refusals) console.log(`rejected ${count} times: ${reason}`);
   const lasting = Math.max(...minutes.map(({ lowest }) => lowest));
   const peak = Math.max(...minutes.map(({ highest }) => highest));
   const isWithin = lasting <= options.limitMb && peak <= options.peakMb;
@@ -92,7 +92,7 @@ async function soak(): Promise<boolean> {
   return isWithin;
 }
 
-/** Looks at all brokers until `endMs` and prints a line for each. */
+/** Samples all brokers until `endMs`, and prints a line for each. */
 async function watch(minute: number, endMs: number): Promise<MemoryMinute[]> {
   const brokers = [...system.pids().keys()].map((broker) => new MemoryMinute(minute, broker));
   while (performance.now() < endMs) {

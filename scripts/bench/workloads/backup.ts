@@ -1,4 +1,4 @@
-/** The backup of a cluster with very many groups and transactional ids: what a round costs, and how long `backup now` takes. */
+/** The cost of a backup round, and the duration of `backup now`, with many groups and transactional ids. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

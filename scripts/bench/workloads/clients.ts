@@ -51,7 +51,7 @@ export const connections: Workload = {
     })),
 };
 
-/** `count` producers, each with one request open, and as many consumers that follow them; 200 partitions are shared out among them. */
+/** `count` producers and as many consumers share 200 partitions. */
 function clientsCell(count: number): Cell {
   return {
     id: `clients-${count}`,
@@ -74,7 +74,7 @@ function clientsCell(count: number): Cell {
         topic: target.topic,
         recordBytes: KIB,
         batchBytes: 16 * KIB,
-        // The same number of requests is open, whoever many clients there are.
+        // The total number of requests in flight does not depend on the number of clients.
         inFlight: Math.max(1, Math.round(partitions / Math.max(3, count))),
         durationMs: context.seconds * 1000,
         warmupMs: context.warmupSeconds * 1000,
@@ -113,7 +113,7 @@ export const clients: Workload = {
 
 const FAN_OUT = { partitions: 12, recordBytes: KIB, batchBytes: 16 * KIB, megabytesPerSecond: 5 };
 
-/** A steady stream, read by `consumers` of all partitions each. */
+/** Each consumer reads all partitions of a steady stream. */
 async function runFanOut(context: Context, consumers: number): Promise<Outcome> {
   const target = await context.createTopic(FAN_OUT.partitions, { ready: 'empty' });
   const perSecond = (FAN_OUT.megabytesPerSecond * 1e6) / FAN_OUT.batchBytes;
@@ -129,7 +129,7 @@ async function runFanOut(context: Context, consumers: number): Promise<Outcome> 
     Array.from({ length: consumers }, () =>
       tailPartitions(target, (partition, first) => {
         const nowMs = performance.now();
-        // Batches go round the partitions in turn, so its place tells which one it is.
+        // Batches are sent round-robin, so partition and offset identify a batch.
         const index = (first / recordsPerBatch) * FAN_OUT.partitions + partition;
         if (index >= warmup && index < total) latency.record(nowMs - dueMs[index]!);
       }),
@@ -185,7 +185,7 @@ async function runFanOut(context: Context, consumers: number): Promise<Outcome> 
 
 export const fanOut: Workload = {
   name: 'fan-out',
-  about: `${FAN_OUT.megabytesPerSecond} MB/s into 12 partitions, all of it read by each of so many consumers; CPU per GB delivered`,
+  about: `${FAN_OUT.megabytesPerSecond} MB/s into 12 partitions, which every consumer reads in full; CPU per GB delivered`,
   everyday: false,
   curve: {
     title: 'One topic read by many',

@@ -1,4 +1,4 @@
-/** Compaction of one partition: with more keys than its table holds, as producers feel it, and the disk that it leaves. */
+/** Compaction of one partition: with more keys than fit its table, its effect on producers, and its disk use. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { BROKER_PROPERTIES } from '../../../src/broker/config/broker-properties.ts';
@@ -26,7 +26,7 @@ const PROMPT = ['log.cleaner.backoff.ms=500'];
 
 const lower = (name: string, unit: string, value: number): Figure => ({ name, unit, better: 'lower', value });
 
-/** Keys are numbers, and so is what their values begin with. */
+/** Keys are numbers, and values start with a version number. */
 class KeyedPartition {
   readonly #context: Context;
   readonly #router: Router;
@@ -74,7 +74,6 @@ class KeyedPartition {
     return this.#set(TOPIC_RESOURCE, this.#place.topic, 'cleanup.policy', 'compact');
   }
 
-  /** Of all brokers. */
   pace(bytesPerSecond: number): Promise<void> {
     return this.#set(BROKER_RESOURCE, '', RATE, `${bytesPerSecond}`);
   }
@@ -102,7 +101,7 @@ class KeyedPartition {
     if (found.includes(0)) throw new Error(`Key ${found.indexOf(0)} is lost`);
   }
 
-  /** All files of the first broker's replica, those that are being made or wait for their removal included. */
+  /** The size of broker 1's replica, including temporary files and those awaiting deletion. */
   diskBytes(): number {
     const topics = join(this.#context.system.dataDirectory!, 'broker-1/data/topics');
     const replica = join(topics, readdirSync(topics).find((name) => name.startsWith(`${this.#place.topic}-`))!);
@@ -141,7 +140,7 @@ async function runManyKeys(context: Context, keys: number): Promise<Outcome> {
   return { usage, figures };
 }
 
-/** Every two seconds the compaction all but stops or goes on, so that both sides get their share of whatever else the machine does. */
+/** Compaction is paused and resumed every two seconds, so that noise affects both measurements. */
 async function runBeside(context: Context): Promise<Outcome> {
   await context.system.start(PROMPT);
   const partition = await KeyedPartition.create(context, 100);

@@ -1,4 +1,4 @@
-/** Consumers that read from the beginning, as fast as they get it: from memory (the hot tail), from the page cache, and from the disk. */
+/** Consumer throughput from the brokers' memory, from the page cache and from disk. */
 import { readAll } from '../consume-throughput.ts';
 import { fill } from '../fill.ts';
 import { usageBetween } from '../machine.ts';
@@ -10,7 +10,7 @@ const PARTITIONS = 12;
 
 export interface ConsumeLoad {
   readonly megabytes: number;
-  /** The topic is read again and again for so long. */
+  /** How long the topic is read repeatedly. */
   readonly seconds: number;
   /** Before each pass the files are taken out of the page cache. */
   readonly evict: boolean;
@@ -23,7 +23,7 @@ export async function runConsume(context: Context, { megabytes, seconds, evict }
   let bytes = 0;
   let elapsedMs = 0;
   const directory = context.system.dataDirectory;
-  if (evict && directory === undefined) throw new Error('Where the brokers have their files is not known');
+  if (evict && directory === undefined) throw new Error("The brokers' data directory is unknown");
   const before = context.takeSnapshot();
   do {
     if (evict) await evictFiles(directory!, target.topic);

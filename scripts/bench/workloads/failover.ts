@@ -1,6 +1,6 @@
 /**
- * Leaders killed (SIGKILL) or frozen (SIGSTOP) one after the other under an open-loop producer, as a client library sees it: kafkajs with short retries. Each fault gives one pause, the longest
- * time between two acknowledgements; at the end everything is read back and compared with what was acknowledged.
+ * Kills or freezes leaders under an open-loop kafkajs producer with short retries. Each fault yields one pause: the
+ * longest time between two acknowledgements. Finally, all acknowledged records are read back.
  */
 import { Kafka, logLevel } from 'kafkajs';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -18,23 +18,23 @@ import { milliseconds } from './figures.ts';
 const METADATA_VERSION = 8;
 const FETCH_VERSION = 11;
 const RATE = 200;
-/** Of a topic that is there so that the client is connected to all brokers. */
+/** A second topic keeps the client connected to all brokers. */
 const PARTITIONS_ELSEWHERE = 12;
-/** Acknowledgements sooner than this after the fault were under way before it. */
+/** Acknowledgements this soon after a fault were already in flight. */
 const ECHO_MS = 20;
-/** How long the cluster runs on after it recovered, and before the next fault. */
+/** The pause between a recovery and the next fault. */
 const CALM_MS = 1_000;
 const RECOVERY_TIMEOUT_MS = 60_000;
-/** A broker that is frozen for so long goes on, whether the client found another leader or not. */
+/** A frozen broker is resumed after this time, even if the client has found no other leader. */
 const FREEZE_MAX_MS = 15_000;
 
 interface Faults {
   readonly signal: 'SIGKILL' | 'SIGSTOP';
   readonly count: number;
-  /** Of kafkajs. */
+  /** kafkajs settings. */
   readonly requestTimeoutMs: number;
   readonly metadataMaxAgeMs: number;
-  /** A connection on which a request goes unanswered for so long is closed. */
+  /** Closes a connection whose request has had no response for this long. */
   readonly silenceMs?: number;
 }
 
@@ -57,7 +57,7 @@ async function runFaults(context: Context, faults: Faults): Promise<Outcome> {
   });
   const producer = kafka.producer({ idempotent: false, metadataMaxAge: faults.metadataMaxAgeMs });
   await producer.connect();
-  // As a client that writes to several leaders: kafkajs asks only brokers that it is connected to who leads, and with one connection it would ask the frozen one until that goes on.
+  // kafkajs fetches metadata only from connected brokers. With one connection, it would wait for the frozen one.
   for (let partition = 0; partition < PARTITIONS_ELSEWHERE; partition++) {
     await producer.send({ topic: elsewhere.topic, acks: -1, messages: [{ partition, value: 'connects' }] });
   }
@@ -103,7 +103,7 @@ async function runFaults(context: Context, faults: Faults): Promise<Outcome> {
       const pid = context.system.pids().get(victim)!;
       const faultMs = performance.now();
       process.kill(pid, faults.signal);
-      // The end of a process costs CPU time that nobody could tell from that of others.
+      // An exiting process uses CPU time that would be counted as noise.
       while (faults.signal === 'SIGKILL' && rssMegabytesOf([pid]).some((left) => left > 0)) await sleep(5);
       const before = context.takeSnapshot();
       let resumed = false;
@@ -127,7 +127,7 @@ async function runFaults(context: Context, faults: Faults): Promise<Outcome> {
       await untilInSync(context, topic);
     }
   } catch (error) {
-    // Nobody reads the outcome, and the next cluster may listen on the same ports.
+    // Disconnect, because the next cluster may use the same ports.
     producer.disconnect().catch(() => undefined);
     throw error;
   } finally {
@@ -181,7 +181,7 @@ function longestGap(acksMs: readonly number[], sinceMs: number): number {
   return longest;
 }
 
-/** Numbers of the leader's broker and of the replicas in sync, as the first broker that answers says. */
+/** The leader and the size of the ISR, according to the first broker that responds. */
 async function partitionState(context: Context, topic: string): Promise<{ leader: number; inSync: number }> {
   const { endpoints } = context.system;
   for (const endpoint of endpoints) {
@@ -230,7 +230,7 @@ async function readBack(context: Context, topic: string): Promise<ReadonlyMap<st
     });
     const answer = responses[0]!.partitions[0]!;
     if (answer.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
-      // The broker that came back last takes its leadership again.
+      // The last restarted broker is taking its leadership back.
       connection.close();
       await sleep(CALM_MS);
       return readBack(context, topic);

@@ -1,4 +1,3 @@
-/** Figures that several workloads give, under the same names. */
 import type { Quantiles } from '../histogram.ts';
 import { type CpuUsage, rssMegabytesOf } from '../machine.ts';
 import type { Context, Figure } from '../workload.ts';
@@ -37,14 +36,13 @@ export function cpuPerGigabyte(context: Context, usage: CpuUsage, bytes: number)
   return [{ name: 'CPU of all brokers', unit: 's/GB', better: 'lower', value }, client];
 }
 
-/** Of the broker that has most. */
 export function residentMemory(context: Context): Figure[] {
   const megabytes = rssMegabytesOf(context.pids);
   if (megabytes.length === 0) return [];
   return [{ name: 'RSS of the largest broker', unit: 'MB', better: 'lower', value: Math.max(...megabytes) }];
 }
 
-/** A sentence about refused batches, by error code; undefined if there were none. */
+/** Describes the rejected batches, if any. */
 export function remarkOf(errors: ReadonlyMap<number, number>): string | undefined {
   if (errors.size === 0) return undefined;
   return [...errors].map(([code, count]) => `${count} batches refused with error ${code}`).join(', ');

@@ -1,4 +1,4 @@
-/** What the same bytes cost without a broker on this machine: a bare socket, a bare gRPC stream, bare writes. CPU seconds for each GB, of each side. */
+/** The CPU cost per GB of sockets, gRPC streams and disk writes on this machine, without a broker. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { createWriteStream, rmSync } from 'node:fs';
@@ -37,7 +37,7 @@ function figuresOf({ senderSeconds, receiverSeconds, elapsedMs }: Sent, bytes: n
   ];
 }
 
-/** A process of its own that receives `bytes` on a port that it names, and then says what CPU that took. */
+/** Runs `send` against a receiver process, and collects the CPU time of both. */
 async function withReceiver(
   kind: 'socket' | 'grpc',
   bytes: number,
@@ -137,7 +137,7 @@ async function appendToCache(context: Context, bytes: number): Promise<Outcome> 
   return { figures: [{ ...cpu!, name: 'CPU' }, throughput!] };
 }
 
-/** What the disk takes of the records that three brokers write, each to its log and, `twice`, to its partitions. */
+/** Disk throughput when three brokers write to their WALs and, with `twice`, to their partition files. */
 async function writeAsBrokers(context: Context, how: 'twice' | 'once'): Promise<Outcome> {
   const directories = Array.from({ length: BROKERS }, (_, i) => join(context.directory, `floor-disk-${i}`));
   const writers = directories.map((directory) =>

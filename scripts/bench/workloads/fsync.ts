@@ -1,6 +1,6 @@
 /**
- * Shows that acknowledgements wait for the disk: one producer sends a record, waits for its acknowledgement, sends the next. Then each round needs a flush of its own on a majority, so the second
- * most diligent of three brokers must have flushed at least once a round. Counted twice: by the brokers' own metric, and by the kernel's view of their system calls (strace).
+ * Shows that acknowledgements wait for the disk. One producer awaits each record, so at least two of three brokers must
+ * flush once per record. Flushes are counted both by the brokers' metric and by strace.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { type Context, type Figure, type Outcome, sleep, type Workload } from '.
 
 const PRODUCE_VERSION = 7;
 const SYNC_CALLS = ['fsync', 'fdatasync', 'sync_file_range', 'msync'];
-/** They do the same with files that were opened with O_DSYNC. */
+/** These are also syncs if the file was opened with O_DSYNC. */
 const WRITE_CALLS = ['pwrite64', 'pwritev'];
 const O_DSYNC = 0o10000;
 const ATTACH_MS = 1_500;
@@ -56,7 +56,7 @@ async function runFsync(context: Context): Promise<Outcome> {
   return { figures };
 }
 
-/** Each broker's count for each round, the most diligent first. */
+/** Each broker's count per round, highest first. */
 function perBroker(name: string, counts: readonly number[], roundCount: number): Figure[] {
   return [...counts]
     .sort((a, b) => b - a)
@@ -79,7 +79,7 @@ async function walFlushes(context: Context): Promise<number[] | undefined> {
   return counts;
 }
 
-/** Calls that make files durable, of each broker while `work` ran; undefined if it cannot be told. */
+/** Counts each broker's sync calls during `work`. Undefined if strace cannot attach. */
 async function traceSyncs(context: Context, work: () => Promise<void>): Promise<number[] | undefined> {
   const tracers: { process: ChildProcess; pid: number; file: string; ended: Promise<void> }[] = [];
   for (const [broker, pid] of context.system.pids()) {
@@ -101,7 +101,7 @@ async function traceSyncs(context: Context, work: () => Promise<void>): Promise<
   return tracers.map(({ pid, file }) => countCalls(readFileSync(file, 'utf8'), writtenThrough(pid)));
 }
 
-/** Descriptors of a process whose writes are durable when they end. */
+/** The process's file descriptors that have O_DSYNC. */
 function writtenThrough(pid: number): ReadonlySet<string> {
   const directory = `/proc/${pid}/fdinfo`;
   const isSo = (fd: string): boolean => {
@@ -113,7 +113,7 @@ function writtenThrough(pid: number): ReadonlySet<string> {
   return new Set(readdirSync(directory).filter(isSo));
 }
 
-/** Of strace's lines, which begin with a thread and a call as in `1234 pwrite64(17, ...`. */
+/** strace's lines look like `1234 pwrite64(17, ...`. */
 function countCalls(trace: string, writtenThrough: ReadonlySet<string>): number {
   let calls = 0;
   for (const [, name = '', fd = ''] of trace.matchAll(/^\d+ +(\w+)\((\d*)/gm)) {

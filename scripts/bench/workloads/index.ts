@@ -1,4 +1,4 @@
-/** All workloads, in the order in which they run: those that share warm clusters stand together. */
+/** In running order. Workloads that share warm clusters are adjacent. */
 import type { Workload } from '../workload.ts';
 import { backup } from './backup.ts';
 import { clients, connections, fanOut } from './clients.ts';

@@ -1,18 +1,18 @@
-/** What producers feel of the export of their own records into a table. */
+/** The effect of the Iceberg export on produce latency. */
 import { join } from 'node:path';
 import { maximumOfHalf, runAtHalf } from '../half-load.ts';
 import type { Context, Outcome, Workload } from '../workload.ts';
 import { cpuPerGigabyte, quantiles, recordsPerSecond, remarkOf } from './figures.ts';
 
 const HEAT_SECONDS = 15;
-/** Three commits with the shipped interval. */
+/** Covers three commits at the default interval. */
 const SECONDS_MIN = 30;
 
 async function runBesideExport(context: Context): Promise<Outcome> {
   await context.system.start([`iceberg.warehouse=${join(context.directory, 'lake')}`]);
   const maximum = await maximumOfHalf(context, HEAT_SECONDS);
   const seconds = Math.max(context.seconds, SECONDS_MIN);
-  // The first stretch after the load of the maximum has a tail of its own.
+  // Discard the first run, whose tail latency still reflects the maximum load.
   await runAtHalf(context, maximum.recordsPerSecond, { seconds });
   await context.deleteTopics();
   const alone = await runAtHalf(context, maximum.recordsPerSecond, { seconds });
@@ -33,12 +33,12 @@ async function runBesideExport(context: Context): Promise<Outcome> {
 
 export const lake: Workload = {
   name: 'lake',
-  about: 'Producing at half of the own maximum, without and with an export of the same records into an Iceberg table',
+  about: 'Producing at half of the maximum throughput, without and with an Iceberg export of the same records',
   everyday: false,
   cells: () => [
     {
       id: 'lake-half',
-      label: 'at half of the own maximum',
+      label: 'at half of its maximum',
       ownCluster: true,
       flotillaOnly: true,
       run: runBesideExport,

@@ -9,19 +9,19 @@ import { cpuPerGigabyte, quantiles, recordsPerSecond, remarkOf, residentMemory }
 const RECORD_BYTES = 100;
 
 /**
- * A fresh cluster is hot when it has stopped to compile: when it is not busy with a load that it should hardly feel, and not less busy than in the stretch before. Three Java virtual machines on two
- * cores need most of a minute for that, and their latency is ten times as long until then.
+ * A cluster is warm once its CPU use under a light load is low and has stopped falling. Three JVMs on two cores need
+ * most of a minute for that, and have ten times the latency until then.
  */
 const HEAT_RATE = 2000;
 const HEAT_STRETCH_SECONDS = 5;
 const HEAT_STRETCHES = { short: { min: 1, max: 2 }, full: { min: 3, max: 8 } };
-/** Of all cores. */
+/** A fraction of all cores. */
 const BUSY_SHARE = 0.5;
 const STEADY_SHARE = 0.93;
-/** The maximum is measured with code that has hardly seen such load before. */
+/** An extra warm-up, because the light load did not exercise the code for large batches. */
 const MAXIMUM_HEAT_SECONDS = { short: 4, full: 15 };
 
-/** One stretch on a topic of its own, the first seconds of which do not count. */
+/** One measurement on a new topic, after a warm-up. */
 async function measureRate(
   context: Context,
   load: { readonly rate: number; readonly seconds: number; readonly warmupSeconds: number; readonly consume: boolean },
@@ -97,12 +97,8 @@ async function runHalf(context: Context): Promise<Outcome> {
 export const latency: Workload = {
   name: 'latency',
   about:
-    'Open loop; 1 partition and a record a request, or half of the own maximum with 12 partitions and batches of 16 KB; clusters alone on the machine',
+    'Open loop, with one cluster running at a time: single records to 1 partition, or half of the maximum throughput with 12 partitions and 16 KB batches',
   everyday: true,
   heatAlone: heatLatency,
-  cells: () => [
-    rateCell(200),
-    rateCell(2000),
-    { id: 'latency-half', label: 'at half of the own maximum', run: runHalf },
-  ],
+  cells: () => [rateCell(200), rateCell(2000), { id: 'latency-half', label: 'at half of its maximum', run: runHalf }],
 };

@@ -63,7 +63,7 @@ export const start: Workload = {
   ],
 };
 
-/** One metric of a broker of ours; undefined if there is none. */
+/** Undefined if the broker has no such metric. */
 export async function metricOf(context: Context, broker: number, name: string): Promise<number | undefined> {
   const text = await context.system.metrics(broker);
   const line = text?.split('\n').find((candidate) => candidate.startsWith(`${name} `));
@@ -109,7 +109,7 @@ function restartCell(partitions: number, megabytes: number): Cell {
   };
 }
 
-/** Milliseconds since `startMs` until some broker that answers names a leader, other than the broker on `except`, for every partition. */
+/** The milliseconds from `startMs` until a broker lists a leader other than `except` for every partition. */
 async function untilAllLed(
   endpoints: readonly Endpoint[],
   topic: string,
@@ -174,7 +174,7 @@ async function runMany(context: Context, partitions: number): Promise<Outcome> {
   const led = [...leaders.values()].filter(({ port }) => port === victimEndpoint!.port).length;
   const startMs = performance.now();
   process.kill(context.system.pids().get(victim)!, 'SIGKILL');
-  // The CPU time of a process that is gone cannot be seen, so the count begins without it.
+  // Start counting after the kill, because the CPU time of an exited process is not visible.
   const before = context.takeSnapshot();
   const { endpoints } = context.system;
   const failoverMs = await untilAllLed(endpoints, topic, { startMs, partitions, except: victimEndpoint });

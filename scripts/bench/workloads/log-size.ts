@@ -11,7 +11,7 @@ import { milliseconds, residentMemory } from './figures.ts';
 const FETCH_VERSION = 11;
 const FETCH_BYTES = 64 * 1024;
 const READS = 100;
-/** Reads at one place are spread over this share of the log, so that they are not one read and its echoes. */
+/** Reads are spread over this fraction of the log, so that they do not all hit the same cached page. */
 const SPREAD = 0.02;
 
 async function runLogSize(context: Context, megabytes: number): Promise<Outcome> {
@@ -47,7 +47,7 @@ async function runLogSize(context: Context, megabytes: number): Promise<Outcome>
     for (const temperature of ['cold', 'warm']) {
       const histogram = new Histogram();
       for (let i = 0; i < READS; i++) {
-        // A step that visits all places in an order without runs.
+        // This step visits every position, but never sequentially.
         const within = ((i * 37) % READS) / READS;
         const startedMs = performance.now();
         await readAt(Math.floor(records * (share + within * SPREAD)));

@@ -1,4 +1,4 @@
-/** Closed-loop producers: how much the brokers take, and what it costs them, over partitions, record size and batch size. */
+/** Closed-loop produce throughput and CPU cost, by partition count, record size and batch size. */
 import { usageBetween } from '../machine.ts';
 import { produceThroughput } from '../produce-throughput.ts';
 import type { Cell, Context, Outcome, Workload } from '../workload.ts';
@@ -14,7 +14,7 @@ import {
 const IN_FLIGHT = 5;
 const KIB = 1024;
 const PARTITIONS_PER_REQUEST_MAX = 8;
-/** Bytes that one producer has under way to one leader at most, so that large batches do not ask for more memory than clients have (Kafka's `buffer.memory` is 32 MB in all). */
+/** Per producer and leader. Real clients have no more memory: Kafka's `buffer.memory` is 32 MB in total. */
 const IN_FLIGHT_BYTES_MAX = 10_000_000;
 
 export interface ProduceLoad {
@@ -155,7 +155,7 @@ export const brokers: Workload = {
       run: async (context) => {
         await context.system.start();
         const load: ProduceLoad = { partitions: 12, recordBytes: KIB, batchBytes: 64 * KIB };
-        // What a fresh process compiles is not what is compared.
+        // The first run is a warm-up.
         await runProduce(context, load);
         return runProduce(context, load);
       },

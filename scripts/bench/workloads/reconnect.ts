@@ -46,7 +46,6 @@ async function run(context: Context, count: number): Promise<Outcome> {
   };
 }
 
-/** By partition. */
 async function epochsOf(context: Context, topic: string): Promise<number[]> {
   const connection = await openBareConnection(context.system.endpoints[0]!);
   const { topics } = await connection.request(metadataApi, 8, { topics: [{ name: topic }] });

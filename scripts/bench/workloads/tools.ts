@@ -1,18 +1,18 @@
-/** Cross-check with the tools of the other system on both systems, and what their client itself costs: the script runs them as `produce` and `consume`. */
+/** Cross-checks both systems with the peer's own performance tools. */
 import { type CpuSnapshot, usageBetween } from '../machine.ts';
 import { runPeerTool, watchPeerTool } from '../peer-system.ts';
 import type { Cell, Context, Figure, Outcome, Workload } from '../workload.ts';
 import { cpuPerGigabyte, megabytesPerSecond, milliseconds, recordsPerSecond } from './figures.ts';
 import { heatLatency } from './latency.ts';
 
-const NO_TOOLS = 'The tools are in the script of the peer: --peer-script';
+const NO_TOOLS = "This workload needs the peer's tools: set --peer-script";
 const RECORD_BYTES = 1024;
-/** The tool's own virtual machine starts cold, on the cores that the brokers need: what it does in the first seconds does not count. */
+/** The tool's JVM starts cold and competes with the brokers, so its first seconds do not count. */
 const TOOL_HEAT_SECONDS = { short: 5, full: 10 };
 const MEASURED_SECONDS = { short: 5, full: 15 };
 /** A tool reports every 5 s, if something was acknowledged. */
 const REPORT_SECONDS_MAX = 30;
-/** Nobody sends so many; the tool is ended when enough was seen. */
+/** The tool is killed long before it has sent this many records. */
 const ENDLESS = 1_000_000_000;
 
 interface Produced {
@@ -47,7 +47,7 @@ async function runTools(context: Context, partitions: number): Promise<Outcome> 
   };
 }
 
-/** Whole intervals of the tool's own reports, the first ones left out; and all records that were acknowledged, those included. */
+/** `produced` covers whole report intervals after the warm-up. `total` counts all acknowledged records. */
 async function produceForAWhile(
   context: Context,
   script: string,
@@ -71,7 +71,7 @@ async function produceForAWhile(
       if (report === undefined) return false;
       total += report.records;
       if (before === undefined) {
-        // The report comes with the first record after its interval, so its last moment is now.
+        // A report is printed as soon as its interval ends.
         if (performance.now() - startedMs >= heatSeconds * 1000) before = context.takeSnapshot();
         return false;
       }
@@ -85,7 +85,7 @@ async function produceForAWhile(
   return { produced: { records, meanMs: latencyMs / records, before: before!, after: after! }, total };
 }
 
-/** A line for an interval; those of the summaries, which have percentiles, are none. */
+/** Parses an interval line. Undefined for summaries and other lines. */
 export function parseReport(line: string): { records: number; meanMs: number } | undefined {
   const match =
     /^(\d+) records sent, [\d.]+ records\/sec \([^)]*\), ([\d.]+) ms avg latency, [\d.]+ ms max latency\.$/.exec(

@@ -1,4 +1,4 @@
-/** Begin, send one record, commit, again and again: each producer has its own transactional id and connections. */
+/** Repeats begin, one send and commit. Each producer has its own transactional id and connections. */
 import { Histogram } from '../histogram.ts';
 import { usageBetween } from '../machine.ts';
 import { Router } from '../router.ts';
@@ -10,7 +10,7 @@ const PARTITIONS = 12;
 const RECORD_BYTES = 1024;
 const TIMEOUT_MS = 60_000;
 const PROTOCOLS = [1, 2] as const;
-/** With each protocol, in lengths of a measured stretch. */
+/** The warm-up for each protocol, as a multiple of the measurement time. */
 const HEAT_STRETCHES = 4;
 
 interface Load {
