@@ -1,4 +1,4 @@
-/** The backup of the cluster. The broker that leads the metadata keeps it, and is the only one that knows how far it is. */
+/** Backup metrics. Only the backup leader, which is the controller, reports how current the backup is. */
 import type { Registry } from 'prom-client';
 import type { MetricTable } from '../../broker/metrics/collected-metric.ts';
 import {
@@ -64,7 +64,7 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_failures_total',
-      help: 'Backup rounds that failed to create a recovery point; see the broker log',
+      help: 'Failed backup rounds and cleanups; see the broker log',
     },
     () => backup.counters.failures,
   );
@@ -72,7 +72,7 @@ function register(registry: Registry, backup: Backup): void {
     registry,
     {
       name: 'backup_deletions_refused_total',
-      help: 'Times that the object store denied backup deletions; expected if the credentials lack delete permission',
+      help: 'Hourly cleanups of the backup that failed; expected if the credentials lack delete permission',
     },
     () => backup.counters.refusedRemovals,
   );

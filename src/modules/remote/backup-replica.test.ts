@@ -8,7 +8,7 @@ import { TransactionExtension } from '../transactions/transaction-extension.ts';
 import { decodeTransactionalIds } from '../transactions/transactional-id.ts';
 import { BackupReplica } from './backup-replica.ts';
 
-it('BackupReplica reads no state that the backup has, and encodes a captured one later as it was', async () => {
+it('BackupReplica skips an unchanged state, and encodes a captured state as of the time of capture', async () => {
   const extension = new TransactionExtension();
   const fixture = new PartitionFixture({ extension: () => extension });
   const stateMachine = await fixture.start();

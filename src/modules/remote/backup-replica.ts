@@ -1,4 +1,4 @@
-/** One replica for the backup of the cluster: its state as a leader gives it to a follower, and its records. */
+/** Adapts a replica for the backup. Its state is captured as for a snapshot transfer. */
 
 import { type BatchRun, readBatchRun } from '../../broker/partition/batch-run.ts';
 import type { CompactionState } from '../../broker/partition/compaction/compaction-state.ts';
@@ -18,7 +18,7 @@ export interface BackupCapture extends StateCapture {
   readonly hold: CompactionHold;
 }
 
-/** Longer than the capture and upload of a round. It ends the hold of a round that was abandoned. */
+/** Longer than a round's capture and upload. Releases the compaction hold of an abandoned round. */
 const HOLD_MS = 75_000;
 
 export class BackupReplica {
@@ -27,7 +27,7 @@ export class BackupReplica {
 
   constructor(log: PartitionLog) {
     const { stateMachine } = log.group;
-    assert(stateMachine instanceof PartitionStateMachine, 'A partition has the state machine of one');
+    assert(stateMachine instanceof PartitionStateMachine, 'A partition must have a PartitionStateMachine');
     this.#log = log;
     this.#machine = stateMachine;
   }
@@ -53,7 +53,7 @@ export class BackupReplica {
     return compaction.to === 0 ? undefined : compaction;
   }
 
-  /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. */
+  /** Covers everything acknowledged before the call. Undefined if this broker cannot confirm its leadership. */
   async capture(knownIndex: number, knownTerm?: number): Promise<BackupCapture | 'same' | undefined> {
     const isConfirmed = await new Promise<boolean>((resolve) => this.#log.group.readBarrier(resolve));
     if (!isConfirmed) return undefined;
@@ -69,12 +69,11 @@ export class BackupReplica {
     };
   }
 
-  /** See {@link readBatchRun}. */
   read(from: number, to: number): Promise<BatchRun | undefined> {
     return readBatchRun(this.#log, from, to);
   }
 
-  /** The offset that has about so many bytes between it and `to`, or the log start. */
+  /** The offset about `sizeBytes` before `to`, but not below the log start. */
   offsetBefore(to: number, sizeBytes: number): number {
     let leftBytes = sizeBytes;
     for (const { baseOffset, nextOffset, sizeBytes: segmentBytes } of this.#log.parts.toReversed()) {
@@ -90,7 +89,7 @@ export class BackupReplica {
     return this.logStartOffset;
   }
 
-  /** About as many bytes are stored between two offsets. */
+  /** An estimate, in bytes. */
   sizeBetween(from: number, to: number): number {
     let sum = 0;
     for (const { baseOffset, nextOffset, sizeBytes } of this.#log.parts) {

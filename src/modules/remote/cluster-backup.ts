@@ -1,4 +1,4 @@
-/** Puts the backup of the cluster into a broker: what its keeper has to know of the cluster, and the questions between brokers. */
+/** Connects the backup to a broker: its view of the cluster, and the requests between brokers. */
 
 import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
@@ -32,9 +32,9 @@ interface ClusterBackupOptions extends BrokerCore {
 
 export interface BackupPlace {
   readonly store: ObjectStore;
-  /** In front of all keys: empty, or with a slash at its end. */
+  /** The prefix of all keys. It is empty or ends with a slash. */
   readonly prefix: string;
-  /** For tests in which hours are seconds, and megabytes are bytes. */
+  /** Tests override these to scale sizes and times down. */
   readonly rules?: ExtentRules;
   readonly pointsKept?: Omit<RetentionRules, 'retentionMs'>;
   readonly sweepMs?: number;
@@ -149,7 +149,7 @@ function takenOverFolders({ cluster, openStore }: ClusterBackupOptions): TakenOv
 function capture(state: MetadataState): MetadataCapture {
   return {
     featureLevel: state.featureLevel,
-    // Without the offsets of groups nobody goes on where they were.
+    // Internal topics are always included: consumers need their committed offsets to resume.
     partitions: [...state.topics.values()]
       .filter((topic) => topic.isInternal || isInBackup(topic))
       .flatMap(({ name, topicId, isInternal, partitions }) =>
@@ -167,7 +167,7 @@ function capture(state: MetadataState): MetadataCapture {
     encode: () => encodeMetadataState(state),
     fingerprint() {
       const bytes = encodeMetadataState(state.with({ appliedIndex: 0, appliedTerm: 0, clusterTimeMs: undefined }));
-      // Their own checksum is at their end: with it, the checksum of any state is the same.
+      // Skip the trailing checksum, with which every state would have the same CRC.
       return crc32c(bytes.subarray(0, -4));
     },
   };

@@ -1,5 +1,3 @@
-/** What is wrong with the backup and with tiered topics. */
-
 import type { Finding } from '../../admin-api/finding.ts';
 import { named } from '../../broker/findings/named.ts';
 import type { BrokerId } from '../../std/brands.ts';
@@ -14,10 +12,10 @@ export function* backupFindings(backup: Backup): Generator<Finding> {
     yield {
       code: 'taken-over',
       severity: 'critical',
-      problem: 'Another cluster has taken the place of this one',
-      cause: 'Somebody restored its backup with --take-over',
-      consequence: 'It takes no records',
-      remedy: 'Send clients to the other cluster. To go on with this one all the same: flotilla backup reopen',
+      problem: 'Another cluster has taken over from this one',
+      cause: 'Its backup was restored into that cluster with --take-over',
+      consequence: 'This cluster rejects writes',
+      remedy: 'Point clients at the other cluster. To keep using this one: flotilla backup reopen',
     };
   }
   const ageMs = backup.recoveryPointAgeMs();
@@ -25,10 +23,10 @@ export function* backupFindings(backup: Backup): Generator<Finding> {
     yield {
       code: 'backup-old',
       severity: 'warning',
-      problem: `The backup of the cluster is ${Math.round(ageMs / 60_000)} min old`,
-      cause: 'The bucket can not be written, or brokers are away; flotilla backup status says which',
-      consequence: 'The loss of all brokers would cost the records since then',
-      remedy: 'flotilla backup status, and what it says',
+      problem: `The backup is ${Math.round(ageMs / 60_000)} min old`,
+      cause: 'The bucket is not writable, or brokers are offline',
+      consequence: 'If all brokers are lost, newer records are lost too',
+      remedy: 'Find the cause: flotilla backup status',
     };
   }
 }
@@ -39,12 +37,14 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
     yield {
       code: tier.isBucketFull ? 'bucket-full' : 'bucket-away',
       severity: 'warning',
-      problem: `${broker} can not copy records of tiered topics into the bucket`,
-      cause: tier.isBucketFull ? 'It is full, or its quota is used up' : 'The log says how the store answers',
-      consequence: 'They stay on the disks of the brokers, which fill up',
+      problem: `${broker} cannot upload records of tiered topics to the bucket`,
+      cause: tier.isBucketFull
+        ? 'The bucket is full, or its quota is used up'
+        : "The broker's log has the object store's error",
+      consequence: "The records stay on the brokers' disks, which may fill up",
       remedy: tier.isBucketFull
-        ? 'Give the bucket more room, or keep less: retention.ms, backup.keep.deleted.ms'
-        : 'Look at remote.storage.url, the credentials (s3.*) and the store itself',
+        ? 'Add capacity to the bucket, or reduce retention.ms or backup.keep.deleted.ms'
+        : 'Check remote.storage.url, the credentials (s3.*) and the object store',
     };
   }
   const missing = tier.missingObjects();
@@ -53,10 +53,10 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
     yield {
       code: 'tiered-objects-missing',
       severity: 'critical',
-      problem: `${broker} misses objects of tiered topics in the bucket: ${named(missing.map((each) => `${each.topic}-${each.partition}`))}`,
-      cause: `${address} was deleted, or this broker has another remote.storage.url than the one that uploaded it`,
-      consequence: 'Consumers and restores fail at their records, unless brokers still have them. Disks may fill up',
-      remedy: `Correct the property, or put the objects back from a copy of the bucket. As a last resort, copy what can still be read of ${topic}-${partition} below offset ${next}, and delete all of that with DeleteRecords`,
+      problem: `${broker} cannot find objects of tiered partitions in the bucket: ${named(missing.map((each) => `${each.topic}-${each.partition}`))}`,
+      cause: `${address} was deleted, or was uploaded by a broker with a different remote.storage.url`,
+      consequence: 'Consumers and restores fail at these records, unless brokers still have them. Disks may fill up',
+      remedy: `Correct the property, or restore the objects from a copy of the bucket. As a last resort, save the readable records of ${topic}-${partition} below offset ${next}, then delete up to that offset with DeleteRecords`,
     };
   }
 }

@@ -1,8 +1,8 @@
 /**
- * What a broker has in the place of `remote.storage.url`: the records of tiered topics, and its part in the backup of the cluster. They share the place and the limit on uploads. The backup names the
- * objects of tiered topics instead of having copies, so these stay as long as it needs them.
+ * Tiered storage and the backup, which share `remote.storage.url` and the upload rate limit. The backup refers to
+ * tiered objects instead of copying them, so they are kept as long as it needs them.
  *
- * Records are read from there as soon as there are partitions; the rest begins when the broker takes part in its cluster.
+ * Reads work as soon as partitions exist. Everything else starts when the broker has joined its cluster.
  */
 
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
@@ -20,7 +20,7 @@ import { Tier, type TieredCluster } from './tier/tier.ts';
 import { TIER_RULES, type TierRules } from './tier/tier-rules.ts';
 
 export interface RemotePlace extends BackupPlace {
-  /** For tests, as the backup's. */
+  /** For tests. */
   readonly tierRules?: TierRules;
 }
 

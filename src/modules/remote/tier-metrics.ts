@@ -1,4 +1,4 @@
-/** Tiered topics: what this broker copies to the bucket, reads and removes there. Named after Kafka's metrics of the same meaning. */
+/** Tiered storage metrics, named after their equivalents in Kafka. */
 import type { Registry } from 'prom-client';
 import type { MetricTable } from '../../broker/metrics/collected-metric.ts';
 import {

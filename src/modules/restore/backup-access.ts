@@ -1,4 +1,4 @@
-/** What a restore needs of a backup before anything is created: that every broker reads it and has room, and that nobody removes it meanwhile. */
+/** Prepares a restore: checks that every broker can read the backup and has space, and holds the recovery point. */
 
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
@@ -24,7 +24,7 @@ export interface BackupAccessOptions {
 }
 
 interface Seen {
-  /** Of the point, as that broker finds it. */
+  /** The size of the recovery point's object, if the broker finds it. */
   readonly sizeBytes?: number | undefined;
   readonly freeBytes: number;
 }
@@ -40,7 +40,7 @@ export class BackupAccess {
     options.raft.serve(SEES_SERVICE, async (_, payload) => encodeMessage(await this.#sees(decodeMessage(payload))));
   }
 
-  /** Each broker reads the backup by itself, and must have room for its share of so many bytes. */
+  /** Each broker reads the backup itself, and needs space for its share of `storedBytes`. */
   async checkBrokers({ folder, point }: FoundPoint, address: string, storedBytes: number): Promise<void> {
     const { controller, raft, freeBytesMin } = this.#options;
     const question = { address, clusterId: point.clusterId, point: point.number };
@@ -52,23 +52,23 @@ export class BackupAccess {
         const answer = await raft
           .request(broker, SEES_SERVICE, encodeMessage(question), REQUEST_TIMEOUT_MS)
           .catch((error: Error) => {
-            throw new Error(`Broker ${broker} can not read ${address}: ${error.message}`);
+            throw new Error(`Broker ${broker} cannot read ${address}: ${error.message}`);
           });
         const { sizeBytes, freeBytes } = decodeMessage<Seen>(answer);
         if (sizeBytes !== expected) {
           throw new Error(
-            `Broker ${broker} does not find point ${point.number} at ${address}: all brokers need access`,
+            `Broker ${broker} cannot find recovery point ${point.number} at ${address}: all brokers need access`,
           );
         }
         if (freeBytes - freeBytesMin >= shareBytes) return;
         throw new Error(
-          `Broker ${broker} has ${freeBytes} bytes free, and its share of the backup takes about ${Math.ceil(shareBytes)}`,
+          `Broker ${broker} has ${freeBytes} bytes free, but needs about ${Math.ceil(shareBytes)} plus disk.free.min.bytes for its share of the backup`,
         );
       }),
     );
   }
 
-  /** So that whoever writes the backup removes nothing that is needed here. `name`: of nothing else that is ever restored. False: the backup can only be read. */
+  /** Keeps the point's data from expiring. `name` must be unique to this restore. False if the backup is read-only. */
   async hold({ folder, point }: FoundPoint, name: string): Promise<boolean> {
     const { environment, log } = this.#options;
     try {
@@ -78,7 +78,7 @@ export class BackupAccess {
       if (!(error instanceof ObjectStoreError) || error.kind === 'unavailable') throw error;
       log.warn(
         { reason: error.message },
-        'The backup can only be read: whoever writes it may remove the restored point before all of it is copied',
+        'The backup is read-only for this cluster, so the recovery point may expire before it is fully copied',
       );
       return false;
     }
@@ -89,7 +89,7 @@ export class BackupAccess {
     try {
       await releasePoint(new BackupFolder(store, prefix, clusterId), name);
     } catch (error) {
-      // There is none where nobody may write.
+      // A read-only backup has no hold to release.
       if (!(error instanceof ObjectStoreError) || error.kind === 'unavailable') throw error;
     }
   }

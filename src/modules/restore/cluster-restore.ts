@@ -1,6 +1,6 @@
 /**
- * Restores a whole backup into this cluster, which must be empty. Everything is looked at first; then one change of metadata creates all of it, and from there on the brokers fill their replicas by
- * themselves. So whoever asked may go away, and ask again.
+ * Restores a whole backup into this cluster, which must be empty. After all checks, one metadata change creates
+ * everything, and the brokers then copy the records on their own. So the client may disconnect and retry.
  */
 
 import type {
@@ -34,7 +34,7 @@ export class ClusterRestore {
     this.#takeOver = takeOver;
   }
 
-  /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
+  /** A failed check rejects with a user-facing error before anything is created. `isCheck` is a dry run. */
   async restore(wish: ClusterRestoreRequest, isCheck: boolean): Promise<FoundCluster> {
     const { openStore, controller, access, environment, log, staysInBucket } = this.#parts;
     const { restored, clusterId } = controller.image;
@@ -42,7 +42,7 @@ export class ClusterRestore {
     if (restored?.address === address) {
       if (wish.point !== undefined && wish.point !== restored.point) {
         throw new Error(
-          `This cluster was restored from point ${restored.point}. Point ${wish.point} needs a new, empty cluster`,
+          `This cluster was restored from recovery point ${restored.point}. Restoring point ${wish.point} needs a new, empty cluster`,
         );
       }
       if (wish.takesOver === true && !isCheck) await this.#takeOver.run();
@@ -68,7 +68,7 @@ export class ClusterRestore {
     const [lost] = sourceless;
     if (lost !== undefined && wish.skipDamaged !== true) {
       throw new Error(
-        `Point ${found.point.number} lacks topic ${captured.topicById(lost.topicId)!.name}. ${lost.problem}. Choose a later point with --point, or restore the rest with --skip-damaged`,
+        `Recovery point ${found.point.number} lacks topic ${captured.topicById(lost.topicId)!.name}. ${lost.problem}. Choose a later point with --point, or restore the rest with --skip-damaged`,
       );
     }
     const change: RestoreClusterChange = {
@@ -110,7 +110,7 @@ export class ClusterRestore {
       if (error instanceof RefusedError) await access.release(change.origin, hold);
       throw error;
     }
-    log.info({ address, ...description }, 'The cluster is restored from a backup: brokers fill their replicas');
+    log.info({ address, ...description }, 'Restoring the cluster from a backup: brokers are copying the records');
     if (wish.takesOver === true) await this.#takeOver.run();
     return description;
   }
@@ -121,7 +121,7 @@ export class ClusterRestore {
     try {
       await this.#takeOver.check(folder, clusterId);
     } catch (error) {
-      // An earlier attempt may have ended before anything was created: nobody else would let go of the point.
+      // An interrupted earlier attempt may have left a hold that nothing else would release.
       const hold = clusterHold(controller.image.clusterId, { point: point.number });
       if (!isCheck) await access.release({ address, clusterId }, hold);
       throw error;
@@ -145,7 +145,7 @@ export class ClusterRestore {
     };
   }
 
-  /** Notes that the backup is not needed any more, once that is so. */
+  /** Releases the hold and marks the restore complete once every replica has its records. */
   async finish(): Promise<void> {
     const { controller, progress, access } = this.#parts;
     const { restored, clusterId } = controller.image;

@@ -8,7 +8,7 @@ import { decodeTransactionalIds } from '../transactions/transactional-id.ts';
 
 const READS_AT_ONCE = 16;
 
-/** Those that the coordinators of a point had committed, and that some of its partitions may still have open. */
+/** Transactions that were decided as committed at the point, but may still be open in some of its partitions. */
 export async function readCommittedTransactions({ folder, point }: FoundPoint): Promise<CommittedTransactions> {
   const topicId = decodeMetadataState(point.metadata).topics.get(TRANSACTION_STATE_TOPIC)?.topicId;
   const waiting = point.rows.filter((row) => row.topicId === topicId);

@@ -1,4 +1,4 @@
-/** How much room the replicas of a restored point take on the brokers. */
+/** Estimates the disk space that all replicas of a restored point need. */
 
 import type { TopicImage } from '../../broker/cluster/metadata-image.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
@@ -9,9 +9,9 @@ import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 const READS_AT_ONCE = 16;
 
 export interface DiskBytesOptions {
-  /** Undefined: what each topic had. */
+  /** If undefined, each topic keeps its own. */
   readonly replicationFactor: number | undefined;
-  /** The records of such a topic go from the backup into the bucket of this cluster. */
+  /** Whether the topic's records are copied to this cluster's bucket instead of its disks. */
   staysInBucket(topic: TopicImage): boolean;
 }
 
@@ -31,7 +31,7 @@ export async function diskBytes({ folder, point }: FoundPoint, options: DiskByte
   return sum;
 }
 
-/** The size that the partition had. Points of earlier versions do not say it: what was not compacted yet is a lower bound. */
+/** The partition's former size. Points from earlier versions lack it, so the uncompacted part is a lower bound. */
 function compactedBytes(row: PointRow, state: Uint8Array): number {
   const { compaction, segments } = decodePartitionState(state);
   const parts = segments.length > 0 ? segments : row.extents.filter(({ next }) => next > compaction.to);

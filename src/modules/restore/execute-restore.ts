@@ -9,13 +9,13 @@ export class RefusedError extends Error {
   override name = 'RefusedError';
 }
 
-/** Rejects with a {@link RefusedError} if the metadata does not take it, and with another one if that is not known. */
+/** Throws a {@link RefusedError} if the change is rejected, and another error if the outcome is unknown. */
 export async function executeRestore(
   changes: ChangeClient,
   change: ChangeOf<'restoreCluster' | 'restoreTopic'>,
 ): Promise<void> {
   const executed = await changes.execute<typeof change.kind>(change, CHANGE_TIMEOUT_MS);
-  if (executed.kind === 'timedOut') throw new Error(`${executed.reason}. Ask again: nothing is done twice`);
+  if (executed.kind === 'timedOut') throw new Error(`${executed.reason}. It is safe to retry`);
   const { errorCode, errorMessage } = executed.result;
-  if (errorCode !== ErrorCode.NONE) throw new RefusedError(errorMessage ?? 'The cluster refuses the backup');
+  if (errorCode !== ErrorCode.NONE) throw new RefusedError(errorMessage ?? 'The cluster rejected the restore');
 }

@@ -1,4 +1,4 @@
-/** Makes an object of its own of each extent of backups, wherever it lies in which object: so they are read like those of tiered topics. */
+/** Presents each extent of a backup as a separate object, so that it can be read like a tiered object. */
 
 import type { ByteRange, ObjectStore } from '../../std/object-store.ts';
 import type { BackupFolder } from '../remote/backup/backup-folder.ts';
@@ -13,7 +13,7 @@ export class ExtentStore implements Pick<ObjectStore, 'location' | 'read'> {
   readonly location = 'backup:';
   readonly #places = new Map<string, ExtentPlace>();
 
-  /** The key under which it is read from now on. */
+  /** Returns the key for {@link read}. */
   add(folder: BackupFolder, place: Place): string {
     const key = `${folder.addressOf(place.key)} from ${place.position}`;
     this.#places.set(key, { folder, place });

@@ -14,7 +14,7 @@ const KEEPS_MORE = [
   ['retention.ms', isLonger],
 ] as const;
 
-/** The dynamic defaults of its old cluster that a topic needs to keep its records in this one. A point has no others. */
+/** The old cluster's dynamic defaults that a topic needs to keep its records. Static ones are not backed up. */
 export function inheritedConfigs(
   { configs: topicConfigs }: Pick<TopicImage, 'configs'>,
   clusters: { readonly captured: Defaults; readonly own: Defaults },

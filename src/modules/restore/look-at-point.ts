@@ -7,13 +7,13 @@ import { type Hole, type RepairedPoint, repairPoint } from './repair-point.ts';
 
 export interface LookOptions {
   readonly environment: Environment;
-  /** What is missing or damaged is left out, and named. All of the point is read then. */
+  /** Reads all data, and skips and reports what is missing or corrupt. */
   readonly skipsDamaged: boolean;
-  /** Nothing is created, not even in the backup. */
+  /** A dry run: nothing is written to the backup either. */
   readonly isCheck: boolean;
 }
 
-/** Before anything is created. Rejects with a sentence for people if something is missing, unless that is skipped. */
+/** Checks a point before a restore. Rejects with a user-facing error on missing data, unless it is skipped. */
 export async function lookAtPoint(found: FoundPoint, options: LookOptions): Promise<RepairedPoint> {
   if (options.skipsDamaged) return repairPoint(found, options);
   await checkPoint(found, (_, state) => void decodePartitionState(state));

@@ -1,4 +1,4 @@
-/** A point can lack partitions that its cluster was still restoring. They come from their own source, which may have expired. */
+/** A point can lack partitions that were still being restored. These need their source, which may have expired. */
 
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
 import type { RestoredTopic } from '../../broker/cluster/restored-topic.ts';
@@ -13,7 +13,7 @@ import { partOfPoint } from './part-of-point.ts';
 import type { Hole } from './repair-point.ts';
 
 export interface LostSources {
-  /** The point's metadata, in which these topics wait for nothing any more. */
+  /** The point's metadata, with the restores of the affected topics marked complete. */
   readonly captured: MetadataState;
   readonly holes: readonly Hole[];
 }
@@ -31,7 +31,7 @@ export async function findLostSources(
     const lacking = partitions.filter(({ partition }) => !rows.has(nameOf({ topicId, partition })));
     const flaw = lacking.length === 0 ? undefined : await flawOfSource(openStore, topicId, restored);
     if (flaw === undefined) continue;
-    const problem = `It has no records: it was still being restored from point ${restored.origin.point} at ${restored.origin.address}, which cannot be read (${flaw})`;
+    const problem = `It has no records: it was still being restored from recovery point ${restored.origin.point} at ${restored.origin.address}, which cannot be read (${flaw})`;
     holes.push(...lacking.map(({ partition }) => ({ topicId, partition, from: 0, to: 0, isStateLost: true, problem })));
     restoredTopics = restoredTopics.withChanges([[topicId, { ...restored, isComplete: true }]]);
   }
@@ -50,7 +50,7 @@ async function flawOfSource(
   } catch (error) {
     const { message } = error as Error;
     if (!(error instanceof ObjectStoreError) || error.kind !== 'unavailable') return message;
-    const need = `Topic ${restored.name} was still being restored from ${restored.origin.address}, which does not answer`;
+    const need = `Topic ${restored.name} was still being restored from ${restored.origin.address}, which is unavailable`;
     throw new Error(`${need}: ${message}. Try again, or choose a later point with --point`, { cause: error });
   }
 }

@@ -4,7 +4,7 @@ import { BackupDamageError, BackupFolder } from '../remote/backup/backup-folder.
 import { readHeldPoint } from '../remote/backup/holds.ts';
 import type { FoundPoint } from '../remote/backup/restorable-point.ts';
 
-/** What is restored from. `hold`: its name; the point itself is read where nobody could hold anything, and may be gone. */
+/** Reads a restore's point from its hold. Without a hold it reads the original, which may have expired. */
 export async function openPoint(
   openStore: OpenStore,
   { address, clusterId, point: number }: BackupOrigin,
@@ -14,5 +14,5 @@ export async function openPoint(
   const folder = new BackupFolder(store, prefix, clusterId);
   const point = (await readHeldPoint(folder, hold)) ?? (await folder.readPoint(number));
   if (point !== undefined) return { folder, point };
-  throw new BackupDamageError(`Point ${number} is not there any more at ${folder.addressOf('')}`);
+  throw new BackupDamageError(`Recovery point ${number} no longer exists at ${folder.addressOf('')}`);
 }

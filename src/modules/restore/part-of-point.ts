@@ -1,6 +1,6 @@
 import type { Point } from '../remote/backup/point.ts';
 
-/** The point with nothing but one topic. */
+/** Reduces a point to one topic. */
 export function partOfPoint(point: Point, topicId: string | undefined): Point {
   const rows = point.rows.filter((row) => row.topicId === topicId);
   const named = new Set(rows.flatMap(({ state, extents }) => [state.key, ...extents.map(({ key }) => key)]));

@@ -1,6 +1,6 @@
 /**
- * Copies the records of restored partitions from their backups to this broker, the newest first. Until then the partitions serve them from there; once every replica has all of its records, the backup is not
- * needed any more.
+ * Copies the records of restored partitions to this broker, newest first. Until then they are served from the backup,
+ * which is needed until every replica has all of its records.
  */
 
 import type { PartitionStateMachine } from '../../broker/partition/partition-state-machine.ts';
@@ -21,7 +21,7 @@ export interface RecordCopiesOptions {
   readonly log: Log;
   /** disk.free.min.bytes */
   readonly freeBytesMin: number;
-  /** On this broker, whether they are restored or not. */
+  /** All local replicas, restored or not. */
   replicas(): Iterable<RestoredReplica>;
   checkpointAgain(group: GroupId): void;
   fail(error: unknown): void;
@@ -29,19 +29,19 @@ export interface RecordCopiesOptions {
 
 const LOOK_MS = 500;
 const COPIES_MAX = 2;
-/** Become segments together: small extents would be small files. */
+/** Extents are copied in runs of this size, so that small extents do not become small segment files. */
 const RUN_BYTES = 64 * 2 ** 20;
-/** Runs that must fit on the disk: those under way, and as much again for compaction. */
+/** Runs that must fit on the disk: those in progress, and as many again for compaction. */
 const RUNS_IN_ROOM = 2 * COPIES_MAX;
 const PROBLEM_MS = 5_000;
-/** A checkpoint is durable by then, as a rule. */
+/** A checkpoint is usually durable within this time. */
 const CHECKPOINT_MS = 1_000;
 
 export class RecordCopies {
   readonly #options: RecordCopiesOptions;
   readonly #looking: BackgroundTask;
   readonly #busy = new Set<GroupId>();
-  /** Of those that were tried in vain. */
+  /** The last error of each failing replica. */
   readonly #problems = new Map<GroupId, string>();
   readonly #pausedUntilMs = new Map<GroupId, number>();
 
@@ -63,7 +63,6 @@ export class RecordCopies {
     this.#looking.stop();
   }
 
-  /** Why the records of a replica do not come now. */
   problemOf(groupId: GroupId): string | undefined {
     return this.#problems.get(groupId);
   }
@@ -95,7 +94,7 @@ export class RecordCopies {
       .finally(() => this.#busy.delete(groupId));
   }
 
-  /** What is copied counts once a crash can not take it away, and dropped files make way for new ones. */
+  /** A checkpoint makes the copied records durable, and frees dropped files so that new ones can replace them. */
   #secure(groupId: GroupId): void {
     this.#pause(groupId, CHECKPOINT_MS);
     this.#options.checkpointAgain(groupId);
@@ -105,7 +104,7 @@ export class RecordCopies {
     this.#pausedUntilMs.set(groupId, this.#options.environment.clock.monotonicMs() + durationMs);
   }
 
-  /** The newest of the records that are missing. `blocked`: dropped files are in their way. */
+  /** Copies the newest missing records. `blocked` means that dropped files must be deleted first. */
   async #copy({ machine, topicId, partition }: RestoredReplica): Promise<'copied' | 'blocked' | 'compacting'> {
     const { source, environment, freeBytesMin } = this.#options;
     const { log } = machine;
@@ -116,16 +115,16 @@ export class RecordCopies {
     const run = lastRun(row === undefined ? [] : restoredExtents(row), log, runBytes);
     if (run.length === 0) throw new Error(`The backup has no records before offset ${log.localStartOffset}`);
     if (run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > roomBytes) {
-      throw new Error('They would take the disk below disk.free.min.bytes: free some space, or enlarge it');
+      throw new Error('Copying would take the disk below disk.free.min.bytes: free some space, or enlarge the disk');
     }
     const batches = read(folder, run, source.records.pace);
     return (await machine.prepend({ fromOffset: run[0]!.base, batches })) ? 'copied' : 'blocked';
   }
 
-  /** The backup of a compacted topic has all values that were ever written, which may be far more than the disk holds. */
+  /** The backup of a compacted topic includes superseded values, so it may be far larger than the disk. */
   #waitsForCompaction(machine: PartitionStateMachine, roomBytes: number): boolean {
     const { log, compaction } = machine;
-    // An unfinished task must not see more records arrive.
+    // Records must not be added during a compaction.
     if (machine.compactionTask() !== undefined) return true;
     const neededBytes = RUNS_IN_ROOM * RUN_BYTES + Math.min(log.sizeBytes, log.settings.segmentBytes);
     if (compaction.to === 0 || roomBytes >= neededBytes) return false;
@@ -138,7 +137,7 @@ export class RecordCopies {
 
   #failed({ groupId, topicId, partition }: RestoredReplica, { message }: Error): void {
     if (this.#problems.get(groupId) !== message) {
-      this.#options.log.warn({ topicId, partition, reason: message }, 'Restored records are not copied now');
+      this.#options.log.warn({ topicId, partition, reason: message }, 'Cannot copy restored records; retrying');
     }
     this.#problems.set(groupId, message);
     this.#pause(groupId, PROBLEM_MS);

@@ -1,5 +1,6 @@
 /**
- * What a backup still has, where some of it is missing or damaged: each log begins behind its last hole. All of it is read for that, so that nothing is found out when there is a cluster that waits for it.
+ * Salvages a point with missing or corrupt objects: each log starts after its last hole. All data is read up front, so
+ * that no corruption is discovered after the topics are created.
  */
 
 import type { NamedHole } from '../../admin-api/restore.ts';
@@ -32,7 +33,7 @@ export interface RepairedPoint {
 
 interface Examined {
   readonly row: PointRow;
-  /** In the place of the lost one. */
+  /** A rebuilt state, if the original is lost. */
   readonly state: Uint8Array | undefined;
   readonly hole: Hole | undefined;
 }
@@ -40,7 +41,7 @@ interface Examined {
 const READS_AT_ONCE = 8;
 const NONCE_BYTES = 8;
 
-/** Rejects if the store can not be asked: that is no damage. */
+/** Rejects if the object store fails, because that is not corruption. */
 export async function repairPoint(
   { folder, point }: FoundPoint,
   { environment, isCheck }: { readonly environment: Pick<Environment, 'timers' | 'random'>; readonly isCheck: boolean },
@@ -80,7 +81,7 @@ async function examine(folder: BackupFolder, row: PointRow, rules: CompactionRul
   const all = restoredExtents(row);
   const extents: Extent[] = [];
   let problem: string | undefined;
-  // From the end: what lies before a hole is not needed, whole or not.
+  // Newest first, because nothing before a hole is restored.
   for (const extent of all.toReversed()) {
     problem = await flawOf(folder, extent);
     if (problem !== undefined) break;
@@ -117,7 +118,7 @@ async function stateFlawOf(folder: BackupFolder, { state }: PointRow): Promise<s
   return flaw;
 }
 
-/** As far as the records tell it: without producers, and without what coordinators keep. */
+/** Rebuilds a state from the records. Producer and coordinator state cannot be recovered. */
 async function stateFrom(
   folder: BackupFolder,
   { extents, logEndOffset }: PointRow,

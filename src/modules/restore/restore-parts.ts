@@ -1,4 +1,4 @@
-/** What the restores of a whole cluster and of single topics share. */
+/** Code shared by cluster restores and topic restores. */
 
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
 import type { ClusterTime } from '../../broker/cluster/cluster-time.ts';
@@ -21,7 +21,7 @@ export interface RestoreParts {
   readonly progress: RestoreProgress;
   readonly environment: Environment;
   readonly log: Log;
-  /** A restored topic with these configs has its records in the bucket of this cluster only. */
+  /** Whether the topic's records are copied to this cluster's bucket instead of its disks. */
   staysInBucket(topic: TopicImage): boolean;
 }
 
@@ -29,7 +29,7 @@ export interface RestoreParts {
 const INDEXES_SKIPPED = 1_000_000;
 const TERMS_SKIPPED = 100_000;
 
-/** As the metadata will remember the point. */
+/** Describes the point for the cluster metadata. */
 export function originAt({ time }: RestoreParts, address: string, point: Point): BackupOrigin {
   return {
     address,
@@ -47,17 +47,16 @@ export function originAt({ time }: RestoreParts, address: string, point: Point):
 export function refuseNewerPoint({ number, featureLevel }: Point, image: MetadataImage): void {
   if (featureLevel <= image.featureLevel) return;
   throw new Error(
-    `Point ${number} needs feature level ${featureLevel}, this cluster is at ${image.featureLevel}: flotilla cluster raise, after all brokers have a version that knows it`,
+    `Recovery point ${number} needs feature level ${featureLevel}, but this cluster is at ${image.featureLevel}. Upgrade all brokers to a version that supports it, then run flotilla cluster raise`,
   );
 }
 
-/** Only the held copy of a point says what is left out of it. */
+/** Only the point's copy in the hold records what was skipped. */
 export function refuseWithoutHold(isHeld: boolean, holes: readonly Hole[]): void {
   if (isHeld || holes.length === 0) return;
-  throw new Error('To skip what is damaged, this cluster must be allowed to create objects where the backup is');
+  throw new Error('--skip-damaged needs permission to create objects in the backup');
 }
 
-/** Without slashes at its end. */
 export function trimmedAddress(address: string): string {
   return address.replace(/(?<=[^/])\/+$/, '');
 }

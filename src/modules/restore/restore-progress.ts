@@ -1,4 +1,4 @@
-/** How far the replicas are that begin with what a backup has: each broker tells of its own. */
+/** Collects the progress of a restore from all brokers. */
 
 import type { Left } from '../../admin-api/restore.ts';
 import type { ClusterController } from '../../broker/cluster/cluster-controller.ts';
@@ -14,12 +14,12 @@ import type { RecordCopies } from './record-copies.ts';
 
 interface LeftQuestion {
   readonly index: number;
-  /** Undefined: everything that the cluster began with. */
+  /** Undefined for a cluster restore. */
   readonly topicId?: string | undefined;
 }
 
 const LEFT_SERVICE = 'restore.left';
-/** Whoever asks for the progress waits for five seconds. */
+/** Shorter than the five seconds that the client waits for a status. */
 const ANSWER_MS = 3_000;
 
 export class RestoreProgress {
@@ -35,13 +35,13 @@ export class RestoreProgress {
     driver.serve(LEFT_SERVICE, async (_, payload) => encodeMessage(this.#left(decodeMessage(payload))));
   }
 
-  /** Of all brokers. `topicId`: of a topic that was restored by itself. */
+  /** Queries all brokers. `topicId` is given for a topic restore. */
   async ask(topicId?: string): Promise<ReadonlyMap<BrokerId, Left>> {
     const { image } = this.#controller;
     const question = encodeMessage({ index: image.appliedIndex, topicId } satisfies LeftQuestion);
     const ask = async (broker: BrokerId): Promise<[BrokerId, Left]> => {
       const answer = await this.#driver.request(broker, LEFT_SERVICE, question, ANSWER_MS).catch(() => undefined);
-      return [broker, answer === undefined ? { problem: 'It does not answer' } : decodeMessage<Left>(answer)];
+      return [broker, answer === undefined ? { problem: 'It is not responding' } : decodeMessage<Left>(answer)];
     };
     return new Map(await Promise.all([...image.brokers.keys()].map(ask)));
   }
@@ -54,12 +54,12 @@ export class RestoreProgress {
     return true;
   }
 
-  /** Besides, no replica lacks anything. */
+  /** Every partition has a leader, and every replica has all of its records. */
   async isOver(topicId?: string): Promise<boolean> {
     return this.isServing(topicId) && [...(await this.ask(topicId)).values()].every(({ replicas }) => replicas === 0);
   }
 
-  /** The image here must be at least as new as that of whoever asks. */
+  /** Reports nothing until the local metadata is at least as new as the requester's. */
   #left({ index, topicId }: LeftQuestion): Left {
     const { image, brokerId } = this.#controller;
     if (image.appliedIndex < index) return {};
@@ -75,7 +75,7 @@ export class RestoreProgress {
       const group = this.#driver.get(groupId);
       if (group?.replicaId === own.replicaId && !waiting.has(groupId)) {
         const machine = group.stateMachine;
-        // A leader that is still copying fills a replica without the restored records.
+        // A snapshot transfer from a leader that is still copying lacks the restored records.
         if (!(machine instanceof PartitionStateMachine) || (machine.isFilled && machine.hasAllRecords)) continue;
         if (machine.isFilled) copying++;
       }

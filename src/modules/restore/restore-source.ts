@@ -1,6 +1,6 @@
 /**
- * Gives restored partitions their state and records, from the backups that the metadata of the cluster names. The state comes at once: from then on the partition serves, and its records are read from the
- * backup until the broker has copied them.
+ * Supplies restored partitions with their state and records, from the backups named in the cluster metadata. A
+ * partition serves as soon as it has its state, and reads records from the backup until they are copied.
  */
 
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
@@ -20,10 +20,9 @@ import { clusterHold, topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 import type { UncopiedRecords } from './uncopied-records.ts';
 
-/** Of one partition. */
 export interface FoundRecords {
   readonly folder: BackupFolder;
-  /** Undefined: nothing was ever written to it. */
+  /** Undefined if the partition was never written to. */
   readonly row: PointRow | undefined;
   readonly logs: RestoredLogs;
 }
@@ -42,21 +41,20 @@ export interface RestoreSourceOptions {
 
 export class RestoreSource implements BackupRecords {
   readonly #options: RestoreSourceOptions;
-  /** Read once for thousands of partitions. */
+  /** By hold name, so that a point is read once for all of its partitions. */
   readonly #opening = new Map<string, Promise<OpenPoint>>();
-  /** By partition; a promise while it is looked for. */
+  /** By partition. A promise while loading. */
   readonly #logs = new Map<string, BackedUpLog | Promise<void>>();
 
   constructor(options: RestoreSourceOptions) {
     this.#options = options;
   }
 
-  /** What it reads from backups. */
   get records(): UncopiedRecords {
     return this.#options.records;
   }
 
-  /** The pieces of a catch-up, without records. */
+  /** Yields the pieces of a snapshot transfer, without records. */
   async *read({ extension, ...partition }: RestoredPartition): AsyncGenerator<Uint8Array> {
     const { folder, row, logs } = await this.find(partition);
     yield* restoredPieces(row === undefined ? NO_PARTITION : await captured(folder, row), extension, logs);
@@ -71,28 +69,28 @@ export class RestoreSource implements BackupRecords {
     await this.#logOf(partition);
   }
 
-  /** Rejects unless the partition comes from a backup, and its records are perhaps not all here yet. */
+  /** Rejects unless the partition belongs to an unfinished restore. */
   async find({ topicId, partition }: PartitionId): Promise<FoundRecords> {
     const image = this.#options.image();
     const { restored } = image;
     const topic = image.restoredTopics.get(topicId);
-    // After a restart the metadata may be older than the replicas: what they say then is not where a new topic comes from.
+    // After a restart the metadata may be older than the replicas, and would give the wrong source for a new topic.
     if (image.topicById(topicId) === undefined) throw new Error('This broker does not know the topic yet');
     const ofCluster =
       restored?.isComplete === false ? await this.#open(restored, clusterHold(image.clusterId, restored)) : undefined;
     const row = ofCluster?.rows.get(nameOf({ topicId, partition }));
-    // The cluster of the backup was restoring this topic itself, and had not got to this partition.
+    // A topic restore, possibly one that the backed-up cluster had not finished for this partition.
     if (row === undefined && topic?.isComplete === false) {
       const { folder, rows, logs } = await this.#open(topic.origin, topicHold(topicId));
       const own = rows.get(nameOf({ topicId: topic.topicId, partition }));
       return { folder, row: own, logs: { ...logs, forgetsProducers: true } };
     }
     if (ofCluster === undefined)
-      throw new Error('This broker does not know the backup that the partition goes on from');
+      throw new Error('This broker does not know which backup the partition is restored from');
     return { folder: ofCluster.folder, row, logs: ofCluster.logs };
   }
 
-  /** To be called after each change of metadata: some backups may not be needed any more. */
+  /** Drops what finished restores have cached. Call it after each metadata change. */
   forget(): void {
     for (const [name, log] of this.#logs) {
       if (this.#isNeeded(name.slice(0, name.lastIndexOf('-')))) continue;
@@ -120,7 +118,7 @@ export class RestoreSource implements BackupRecords {
         throw new ObjectStoreError('unavailable', error.message, { cause: error });
       },
     );
-    // Perhaps nobody waits.
+    // The promise may never be awaited.
     looking.catch(() => undefined);
     this.#logs.set(name, looking);
     return looking;

@@ -1,4 +1,4 @@
-/** Restoring as a part of each broker: the one that leads the metadata does what people ask for, and sees to the end of it; all fill their own replicas. */
+/** A broker's part in restores. The controller starts and finishes them, and each broker copies its own records. */
 
 import { RESTORE } from '../../admin-api/restore.ts';
 import type { ServedCommand } from '../../admin-api/serve.ts';
@@ -83,7 +83,7 @@ export class Restores {
     });
   }
 
-  /** To be called after each change of metadata, too. */
+  /** Must also be called after each metadata change. */
   start(): void {
     const { restored, restoredTopics } = this.#options.cluster.image;
     const isUnderWay =
@@ -109,7 +109,7 @@ export class Restores {
       await this.#cluster.finish();
       await this.#topics.finish();
     } catch (error) {
-      this.#options.log.warn({ reason: String(error) }, 'The hold on a restored backup can not be removed now');
+      this.#options.log.warn({ reason: String(error) }, 'Cannot release the hold on a restored backup; retrying');
     }
   }
 }

@@ -1,4 +1,7 @@
-/** A restored cluster becomes the owner of the backups that it goes on from: the clusters that wrote them are gone for good, and take no records should they come back. */
+/**
+ * Makes a restored cluster the owner of the backups that it descends from. The clusters that wrote them are considered
+ * permanently lost, and reject writes if they come back.
+ */
 
 import type { TakeOverResult } from '../../admin-api/restore.ts';
 import type { TakenOverBackup } from '../../broker/cluster/ownership-state.ts';
@@ -19,7 +22,7 @@ export class TakeOver {
     this.#parts = parts;
   }
 
-  /** Rejects with a sentence for people if another cluster has the backup, or this one could not take it. */
+  /** Rejects with a user-facing error if a third cluster owns the backup, or the feature level is too low. */
   async check(folder: BackupFolder, clusterId: string): Promise<void> {
     this.#checkLevel();
     const owner = await readOwner(folder);
@@ -27,18 +30,18 @@ export class TakeOver {
     throw new Error(refusalOf(clusterId, owner));
   }
 
-  /** May be ended anywhere, and repeated. `insteadOf`: another cluster that took over and is gone, too. */
+  /** Safe to interrupt and retry. `insteadOf` is a cluster that took over earlier and is lost too. */
   async run(insteadOf?: string): Promise<TakeOverResult> {
     this.#checkLevel();
     const { image } = this.#parts.controller;
     const { restored, ownership } = image;
     if (restored === undefined) {
-      throw new Error('This cluster was not restored from the backup of another one, so there is nothing to take over');
+      throw new Error('This cluster was not restored from a backup, so there is nothing to take over');
     }
     const { address, clusterId } = restored;
     const before = new Set([clusterId, insteadOf]);
     const first = await this.#take({ address, clusterId }, before);
-    // What that one had taken over itself.
+    // Also take the backups that the old cluster had taken over.
     for (const backup of ownership.takenOver) {
       if (backup.clusterId !== clusterId && !this.#isOwn(backup.owner)) await this.#take(backup, before);
     }
@@ -62,9 +65,9 @@ export class TakeOver {
       { kind: 'backupTakenOver', backup },
       CHANGE_TIMEOUT_MS,
     );
-    if (executed.kind === 'timedOut') throw new Error(`${executed.reason}. Ask again: nothing is done twice`);
+    if (executed.kind === 'timedOut') throw new Error(`${executed.reason}. It is safe to retry`);
     const { errorCode, errorMessage } = executed.result;
-    if (errorCode !== ErrorCode.NONE) throw new Error(errorMessage ?? 'The cluster refuses to take over');
+    if (errorCode !== ErrorCode.NONE) throw new Error(errorMessage ?? 'The cluster rejected the take-over');
     log.info({ clusterId, address }, 'This cluster took over from another one');
     return owner;
   }
@@ -81,5 +84,5 @@ export class TakeOver {
 }
 
 function refusalOf(clusterId: string, owner: Owner): string {
-  return `Cluster ${owner.clusterId} took over from cluster ${clusterId} at ${timeOf(owner)}. Only one can, and this one stays a copy`;
+  return `Cluster ${owner.clusterId} took over from cluster ${clusterId} at ${timeOf(owner)}. Only one cluster can take over, so this one remains a copy`;
 }

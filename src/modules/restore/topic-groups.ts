@@ -1,4 +1,4 @@
-/** Where consumer groups were in a topic that was restored by itself, as its backup says. */
+/** Reads the committed offsets of a restored topic from its backup. */
 
 import type { GroupPositions, GroupPositionsPart } from '../../admin-api/restore.ts';
 import { decodeMetadataState } from '../../broker/cluster/metadata-state-codec.ts';
@@ -16,10 +16,10 @@ import { readCommittedTransactions } from './committed-transactions.ts';
 import { topicHold } from './hold-names.ts';
 import { openPoint } from './open-point.ts';
 
-/** Offsets in one answer, more or less: a coordinator's partition is not divided. */
+/** The target size of a response. A coordinator partition is never split across responses. */
 const OFFSETS_MIN = 10_000;
 
-/** `first`: where the answer before ended. */
+/** `first` is the `next` of the previous response. */
 export async function readGroupPositions(
   openStore: OpenStore,
   topic: { readonly topicId: string; readonly source: RestoredTopic },

@@ -1,6 +1,6 @@
 /**
- * Brings one topic of a backup into this cluster, beside what is there: a new topic with the old records at their old offsets. As with a whole cluster, everything is looked at before one change of
- * metadata creates it, and the brokers do the rest.
+ * Restores one topic into a running cluster, as a new topic with the old records at their old offsets. After all
+ * checks, one metadata change creates it, and the brokers then copy the records on their own.
  */
 
 import type { FoundTopic, GroupPositionsPart, RestoreStatus, TopicRestoreRequest } from '../../admin-api/restore.ts';
@@ -37,14 +37,14 @@ export interface TopicRestoreOptions extends RestoreParts {
   readonly config: Pick<BrokerConfig, 'fileValues'>;
   /** remote.storage.url */
   readonly ownBackup: string | undefined;
-  /** Whether the backup of this cluster has all of these partitions, or none of them belongs there. */
+  /** Whether this cluster's backup has all of these partitions. True if the cluster has no backup. */
   isBackedUp(partitions: readonly PartitionId[]): boolean;
 }
 
 const ANSWER_MS = 5_000;
-/** Sentences for people. */
+/** Why a config is not restored, as shown to the user. */
 const LEFT_OUT = {
-  'iceberg.enable': 'its table has the records already, and would get them again',
+  'iceberg.enable': 'its table already has the records, and would get duplicates',
   'remote.storage.enable': 'this cluster has no bucket (remote.storage.url)',
 } as const;
 
@@ -55,7 +55,7 @@ export class TopicRestore {
     this.#options = options;
   }
 
-  /** Rejects with a sentence for people, and then nothing was created. `isCheck`: nothing is in any case. */
+  /** A failed check rejects with a user-facing error before anything is created. `isCheck` is a dry run. */
   async restore(wish: TopicRestoreRequest, isCheck: boolean): Promise<FoundTopic> {
     const { controller, access, environment, log, staysInBucket } = this.#options;
     const { image } = controller;
@@ -64,7 +64,7 @@ export class TopicRestore {
     }
     if (isInternalTopic(wish.topic)) {
       throw new Error(
-        `Topic ${wish.topic} is internal: it comes back with the whole cluster, or for a topic with --groups`,
+        `Topic ${wish.topic} is internal: restore the whole cluster, or use --groups to restore a topic's committed offsets`,
       );
     }
     const name = wish.as ?? wish.topic;
@@ -120,11 +120,10 @@ export class TopicRestore {
       if (error instanceof RefusedError) await access.release(change.source.origin, topicHold(topicId));
       throw error;
     }
-    log.info({ address, ...description }, 'A topic is restored from a backup: brokers fill its replicas');
+    log.info({ address, ...description }, 'Restoring a topic from a backup: brokers are copying the records');
     return description;
   }
 
-  /** Of the topic that has this name now. */
   async status(topic: string): Promise<RestoreStatus> {
     const { controller, progress } = this.#options;
     const restored = this.#restoredAs(topic);
@@ -138,7 +137,7 @@ export class TopicRestore {
     };
   }
 
-  /** Where groups were in it. `next`: where the answer before ended. */
+  /** Returns a page of the topic's committed offsets. `next` comes from the previous page. */
   groups(topic: string, next = 0): Promise<GroupPositionsPart> {
     const source = this.#restoredAs(topic);
     const { image } = this.#options.controller;
@@ -148,11 +147,14 @@ export class TopicRestore {
   #restoredAs(name: string): RestoredTopic {
     const { image } = this.#options.controller;
     const restored = image.restoredTopics.get(image.topics.get(name)?.topicId ?? '');
-    if (restored === undefined) throw new Error(`There is no topic ${name} that was restored: somebody deleted it`);
+    if (restored === undefined) throw new Error(`There is no restored topic ${name}: it may have been deleted`);
     return restored;
   }
 
-  /** Lets go of what is held for topics that have everything, or are gone. Were the cluster lost before its own backup has them, they would come from there again. */
+  /**
+   * Releases the holds of topics that are fully restored or deleted. It waits until this cluster's own backup has a
+   * topic, because until then a cluster restore would need the source again.
+   */
   async finish(): Promise<void> {
     const { controller, progress, access, isBackedUp } = this.#options;
     for (const [topicId, { isComplete, origin }] of controller.image.restoredTopics) {
@@ -169,7 +171,7 @@ export class TopicRestore {
     }
   }
 
-  /** By the cluster whose backup this one was restored from, while it was restoring the topic: unless it was taken over, it may not be done. */
+  /** A topic restore inherited from the old cluster shares that cluster's hold, which it needs until a take-over. */
   #isHeldByOthers({ timeMs }: BackupOrigin): boolean {
     const { restored, ownership, clusterId } = this.#options.controller.image;
     if (restored === undefined || timeMs >= restored.timeMs) return false;
@@ -178,7 +180,7 @@ export class TopicRestore {
     );
   }
 
-  /** An earlier command may have done it, or be at it. */
+  /** Recognizes a retry of a restore that is running or finished. */
   #begunBefore(
     { topic, from, clusterId, asOfMs, point: wanted }: TopicRestoreRequest,
     name: string,
@@ -194,25 +196,25 @@ export class TopicRestore {
       (wanted === undefined || wanted === origin.point) &&
       (asOfMs === undefined || origin.pointMs <= asOfMs);
     if (restored === undefined || !isMeant(restored)) {
-      throw new Error(`There is a topic ${name}: choose another name with --as, or delete it first`);
+      throw new Error(`Topic ${name} already exists: choose another name with --as, or delete it first`);
     }
     const { clusterId: source, point, pointMs } = restored.origin;
     return { isDone: true, isRepeat: true, topic: name, clusterId: source, point, startedMs: pointMs };
   }
 
-  /** The point with nothing but the topic; `offsets`: with nothing but where groups were. */
+  /** `found` is the point reduced to the topic, and `offsets` the point reduced to `__consumer_offsets`. */
   async #find({ topic: name, from, clusterId, asOfMs, point: number }: TopicRestoreRequest): Promise<{
     readonly address: string;
     readonly found: FoundPoint;
     readonly offsets: Point;
-    /** With nothing but how transactions ended. */
+    /** The point reduced to `__transaction_state`. */
     readonly decisions: Point;
     readonly topic: TopicImage;
   }> {
     const { openStore, ownBackup, controller } = this.#options;
     const address = from ?? ownBackup;
     if (address === undefined) {
-      throw new Error('This cluster has no backup (remote.storage.url): say with --from where there is one');
+      throw new Error('This cluster has no backup (remote.storage.url): give the address of one with --from');
     }
     const { store, prefix } = await openStore(trimmedAddress(address));
     const wish = {

@@ -16,7 +16,7 @@ export interface UncopiedRecordsOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
   /** remote.fetch.cache.bytes */
   readonly cacheBytes: number;
-  /** Of all that this broker reads from backups. */
+  /** Shared by all of this broker's reads from backups. */
   readonly pace: Pace;
 }
 
@@ -48,12 +48,11 @@ export class UncopiedRecords {
     });
   }
 
-  /** Held for those who read. */
   get memoryPool(): MemoryPool {
     return { name: 'restored', usedBytes: this.#chunks.usedBytes, limitBytes: this.#chunks.limitBytes };
   }
 
-  /** `row` undefined: nothing was ever written to the partition. */
+  /** `row` is undefined if the partition was never written to. */
   logOf(folder: BackupFolder, row: PointRow | undefined): BackedUpLog {
     const extents = (row === undefined ? [] : restoredExtents(row)).map((extent) =>
       asTiered(extent, this.#extents.add(folder, extent)),

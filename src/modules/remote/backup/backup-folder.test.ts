@@ -6,8 +6,8 @@ import { dataFolder, dataNumberOf, isPack, logKey, packKey, pointKey, pointNumbe
 
 const NONCE = Uint8Array.of(1, 0xab);
 
-describe('names in a backup', () => {
-  it('say what they are, and sort by the number of their point', () => {
+describe('backup keys', () => {
+  it('can be parsed, and sort by recovery point number', () => {
     expect(pointKey(4711)).toBe('points/000000004711');
     expect(pointNumberOf(pointKey(4711))).toBe(4711);
     expect(packKey(4711, 2, NONCE)).toBe('data/000000004711/pack-2-01ab');
@@ -25,7 +25,7 @@ describe('names in a backup', () => {
 });
 
 describe('BackupFolder', () => {
-  it('lists its own points, and reads only what is as it was written', async () => {
+  it('lists its own recovery points, and rejects corrupt data', async () => {
     const store = new MapObjectStore('s3://b');
     const folder = new BackupFolder(store, 'prod/', 'one');
     for (const key of ['prod/one/points/000000000000', 'prod/one/points/000000000128', 'prod/one/points/tmp']) {
@@ -34,7 +34,7 @@ describe('BackupFolder', () => {
     await store.create('prod/one-more/points/000000000007', []);
     expect(await folder.pointNumbers()).toEqual([0, 128]);
     expect(await folder.readPoint(5)).toBeUndefined();
-    await expect(folder.readPoint(128)).rejects.toThrow('s3://b/prod/one/points/000000000128 can not be read');
+    await expect(folder.readPoint(128)).rejects.toThrow('s3://b/prod/one/points/000000000128 cannot be read');
 
     await store.create('prod/one/data/000000000001/pack-1-00', [Buffer.from('0123456789')]);
     const place = {
@@ -49,7 +49,7 @@ describe('BackupFolder', () => {
     }
   });
 
-  it('finds the clusters at an address, whatever else is there', async () => {
+  it('finds the clusters at an address and ignores other objects', async () => {
     const store = new MapObjectStore('s3://b');
     const keys = [
       'a/file',

@@ -1,4 +1,4 @@
-/** The backup of one cluster as a folder of an object store: finds its points, and reads what they name. */
+/** One cluster's backup in an object store: lists its recovery points and reads the objects they refer to. */
 
 import { crc32c } from '../../../std/crc32c.ts';
 import { foldersIn } from '../../../std/folders-in.ts';
@@ -7,7 +7,7 @@ import type { ObjectStore, StoredObject } from '../../../std/object-store.ts';
 import { POINTS, pointKey, pointNumberOf } from './backup-keys.ts';
 import { decodePoint, type Place, type Point } from './point.ts';
 
-/** What a point names is not there, or not as it was. */
+/** An object of the backup is missing or corrupt. */
 export class BackupDamageError extends Error {
   override name = 'BackupDamageError';
 }
@@ -16,30 +16,30 @@ export class BackupFolder {
   readonly store: ObjectStore;
   readonly #prefix: string;
 
-  /** `prefix`: of all backups at an address; empty, or with a slash at its end. */
+  /** `prefix` is shared by all backups at an address. It is empty or ends with a slash. */
   constructor(store: ObjectStore, prefix: string, clusterId: string) {
     this.store = store;
     this.#prefix = `${prefix}${clusterId}/`;
   }
 
-  /** The key of an object of this backup in its store. */
+  /** Turns a key relative to this backup into a key of the store. */
   keyOf(key: string): string {
     return this.#prefix + key;
   }
 
-  /** For people. */
+  /** For messages. */
   addressOf(key: string): string {
     return `${this.store.location}/${this.keyOf(key)}`;
   }
 
-  /** What is below `folder` and behind `after`, with keys of this backup. */
+  /** Lists the objects in `folder` that sort after `after`. All keys are relative to this backup. */
   async *list(folder: string, after = folder): AsyncGenerator<StoredObject> {
     for await (const objects of listPages(this.store, this.keyOf(folder), this.keyOf(after))) {
       for (const object of objects) yield { ...object, key: object.key.slice(this.#prefix.length) };
     }
   }
 
-  /** Of all points that are there, ascending. The first is 0 and empty: it only says that there is a backup. */
+  /** In ascending order. Point 0 is empty and only marks that the backup exists. */
   async pointNumbers(): Promise<number[]> {
     const numbers: number[] = [];
     for await (const { key } of this.list(POINTS)) {
@@ -54,7 +54,6 @@ export class BackupFolder {
     return objects.length > 0;
   }
 
-  /** Undefined: there is none of that number. */
   async readPoint(number: number): Promise<Point | undefined> {
     const key = pointKey(number);
     const bytes = await this.store.read(this.keyOf(key));
@@ -62,24 +61,26 @@ export class BackupFolder {
     try {
       return decodePoint(bytes);
     } catch (error) {
-      throw new BackupDamageError(`${this.addressOf(key)} can not be read: ${(error as Error).message}`, {
+      throw new BackupDamageError(`${this.addressOf(key)} cannot be read: ${(error as Error).message}`, {
         cause: error,
       });
     }
   }
 
-  /** Of an object that a point names with another size; undefined: it is not there. */
+  /** Describes an object that has the wrong size, or is missing if `sizeBytes` is undefined. */
   sizeProblem(key: string, sizeBytes: number | undefined, expected: number): string {
     const what = sizeBytes === undefined ? 'is missing' : `has ${sizeBytes} bytes instead of ${expected}`;
     return `${this.addressOf(key)} ${what}`;
   }
 
-  /** Rejects with a {@link BackupDamageError} unless they are there as they were written. */
+  /** Rejects with a {@link BackupDamageError} if the bytes are missing or corrupt. */
   async readPlace({ key, position, sizeBytes, checksum }: Place): Promise<Uint8Array> {
     const bytes = await this.store.read(this.keyOf(key), { from: position, to: position + sizeBytes });
     if (bytes === undefined) throw new BackupDamageError(`${this.addressOf(key)} is missing`);
     if (bytes.length === sizeBytes && crc32c(bytes) === checksum) return bytes;
-    throw new BackupDamageError(`${this.addressOf(key)} is damaged between ${position} and ${position + sizeBytes}`);
+    throw new BackupDamageError(
+      `${this.addressOf(key)} is corrupt between bytes ${position} and ${position + sizeBytes}`,
+    );
   }
 }
 

@@ -1,9 +1,9 @@
 /**
- * Keeps the backup of a cluster: the broker that leads the metadata does. In intervals it makes a round; between two of them it lets
- * leaders upload what was there before the backup began, and removes what is over.
+ * The backup leader, which runs on the controller. It starts a round at each interval. Between rounds it deletes
+ * expired objects and has partition leaders "settle": upload records that predate the backup or are in old packs.
  *
- * The newest point is all that a keeper has to know. Two brokers that both think they are it do no harm: only one creates the next
- * point, and the other goes on from that.
+ * The newest recovery point is its only durable state. Two concurrent backup leaders do no harm: only one can create
+ * the next point, and the other continues from it.
  */
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment, TimerHandle } from '../../../std/environment.ts';
@@ -48,25 +48,25 @@ export interface BackupKeeperOptions {
   readonly sweepMs: number;
 }
 
-/** Between looks at what there is to do. */
+/** How often to check for work. */
 const LOOK_MS = 500;
-/** Without a change there is a point after so long, so that what old ones name may go. */
+/** An idle cluster still gets a recovery point this often, so that old ones can expire. */
 const IDLE_MS = 3_600_000;
 const SETTLE_TIMEOUT_MS = 120_000;
-/** After a round that failed. */
+/** Backoff after a failed round. */
 const PAUSE_MS = 2_000;
 const REMINDER_MS = 600_000;
 const FAILING_MS = 10_000;
 const URGENT_PAUSE_MS = 10;
 
-/** What a keeper knows as long as it is one. */
+/** State that lasts while this broker is the backup leader. */
 interface Kept {
   last: Point;
   completeUntilMs: number;
   gaps: ReadonlyMap<string, Gap>;
   lost?: RoundResult['lost'];
   fingerprint: number | undefined;
-  /** Names of partitions of which something is to be settled. */
+  /** Partitions with records to settle, by {@link nameOf}. */
   unsettled: string[];
   settled: Map<string, SettledRecords>;
   settledObjects: Map<string, number>;
@@ -78,15 +78,15 @@ export class BackupKeeper {
   readonly #options: BackupKeeperOptions;
   #timer: TimerHandle | undefined;
   #kept: Kept | undefined;
-  /** Nobody else made a point since, and none of ours is on its way. */
+  /** `#kept` has the newest point: no other broker created one since, and none of ours is in flight. */
   #isSure = false;
   #isBusy = false;
   #isProbed = false;
-  /** Rounds that were asked for, and the last one that ended after all others. */
+  /** Sequence numbers of round requests: the latest, the latest served, and the latest that demands a new point. */
   #wanted = 0;
   #done = 0;
   #pointWanted = 0;
-  /** What goes on beside rounds. */
+  /** The sweep or settle that runs alongside the rounds. */
   #aside: Promise<void> | undefined;
   #interrupt: () => void = () => undefined;
   #nextRoundAtMs = Number.NEGATIVE_INFINITY;
@@ -95,7 +95,7 @@ export class BackupKeeper {
   #pointAtMs = Number.NEGATIVE_INFINITY;
   #sweptAtMs: number | undefined;
   #oldest: ListedPoint | undefined;
-  /** Objects that the newest point names, and that are missing or not as they were. */
+  /** Missing or corrupt objects of the newest point. */
   #damaged: ReadonlySet<string> = new Set();
   #completeUntilMs: number | undefined;
   #problem: { readonly message: string; readonly sinceMs: number; saidAtMs: number } | undefined;
@@ -122,22 +122,22 @@ export class BackupKeeper {
     this.#timer = undefined;
   }
 
-  /** The newest point, and what is known beyond it; undefined unless this broker keeps the backup and has found its points. */
+  /** Undefined unless this broker is the backup leader and has loaded the newest point. */
   get kept(): Readonly<Pick<Kept, 'last' | 'completeUntilMs' | 'gaps' | 'lost' | 'unsettled'>> | undefined {
     return this.#options.cluster.isKeeper() ? this.#kept : undefined;
   }
 
-  /** Everything that was acknowledged before is in the backup; undefined if this broker never heard how far it is. */
+  /** Everything acknowledged before this time is in the backup. Undefined if not known yet. */
   get completeUntilMs(): number | undefined {
     return this.#completeUntilMs;
   }
 
-  /** From the broker that keeps the backup. */
+  /** Records the progress reported by the backup leader. */
   heard(completeUntilMs: number): void {
     this.#completeUntilMs = completeUntilMs;
   }
 
-  /** Once it was looked for. */
+  /** Undefined before the first sweep. */
   get oldest(): ListedPoint | undefined {
     return this.#oldest;
   }
@@ -146,7 +146,7 @@ export class BackupKeeper {
     return this.#damaged.size;
   }
 
-  /** Something is wrong with these objects: what they had is uploaded again, as far as the newest point names them. */
+  /** Marks objects as missing or corrupt. Their data is uploaded again if the newest point refers to them. */
   replace(keys: Iterable<string>): void {
     const { cluster, folder, log } = this.#options;
     const kept = cluster.isKeeper() ? this.#kept : undefined;
@@ -156,19 +156,19 @@ export class BackupKeeper {
     this.#damaged = new Set([...this.#damaged, ...found]);
     log.warn(
       { objects: found.length, one: folder.addressOf(found[0]!) },
-      'Objects of the backup are missing or damaged. Brokers upload again what they have of them; look who changes the bucket, and for older points: flotilla backup verify --point',
+      'Backup objects are missing or corrupt. Brokers are uploading the data that they still have. Find out what modifies the bucket, and check older recovery points with flotilla backup verify --point',
     );
     kept.unsettled = this.#unsettledIn(kept.last);
   }
 
-  /** Why there is no backup now, and since when. */
+  /** Why the backup is failing or incomplete, and since when. */
   get problem(): { readonly message: string; readonly sinceMs: number } | undefined {
     return this.#problem;
   }
 
   /**
-   * Asks for a round, so that everything that was acknowledged until now is in the newest point. `isPoint`: a new one is made even if
-   * nothing changed. Gives what {@link isDone} wants.
+   * Requests a round that covers everything acknowledged so far, and returns a ticket for {@link isDone}. With
+   * `isPoint`, the round creates a recovery point even if nothing changed.
    */
   want({ isPoint }: { readonly isPoint: boolean }): number {
     this.#wanted++;
@@ -178,23 +178,23 @@ export class BackupKeeper {
     return this.#wanted;
   }
 
-  /** Their old records are uploaded before those of others, without a pause; until they are there, or for so long. */
+  /** Uploads the old records of these topics ahead of all others, until done or until `untilMs`. */
   async settleFirst(topicIds: readonly string[], untilMs: number): Promise<void> {
     const isUrgent = (name: string): boolean => topicIds.some((topicId) => name.startsWith(topicId));
     const { clock, timers } = this.#options.environment;
     await this.#aside;
     while (this.#kept?.unsettled.some(isUrgent) === true && clock.monotonicMs() < untilMs) {
-      // Whoever settles meanwhile has begun with others.
+      // A settle that started meanwhile may be working on other topics.
       this.#aside ??= this.#settle(this.#kept, isUrgent).finally(() => {
         this.#aside = undefined;
       });
       await this.#aside;
-      // There may be no leader to ask.
+      // Avoids a busy loop while a partition has no leader.
       await sleep(timers, URGENT_PAUSE_MS);
     }
   }
 
-  /** For so long that nobody should wait for it. */
+  /** The backup has been failing for so long that callers should not wait for it. */
   get isFailing(): boolean {
     const { environment, ownership } = this.#options;
     if (ownership.successor !== undefined) return true;
@@ -218,7 +218,7 @@ export class BackupKeeper {
     this.#work().then(
       () => {
         this.#isBusy = false;
-        // Somebody asked while the last round was under way.
+        // A round may have been requested during the last one.
         if (this.#isRoundWanted()) this.#look();
       },
       (error: unknown) => {
@@ -243,14 +243,14 @@ export class BackupKeeper {
       this.#isSure = true;
       await this.#round(this.#kept!);
     }
-    // Also where one round follows the other.
+    // Maintenance must also start when rounds run back to back.
     if (this.#kept === undefined || !this.#isSure) return;
     this.#aside ??= this.#tidyUp(this.#kept)
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
         this.#aside = undefined;
       });
-    // Whoever asks for a round does not wait for what may take minutes.
+    // A requested round must not wait for maintenance, which can take minutes.
     const asked = new Promise<void>((resolve) => {
       this.#interrupt = resolve;
     });
@@ -276,7 +276,7 @@ export class BackupKeeper {
     this.replace((await missingObjects(this.#options.folder, kept.last)).keys());
   }
 
-  /** The newest point there is; an empty one if this cluster made none since it has the backup. */
+  /** Loads the newest point, or an empty one if this cluster has created none since it became the owner. */
   async #find(): Promise<Kept> {
     const { folder, environment, ownership } = this.#options;
     if (!this.#isProbed) await probeObjectStore(folder.store, { prefix: folder.keyOf(''), random: environment.random });
@@ -287,7 +287,7 @@ export class BackupKeeper {
       return this.#keep(await this.#emptyPoint(ownership.firstPoint - 1), known);
     }
     const last = await folder.readPoint(newest);
-    if (last === undefined) throw new Error(`${folder.addressOf(pointKey(newest))} is gone`);
+    if (last === undefined) throw new Error(`${folder.addressOf(pointKey(newest))} is missing`);
     const gaps = new Map(last.gaps.map((gap) => [nameOf(gap), gap]));
     const known = { gaps, completeUntilMs: last.startedMs, fingerprint: undefined };
     this.#completeUntilMs ??= completeUntil(known);
@@ -301,8 +301,8 @@ export class BackupKeeper {
       encodePoint(point),
     ]);
     if (outcome === 'exists' && (await folder.pointNumbers()).length === 0) {
-      // To begin again would leave the points of before without a successor.
-      throw new Error(`${folder.addressOf('')} has a backup, but lists none of its points`);
+      // Starting over would create points that do not follow from the existing ones.
+      throw new Error(`${folder.addressOf('')} has a backup, but the object store lists none of its recovery points`);
     }
     return 0;
   }
@@ -310,7 +310,7 @@ export class BackupKeeper {
   async #emptyPoint(number: number): Promise<Point> {
     const { cluster } = this.#options;
     const metadata = await cluster.metadata();
-    if (metadata === undefined) throw new KeeperChangedError('Another broker leads the metadata of the cluster');
+    if (metadata === undefined) throw new KeeperChangedError('This broker is no longer the controller');
     return {
       number,
       clusterId: cluster.clusterId,
@@ -329,7 +329,7 @@ export class BackupKeeper {
     const wanted = this.#wanted;
     const beganAtMs = clock.monotonicMs();
     const isWanted = this.#pointWanted > this.#done || beganAtMs >= this.#pointAtMs + IDLE_MS;
-    // What is settled from here on is for the next one.
+    // Records that are settled from now on belong to the next round.
     const settled = new Map(kept.settled);
     const settledObjects = new Map(kept.settledObjects);
     const options = { cluster, environment, rules, ...kept, settled, settledObjects, isWanted, damaged: this.#damaged };
@@ -339,14 +339,15 @@ export class BackupKeeper {
       await this.#noteDeleted(kept.last, result.deletedTopicIds);
       if (result.supersedesLast) await this.#noteSuperseded(kept.last);
       const isCreated = await createPoint(folder, result.point, { environment, recentMs: retention.recentMs });
-      if (!isCreated) throw new KeeperChangedError(`Another broker made point ${result.point.number}`);
+      if (!isCreated) throw new KeeperChangedError(`Another broker created recovery point ${result.point.number}`);
       this.#pointAtMs = clock.monotonicMs();
       this.counters[isConsistent(result.point) ? 'evenPoints' : 'unevenPoints']++;
     }
     const { startedMs: completeUntilMs, gaps, fingerprint, point = kept.last } = result;
     if (this.#damaged.size > 0) {
       this.#damaged = new Set([...this.#damaged].filter((key) => point.objects.has(key)));
-      if (this.#damaged.size === 0) log.info({}, 'The newest point of the backup names no damaged objects any more');
+      if (this.#damaged.size === 0)
+        log.info({}, 'The newest recovery point no longer refers to missing or corrupt objects');
     }
     const known = { completeUntilMs, gaps, lost: result.lost, fingerprint };
     if (result.point === undefined) Object.assign(kept, known, { unsettled: this.#unsettledIn(kept.last) });
@@ -357,7 +358,7 @@ export class BackupKeeper {
     this.#failingSinceMs = undefined;
     const [gap] = gaps.values();
     if (gap === undefined) this.#wentWell();
-    else this.#say(`${gaps.size} partitions are behind, one of them because: ${gap.reason}`);
+    else this.#say(`The backup of ${gaps.size} partitions is behind. First reason: ${gap.reason}`);
   }
 
   #keep(last: Point, known: Pick<Kept, 'completeUntilMs' | 'gaps' | 'lost' | 'fingerprint'>): Kept {
@@ -365,7 +366,7 @@ export class BackupKeeper {
     return { ...known, last, unsettled, settled: new Map(), settledObjects: new Map() };
   }
 
-  /** Objects whose records are to be in others. */
+  /** Objects whose records must be uploaded again. */
   #outdated(point: Point): ReadonlySet<string> {
     const damaged = [...this.#damaged].filter((key) => !isTiered(key));
     return new Set([...oldPacks(point, this.#options.rules), ...damaged]);
@@ -376,19 +377,19 @@ export class BackupKeeper {
     return point.rows.filter((row) => unsettled(row, old) !== undefined).map(nameOf);
   }
 
-  /** Brokers whose properties name another place, or a folder of their own, must not make a point that only half exists. */
+  /** Prevents a point that refers to uploads in another location, or in a folder that is not shared. */
   async #checkSamples({ samples, point }: RoundResult): Promise<void> {
     const { folder } = this.#options;
     for (const [broker, key] of samples) {
       const sizeBytes = await folder.store.sizeOf(folder.keyOf(key));
       if (sizeBytes !== undefined && sizeBytes === (point!.objects.get(key) ?? sizeBytes)) continue;
       throw new Error(
-        `What broker ${broker} uploads is not in ${folder.addressOf('')}: all brokers need the same remote.storage.url, and a folder that they share`,
+        `The uploads of broker ${broker} are not in ${folder.addressOf('')}: all brokers need the same remote.storage.url, and a folder must be shared`,
       );
     }
   }
 
-  /** This is the last point that has them. */
+  /** Records `last` as the last point that has these topics. */
   async #noteDeleted(last: Point, topicIds: readonly string[]): Promise<void> {
     if (topicIds.length === 0) return;
     const { folder, environment, cluster } = this.#options;
@@ -397,14 +398,14 @@ export class BackupKeeper {
     await noteDeletedTopics(folder, environment, last, topics);
   }
 
-  /** So that the sweep keeps it for all of `backup.keep.deleted.ms`. */
+  /** Makes the sweep keep this point for all of `backup.keep.deleted.ms`. */
   async #noteSuperseded({ number }: Point): Promise<void> {
     const { folder, environment } = this.#options;
     const key = folder.keyOf(supersededKey(number));
     await createObject({ ...environment, store: folder.store }, key, [Buffer.from(`${number}\n`)]);
   }
 
-  /** One large object at each broker that has something to settle. */
+  /** Requests one large object from each broker that has records to settle. */
   async #settle(kept: Kept, isChosen = (_: string): boolean => true): Promise<void> {
     if (kept.unsettled.length === 0) return;
     const { cluster } = this.#options;
@@ -427,7 +428,7 @@ export class BackupKeeper {
     const extents = before === undefined ? row.extents : withSettled(row, before)!;
     const range = unsettled({ ...row, extents }, this.#outdated(kept.last));
     const isOther = before !== undefined && range !== undefined && range.to !== before[0]!.base;
-    // What is not connected with the first one waits for the next round.
+    // A range that is not adjacent to the one already settled waits for the next round.
     if (range === undefined || isOther) return this.#drop(kept, name);
     try {
       const isThere = ({ base, next }: Extent): boolean => next > (range.from ?? range.to) && base < range.to;
@@ -445,11 +446,11 @@ export class BackupKeeper {
       for (const [key, sizeBytes] of answer.objects) kept.settledObjects.set(key, sizeBytes);
     } catch (error) {
       this.#drop(kept, name);
-      this.#options.log.debug({ broker, error: (error as Error).message }, 'Old records were not uploaded');
+      this.#options.log.debug({ broker, error: (error as Error).message }, 'Failed to upload old records');
     }
   }
 
-  /** Until the next round. */
+  /** Skips a partition until the next round. */
   #drop(kept: Kept, name: string): void {
     kept.unsettled = kept.unsettled.filter((other) => other !== name);
   }
@@ -462,13 +463,13 @@ export class BackupKeeper {
       this.counters.removedObjects += objects;
     } catch (error) {
       this.counters.refusedRemovals++;
-      // Credentials that may not delete protect the backup from whoever takes over a broker.
+      // Operators may withhold the delete permission to protect the backup from a compromised broker.
       const isMeant = error instanceof ObjectStoreError && error.kind === 'denied';
       if (!isMeant) throw error;
     }
   }
 
-  /** Their time is that of the store, as the newest point tells it. */
+  /** Uses the object store's timestamp of the newest point as the current time. */
   async #sweepOldBackups({ last, gaps, lost = [] }: Kept): Promise<void> {
     const { folder, cluster } = this.#options;
     if (cluster.takenOver().length === 0) return;
@@ -479,12 +480,12 @@ export class BackupKeeper {
   }
 
   #failed(error: unknown): void {
-    // The next attempt looks at the points again: another broker may have made one, or an unanswered one of ours may be there.
+    // Reload the points next time: another broker may have created one, or our own request may have succeeded.
     this.#isSure = false;
     if (error instanceof KeeperChangedError) return;
     this.#failedAtMs = this.#options.environment.clock.monotonicMs();
     this.#failingSinceMs ??= this.#failedAtMs;
-    // Whoever found it said so.
+    // OwnerWatch has already logged it.
     if (error instanceof TakenOverError) return;
     this.counters.failures++;
     this.#say(messageWithAdvice(error));
@@ -497,16 +498,16 @@ export class BackupKeeper {
     const isSaid = known && isSame(known.message, message) && nowMs < known.saidAtMs + REMINDER_MS;
     this.#problem = { message, sinceMs: known?.sinceMs ?? cluster.nowMs(), saidAtMs: isSaid ? known.saidAtMs : nowMs };
     if (isSaid) return;
-    log.warn({ error: message }, 'The backup of the cluster is not complete');
+    log.warn({ error: message }, 'The backup is incomplete');
   }
 
   #wentWell(): void {
-    if (this.#problem !== undefined) this.#options.log.info({}, 'The backup of the cluster is complete again');
+    if (this.#problem !== undefined) this.#options.log.info({}, 'The backup is complete again');
     this.#problem = undefined;
   }
 }
 
-/** But for numbers and names of objects, which are others with each attempt. */
+/** Ignores numbers and object names, which change with each attempt. */
 function isSame(message: string, other: string): boolean {
   const [some, others] = [message, other].map((text) => text.replace(/[\w-]*\d[\w-]*/g, ''));
   return some === others;

@@ -1,16 +1,16 @@
 /**
- * Names of objects in a backup. Each is created once and never changed.
+ * Object keys of a backup. Each object is created once and never changed.
  *
- *     CLUSTER/points/000000004711                             see `point.ts`; numbers without gaps, as they are created
- *     CLUSTER/data/000000004711/pack-BROKER-RANDOM            states and small extents that a broker uploaded for that point
- *     CLUSTER/data/000000004711/log-TOPIC-PARTITION-RANDOM    one large extent
- *     CLUSTER/deleted/NAME/000000004711-TOPIC                 the last point that has a topic, see `deleted-topics.ts`
- *     CLUSTER/superseded/000000004711                         the last point that has records lost in a recovery or a rollback
- *     CLUSTER/holds/NAME                                      what somebody still reads, see `holds.ts`
- *     CLUSTER/owners/00000001                                 who took the backup over, see `ownership.ts`
- *     CLUSTER/tier/TOPIC/PARTITION/NAME                       records of tiered topics, which belong to their partitions
+ *     CLUSTER/points/000000004711                           a recovery point, numbered consecutively (`point.ts`)
+ *     CLUSTER/data/000000004711/pack-BROKER-RANDOM          states and small extents from one broker
+ *     CLUSTER/data/000000004711/log-TOPIC-PARTITION-RANDOM  one large extent
+ *     CLUSTER/deleted/NAME/000000004711-TOPIC               the last point with a deleted topic (`deleted-topics.ts`)
+ *     CLUSTER/superseded/000000004711                       the last point with records lost in a recovery or rollback
+ *     CLUSTER/holds/NAME                                    keeps a point or its data from expiring (`holds.ts`)
+ *     CLUSTER/owners/00000001                               the cluster that took over (`ownership.ts`)
+ *     CLUSTER/tier/TOPIC/PARTITION/NAME                     tiered records, owned by their partition
  *
- * CLUSTER and TOPIC are ids. The number in the name of data is that of the first point that can name them.
+ * CLUSTER and TOPIC are ids. The number in a data key is that of the first point that can refer to the object.
  */
 import { toHex } from '../../../std/hex.ts';
 
@@ -29,7 +29,7 @@ export interface PartitionId {
   readonly partition: number;
 }
 
-/** Of a partition, for maps. */
+/** A partition's key in maps. */
 export function nameOf({ topicId, partition }: PartitionId): string {
   return `${topicId}-${partition}`;
 }
@@ -38,7 +38,6 @@ export function pointKey(number: number): string {
   return POINTS + digitsOf(number);
 }
 
-/** Undefined for other keys. */
 export function pointNumberOf(key: string): number | undefined {
   return numberIn(/^points\/(\d{12})$/, key);
 }
@@ -55,7 +54,7 @@ export function isPack(key: string): boolean {
   return /^data\/\d+\/pack-/.test(key);
 }
 
-/** The first point that can name these data; undefined for other keys. */
+/** The first point that can refer to this data object; undefined for other keys. */
 export function dataNumberOf(key: string): number | undefined {
   return numberIn(/^data\/(\d{12})\/[^/]+$/, key);
 }
@@ -64,12 +63,11 @@ export function isTiered(key: string): boolean {
   return key.startsWith(TIER);
 }
 
-/** Undefined for other keys. */
 export function tieredTopicOf(key: string): string | undefined {
   return /^tier\/([^/]+)\//.exec(key)?.[1];
 }
 
-/** `point`: the last one that has the topic. */
+/** `point` is the last recovery point that has the topic. */
 export function deletedKey(name: string, point: number, topicId: string): string {
   return `${DELETED}${name}/${digitsOf(point)}-${topicId}`;
 }
@@ -78,7 +76,6 @@ export function supersededKey(point: number): string {
   return SUPERSEDED + digitsOf(point);
 }
 
-/** Undefined for other keys. */
 export function supersededPointOf(key: string): number | undefined {
   return numberIn(/^superseded\/(\d{12})$/, key);
 }
@@ -87,7 +84,6 @@ export function ownerKey(number: number): string {
   return OWNERS + `${number}`.padStart(OWNER_DIGITS, '0');
 }
 
-/** Undefined for other keys. */
 export function deletedTopicOf(
   key: string,
 ): { readonly name: string; readonly point: number; readonly topicId: string } | undefined {
@@ -95,7 +91,7 @@ export function deletedTopicOf(
   return name === undefined ? undefined : { name, point: Number(digits), topicId: topicId! };
 }
 
-/** In the order of keys it is before the data of this point, and behind those of earlier ones. */
+/** Sorts before the data keys of this point and after those of earlier points. */
 export function dataFolder(number: number): string {
   return DATA + digitsOf(number);
 }

@@ -1,10 +1,10 @@
 /**
- * One round of a backup: the keeper takes the state of the whole cluster, lets the leaders upload what is new, and makes the next point
- * of it.
+ * One backup round: captures the cluster's state, has partition leaders upload what is new, and builds the next
+ * recovery point.
  *
- * The order makes a point consistent. First the coordinators are captured, whose states speak of records: committed offsets of groups.
- * Then all logs, each with everything that was acknowledged before: so no offset is beyond the end of its log. At last the metadata.
- * No transaction is committed in between, so each one is in all of its partitions or in none.
+ * The order of capture makes the point consistent. Coordinators come first, because committed offsets refer to records.
+ * The logs follow, each with everything acknowledged so far, so no committed offset is beyond the end of its log. The
+ * metadata comes last. No transaction commits in between, so each is in all of its partitions or in none.
  */
 
 import type { Environment } from '../../../std/environment.ts';
@@ -20,16 +20,17 @@ import type { Extent, Gap, Place, Point, PointRow } from './point.ts';
 import { type CapturedLog, ROLLED_BACK, type UploadedPartition } from './questions.ts';
 import { extentsOf, newestTiered } from './tiered-extents.ts';
 
-/** How long a partition is looked for that was there in the last round. */
+/** How long to keep retrying a partition that was reachable in the last round. */
 const SEARCH_MS = 5_000;
 const SEARCH_PAUSE_MS = 200;
-/** How long commits of transactions wait at most, and if that was too short. */
+/** The longest delay of transaction commits, in the first and in the second attempt. */
 const HOLD_MS = 250;
 const SECOND_HOLD_MS = 2_000;
 const CAPTURE_TIMEOUT_MS = 10_000;
 const UPLOAD_TIMEOUT_MS = 300_000;
-/** States that are uploaded again in one round only because their packs are old. */
+/** The most states that one round uploads again only because their packs are old. */
 const RENEWED_MAX = 100;
+/** Stored in recovery points and compared as text. */
 const WENT_BACK = 'It went back';
 
 export interface RoundOptions {
@@ -37,40 +38,40 @@ export interface RoundOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly rules: ExtentRules;
   readonly last: Point;
-  /** Of the last round, by {@link nameOf}. */
+  /** The last round's gaps, by {@link nameOf}. */
   readonly gaps: ReadonlyMap<string, Gap>;
-  /** When the last round began, whether it made a point or not. */
+  /** When the last round began, whether or not it created a point. */
   readonly completeUntilMs: number;
-  /** What was uploaded since the last point, by name of the partition. */
+  /** Old records uploaded since the last point, by {@link nameOf}. */
   readonly settled: ReadonlyMap<string, SettledRecords>;
   readonly settledObjects: ReadonlyMap<string, number>;
-  /** Objects of the last point that are missing or damaged. */
+  /** Missing or corrupt objects of the last point. */
   readonly damaged: ReadonlySet<string>;
-  /** Of the metadata in the last point, if it is known. */
+  /** The fingerprint of the last point's metadata, if known. */
   readonly fingerprint: number | undefined;
-  /** A point is wanted although nothing changed. */
+  /** Create a point even if nothing changed. */
   readonly isWanted: boolean;
 }
 
 export interface SettledRecords {
   readonly extents: readonly Extent[];
-  /** Rows of an earlier one need other extents. */
+  /** Rows with a lower Raft index cannot use these extents. */
   readonly index: number;
 }
 
 export interface RoundResult {
   readonly startedMs: number;
   readonly gaps: ReadonlyMap<string, Gap>;
-  /** Partitions that lost their majority for good. The point has of them what the last one had. */
+  /** Partitions that have permanently lost their majority. They keep their rows from the last point. */
   readonly lost: readonly PartitionId[];
   readonly fingerprint: number;
-  /** Topics that the last point has, and nobody any more. */
+  /** Topics that were deleted since the last point. */
   readonly deletedTopicIds: readonly string[];
   /** The last point has records that a recovery or a rollback has replaced, and this one does not. */
   readonly supersedesLast: boolean;
-  /** Undefined: nothing changed. */
+  /** Undefined if nothing changed. */
   readonly point: Point | undefined;
-  /** An object of each broker that uploaded something. */
+  /** One uploaded key for each broker that uploaded anything. */
   readonly samples: ReadonlyMap<number, string>;
 }
 
@@ -93,9 +94,9 @@ export class BackupRound {
   readonly #lost = new Map<string, PartitionId>();
   readonly #objects: Map<string, number>;
   readonly #samples = new Map<number, string>();
-  /** Objects in which no state should be any more. */
+  /** Objects whose states must be uploaded again. */
   readonly #outdated: ReadonlySet<string>;
-  /** Names of partitions whose records are uploaded anew. */
+  /** Partitions whose backup starts over. */
   readonly #begun = new Set<string>();
   #renewed = 0;
 
@@ -107,7 +108,7 @@ export class BackupRound {
     this.#outdated = new Set([...oldPacks(options.last, options.rules), ...options.damaged]);
   }
 
-  /** Rejects with a {@link KeeperChangedError} if another broker leads the metadata now. */
+  /** Rejects with a {@link KeeperChangedError} if this broker is no longer the controller. */
   async run(): Promise<RoundResult> {
     const { cluster, last, fingerprint: previous, settled, isWanted } = this.#options;
     const startedMs = cluster.nowMs();
@@ -153,7 +154,7 @@ export class BackupRound {
     const held = await this.#options.cluster.withoutCommits({ name: `${this.#id} ${limitMs}`, limitMs }, async () => {
       await this.#capture(coordinators.filter(({ decidesTransactions }) => decidesTransactions));
       await this.#capture(coordinators.filter(({ decidesTransactions }) => !decidesTransactions));
-      // Asked again: offsets may have been committed for a topic that is new.
+      // Read the metadata again: offsets may have been committed for a new topic.
       await this.#capture((await this.#metadata()).partitions.filter(({ isCoordinator }) => !isCoordinator));
     });
     const metadata = await this.#metadata();
@@ -170,11 +171,11 @@ export class BackupRound {
 
   async #metadata(): Promise<MetadataCapture> {
     const metadata = await this.#options.cluster.metadata();
-    if (metadata === undefined) throw new KeeperChangedError('Another broker leads the metadata of the cluster');
+    if (metadata === undefined) throw new KeeperChangedError('This broker is no longer the controller');
     return metadata;
   }
 
-  /** Until every partition has answered, but not for long. */
+  /** Retries until every partition has responded, for at most {@link SEARCH_MS}. */
   async #capture(partitions: readonly KeptPartition[]): Promise<void> {
     const { cluster, environment, gaps } = this.#options;
     const { clock, timers } = environment;
@@ -189,7 +190,7 @@ export class BackupRound {
       await Promise.all([...byLeader].map(([broker, led]) => this.#captureAt(broker, led)));
       missing = missing.filter((partition) => !this.#captured.has(nameOf(partition)));
       missing = missing.filter((partition) => !partition.isBeingRestored || this.#rows.has(nameOf(partition)));
-      // It cannot change, so its last row stays true, and the points of all other partitions do not wait for it.
+      // A lost partition cannot change, so its last row stays valid and the round need not wait for it.
       const isLost = (partition: KeptPartition): boolean =>
         partition.isLostForGood === true && cluster.leaderOf(partition) === undefined;
       for (const partition of missing.filter(isLost)) this.#lost.set(nameOf(partition), partition);
@@ -234,7 +235,7 @@ export class BackupRound {
     return damaged.size > 0 && extents.some(({ key }) => damaged.has(key));
   }
 
-  /** New rows of what changed. `namesTiered`: with the objects that tiered topics have already. */
+  /** Returns the rows that changed. With `namesTiered`, rows refer to tiered objects instead of copies. */
   async #upload(existing: ReadonlySet<string>, namesTiered: boolean): Promise<ReadonlyMap<string, PointRow>> {
     const byBroker = new Map<number, Captured[]>();
     for (const [name, captured] of this.#captured) {
@@ -257,7 +258,7 @@ export class BackupRound {
         last: this.#isDamaged(extents.slice(-1)) ? undefined : extents.at(-1),
         ...(namesTiered ? { newestTiered: newestTiered(extents) } : {}),
       };
-      // One that is behind has enough to upload.
+      // Do not merge extents while the partition's backup is behind.
       if (this.#options.gaps.has(name)) {
         return { topicId, partition, from: extents.at(-1)?.next, level: 0, ...known };
       }
@@ -267,7 +268,7 @@ export class BackupRound {
         const kept = isCompacted ? { kept: extents.filter(({ base }) => base >= from) } : {};
         return { topicId, partition, from, level, ...known, ...kept };
       }
-      // All that there is came since the last point, if there was nothing in it.
+      // If the last row was empty, all records arrived after its log end.
       const end = this.#begun.has(name) ? undefined : this.#rows.get(name)?.logEndOffset;
       return { topicId, partition, from: end, level, prefersWhole: this.#options.last.number > 0, ...known };
     });
@@ -286,7 +287,7 @@ export class BackupRound {
     }
   }
 
-  /** What the backup has of the partition, if that can go on. */
+  /** The partition's existing extents, or none if the log does not continue them. */
   #extentsBefore(captured: Captured): readonly Extent[] {
     const { partition, log } = captured;
     const row = this.#rows.get(nameOf(partition));
@@ -307,11 +308,12 @@ export class BackupRound {
     if (end === undefined) return true;
     // A row has no holes, so it cannot keep the part of a long upload that begins after deleted records.
     if (end < log.logStartOffset && this.#options.gaps.has(nameOf(row))) return false;
-    // Deletions that it does not have yet are gone: their keys would come back. And what only it had is lost with it.
+    // Start over if compaction removed tombstones that the backup lacks, because their keys would reappear, or if a
+    // corrupt extent had records that the log no longer has.
     return log.compacted === undefined || (end >= log.compacted.removeTo && !this.#isDamaged(row.extents));
   }
 
-  /** All disks were put back to snapshots, so the log has other records at offsets that the row has. */
+  /** All disks were restored from snapshots, so the log has different records at the row's offsets. */
   #isRolledBack(row: PointRow, log: CapturedLog): boolean {
     return (
       (log.knownTermEnd ?? log.logEndOffset) < row.logEndOffset || saysRolledBack(this.#options.gaps.get(nameOf(row)))
@@ -346,14 +348,14 @@ export class BackupRound {
 
   #row({ topicId, partition }: PartitionId, log: CapturedLog, state: Place, extents: readonly Extent[]): PointRow {
     const { index, term, logEndOffset } = log;
-    // Without an extent at its end all records were deleted before they were uploaded, or it is a coordinator's log.
+    // No extent reaches the log end if all records were deleted before the upload, or in a coordinator's log.
     const isEmpty = log.logStartOffset === logEndOffset || extents.at(-1)?.next !== logEndOffset;
     const logStartOffset = isEmpty ? logEndOffset : log.logStartOffset;
     const kept = extents.filter(({ next }) => !isEmpty && next > logStartOffset);
     return { topicId, partition, index, term, logStartOffset, logEndOffset, state, extents: kept };
   }
 
-  /** The state of before, as not all records are there that belong to the new one. */
+  /** Adds extents but keeps the previous state, because the new state's records are not all uploaded yet. */
   #rowWithMore(
     partition: KeptPartition,
     previous: PointRow | undefined,
@@ -373,7 +375,7 @@ export class BackupRound {
   #withSettled(row: PointRow): PointRow {
     const { extents: settled, index = 0 } = this.#options.settled.get(nameOf(row)) ?? {};
     if (row.index < index || this.#begun.has(nameOf(row))) return row;
-    // No copies of what the partition has in the store itself by now.
+    // Discard copies of records that have been tiered since.
     const isWanted =
       settled !== undefined && !row.extents.some(({ key, next }) => isTiered(key) && next > settled[0]!.base);
     const extents = isWanted && row.extents.length > 0 ? withSettled(row, settled) : undefined;
@@ -402,12 +404,12 @@ export class BackupRound {
   }
 }
 
-/** Everything that was acknowledged before is in the backup. */
+/** Everything acknowledged before this time is in the backup. */
 export function completeUntil({ completeUntilMs, gaps }: Pick<RoundOptions, 'completeUntilMs' | 'gaps'>): number {
   return Math.min(completeUntilMs, ...[...gaps.values()].map((gap) => gap.completeUntilMs));
 }
 
-/** Those that may have committed a transaction meanwhile, or are so new that their part of one was not captured. */
+/** Transaction coordinators that may have committed during the capture; all of them if a coordinator is new. */
 function unsureCoordinators(
   { partitions }: MetadataCapture,
   captured: readonly KeptPartition[],
@@ -425,7 +427,7 @@ function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   else list.push(value);
 }
 
-/** Gaps are in the point, so the next keeper knows it too. */
+/** Gap reasons are stored in the point, so the next backup leader learns of the rollback too. */
 function saysRolledBack(gap: Gap | undefined): boolean {
   return gap !== undefined && (gap.reason === ROLLED_BACK || gap.reason.startsWith(WENT_BACK));
 }
@@ -434,7 +436,7 @@ function isBehind(row: PointRow, log: CapturedLog): boolean {
   return log.term < row.term || log.index < row.index;
 }
 
-/** The partition may have other records than the backup at the same offsets, so nothing of the row can be continued. */
+/** After a recovery the log may have different records at the row's offsets, so the row cannot be continued. */
 function isRecoveredSince(row: PointRow | undefined, log: CapturedLog): boolean {
   return row !== undefined && eraOf(log.term) > eraOf(row.term);
 }

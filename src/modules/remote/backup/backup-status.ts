@@ -1,6 +1,6 @@
 import { Histogram } from '../../../std/histogram.ts';
 
-/** Since the start of the broker, while it kept the backup. */
+/** Counted since the broker started, while it was the backup leader. */
 export interface BackupCounters {
   evenPoints: number;
   unevenPoints: number;

@@ -12,7 +12,7 @@ import { POINTS_KEPT } from './retained-points.ts';
 const SEEDS = 12;
 const HOUR_MS = 3_600_000;
 
-it('a backup has every point that it keeps, whatever happens to the cluster', async () => {
+it('every retained recovery point is intact under random cluster faults', async () => {
   const totals = { points: 0, even: 0, incomplete: 0, deleted: 0, tiered: 0, compacted: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { points, even, incomplete, deleted, tiered, compacted } = await runBackupScenario(seed);
@@ -23,7 +23,7 @@ it('a backup has every point that it keeps, whatever happens to the cluster', as
     totals.tiered += tiered;
     totals.compacted += compacted;
   }
-  // Else the scenarios prove little.
+  // Check that the scenarios reached the interesting states.
   expect(totals.even).toBeGreaterThan(totals.points / 10);
   expect(totals.points - totals.even).toBeGreaterThan(0);
   expect(totals.incomplete).toBeGreaterThan(0);
@@ -32,7 +32,7 @@ it('a backup has every point that it keeps, whatever happens to the cluster', as
   expect(totals.compacted).toBeGreaterThan(totals.points / 20);
 });
 
-it('what somebody removes from the place of a backup is uploaded again, also of compacted topics', async () => {
+it('data deleted from the bucket is uploaded again, including that of compacted topics', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const scenario = new Scenario(seed);
     scenario.isTiered = false;
@@ -56,7 +56,7 @@ it('what somebody removes from the place of a backup is uploaded again, also of 
   }
 });
 
-it('a compacted topic comes back without the keys that were deleted, also where the store was away meanwhile', async () => {
+it('deleted keys of a compacted topic do not reappear, even after an object store outage', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const scenario = new Scenario(seed);
     const { time, random, logs, bucket } = scenario;
@@ -74,10 +74,10 @@ it('a compacted topic comes back without the keys that were deleted, also where 
 });
 
 it.each([
-  ['away', { unavailable: true }, 'goes on by itself'],
-  ['full', { full: true }, 'give it more room'],
-  ['refusing the credentials', { denied: true }, 'Look at the credentials'],
-])('while its store is %s, a backup says once what to do, and then that it is over', async (_, fault, advice) => {
+  ['unavailable', { unavailable: true }, 'Work resumes automatically'],
+  ['full', { full: true }, 'Enlarge it'],
+  ['rejecting the credentials', { denied: true }, 'Check the credentials'],
+])('logs advice once while the object store is %s, and logs the recovery', async (_, fault, advice) => {
   const time = new SimulatedTime();
   const bucket = new SimulatedBucket(time);
   const lines: string[] = [];
@@ -108,14 +108,14 @@ it.each([
   expect(lines.slice(1)).toEqual([expect.stringContaining('is complete again')]);
 });
 
-it('of two clusters that want the place of a third one, one gets it; the old one writes nothing until it goes on', async () => {
+it('only one of two clusters can take over, and the old cluster writes nothing until it is reopened', async () => {
   let early = 0;
   for (let seed = 1; seed <= SEEDS; seed++) if ((await runTakeOverScenario(seed)).isReopenedEarly) early++;
   expect(early).toBeGreaterThan(0);
   expect(early).toBeLessThan(SEEDS);
 });
 
-it('a topic that the newest point lacks is not called safe because another broker keeps the backup now', async () => {
+it('does not report a topic as backed up just because the backup leader changed', async () => {
   const time = new SimulatedTime();
   const bucket = new SimulatedBucket(time);
   const cluster = new BackedUpCluster(time, new SeededRandom(1), bucket, {

@@ -1,4 +1,4 @@
-/** The backup of a cluster as a part of each of its brokers: one of them keeps it, all upload what they lead, and all know how far it is. */
+/** A broker's part in the backup. Each uploads the partitions that it leads, and one is also the backup leader. */
 
 import type {
   BackupStatus,
@@ -39,7 +39,7 @@ export interface BackupOptions {
   readonly cluster: ClusterSource;
   readonly store: ObjectStore;
   readonly ownership: OwnerWatch;
-  /** In front of all keys: empty, or with a slash at its end. */
+  /** The prefix of all keys. It is empty or ends with a slash. */
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly log: Log;
@@ -52,14 +52,14 @@ export interface BackupOptions {
   readonly find: PartitionUploadsOptions['find'];
 }
 
-/** Clients ask again for what takes longer. */
+/** Commands respond within this time; clients poll for longer operations. */
 const ANSWER_MS = 5_000;
 const LOOK_MS = 100;
-/** Whoever deletes a topic waits no longer for its last records. */
+/** The longest that a topic deletion waits for the backup. */
 const DELETION_WAIT_MS = 5_000;
 const COVER_ATTEMPTS = 3;
 const LAST_ROUND_SHARE = 0.3;
-/** In one answer. */
+/** Per response. */
 const TOPICS_MAX = 100;
 
 export class Backup {
@@ -92,7 +92,7 @@ export class Backup {
     this.#waiting?.cancel();
   }
 
-  /** What the keeper wants of this broker. */
+  /** Serves a backup request from another broker, or from this one. */
   async answer<Kind extends QuestionKind>(
     kind: Kind,
     question: Questions[Kind]['question'],
@@ -108,12 +108,12 @@ export class Backup {
     try {
       return await answers[kind](question);
     } catch (error) {
-      // Only the message gets to the keeper.
+      // Only the message reaches the backup leader, so it must include the advice.
       throw new Error(messageWithAdvice(error), { cause: error });
     }
   }
 
-  /** Resolves with true when the backup has everything of these topics, or with false after half of what the deletion has. */
+  /** Resolves to whether these topics are fully backed up. Waits for at most half of `timeoutMs`. */
   async beforeDeletion(topicIds: readonly string[], timeoutMs: number): Promise<boolean> {
     const { cluster, log } = this.#options;
     const keeper = cluster.keeper();
@@ -122,14 +122,14 @@ export class Backup {
     const answer = await asked?.catch(() => undefined);
     if (answer?.isCovered === true) return true;
     const topics = topicIds.map((topicId) => cluster.topicOf(topicId));
-    log.warn({ topics }, 'Topics are deleted before the backup has their last records: it is behind');
+    log.warn({ topics }, 'Deleting topics whose last records are not backed up, because the backup is behind');
     return false;
   }
 
   async #cover({ topicIds, limitMs }: CoverQuestion): Promise<CoverAnswer> {
     const { clock } = this.#options.environment;
     const endMs = clock.monotonicMs() + limitMs;
-    // Old records that are uploaded by then are in the last round.
+    // Leaves time for a last round that includes the old records uploaded until then.
     const settledMs = endMs - LAST_ROUND_SHARE * limitMs;
     for (let attempt = 1; attempt <= COVER_ATTEMPTS; attempt++) {
       if (!this.#options.cluster.isKeeper() || this.#keeper.isFailing) break;
@@ -146,7 +146,7 @@ export class Backup {
     return { isCovered: false };
   }
 
-  /** How old the oldest acknowledged change may be that a restore would lose; undefined unless this broker keeps the backup. */
+  /** The maximum age of an acknowledged change that a restore would lose. Defined only on the backup leader. */
   recoveryPointAgeMs(): number | undefined {
     const { cluster } = this.#options;
     if (!cluster.isKeeper()) return undefined;
@@ -154,7 +154,7 @@ export class Backup {
     return untilMs === undefined ? Number.POSITIVE_INFINITY : Math.max(0, cluster.nowMs() - untilMs);
   }
 
-  /** Whether the newest point has these partitions with all of their records; only where the backup is kept. */
+  /** Whether the newest point has all records of these partitions. Only the backup leader can tell. */
   hasWhole(partitions: readonly PartitionId[]): boolean {
     const kept = this.#keeper.kept;
     const rows = new Map(kept?.last.rows.map((row) => [nameOf(row), row]));
@@ -164,18 +164,16 @@ export class Backup {
     });
   }
 
-  /** Another cluster has taken over. */
   get isTakenOver(): boolean {
     return this.#options.ownership.successor !== undefined;
   }
 
-  /** Partitions of which the newest point lacks something. */
+  /** Counts partitions with records missing from the newest point. */
   uncoveredPartitions(): number {
     const kept = this.#keeper.kept;
     return kept === undefined ? 0 : kept.gaps.size + incomplete(kept.last).length;
   }
 
-  /** Objects that the newest point names, as far as this broker knows. */
   get damagedObjects(): number {
     return this.#keeper.damagedObjects;
   }
@@ -197,12 +195,12 @@ export class Backup {
     if (refusal !== undefined) throw new CommandRefusal(refusal);
     const { brokerId } = this.#options.cluster;
     const number = broker === brokerId && wanted !== undefined ? wanted : this.#keeper.want({ isPoint: true });
-    // A broker that lost the backup meanwhile does not know the newest point: the client asks the next one.
+    // A former backup leader does not know the newest point, so the client must retry at the new one.
     const isDone = (await this.#until(() => this.#keeper.isDone(number))) && this.#keeper.kept !== undefined;
     return { broker: brokerId, wanted: number, isDone, ...this.#status() };
   }
 
-  /** The answer may get lost, so that it is asked again. */
+  /** Idempotent, because the client retries if the response is lost. */
   async #reopen(): Promise<number | undefined> {
     const { cluster, ownership } = this.#options;
     const owner = await ownership.reopen(cluster.nowMs());
@@ -280,7 +278,7 @@ export class Backup {
 
   async #deletedTopics(after: string | undefined): Promise<DeletedTopicsPage> {
     const { cluster } = this.#options;
-    // What was deleted just now is noted with the next point.
+    // A recent deletion is recorded only by the next round.
     const wanted = after === undefined ? this.#keeper.want({ isPoint: false }) : 0;
     await this.#until(() => this.#keeper.isDone(wanted));
     const topics: RestorableTopic[] = [];
@@ -296,9 +294,9 @@ export class Backup {
   async #pointOf(number: number | undefined): Promise<Point> {
     const newest = this.#keeper.kept?.last;
     const wanted = number ?? newest?.number;
-    if (wanted === undefined || wanted === 0) throw new Error('There is no point yet');
+    if (wanted === undefined || wanted === 0) throw new Error('There is no recovery point yet');
     const point = wanted === newest?.number ? newest : await this.#folder.readPoint(wanted);
-    if (point === undefined) throw new Error(`There is no point ${wanted}`);
+    if (point === undefined) throw new Error(`There is no recovery point ${wanted}`);
     return point;
   }
 }

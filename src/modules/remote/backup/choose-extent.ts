@@ -1,13 +1,13 @@
 /**
- * Decides which records are uploaded together. A partition that gets a few records now and then would soon have thousands of small
- * extents, so some are uploaded again as one, and some of those later, too.
+ * Decides which records are uploaded together. A low-volume partition would soon have thousands of small extents, so
+ * they are merged level by level, by uploading their records again.
  */
 import { dataNumberOf, isPack } from './backup-keys.ts';
 import type { ExtentRules } from './extent-rules.ts';
 import { type Extent, isIncomplete, type Point, type PointRow } from './point.ts';
 import type { NextExtent, SettleQuestion } from './questions.ts';
 
-/** Of the records behind those that are uploaded. */
+/** Where the next upload starts: after the last extent, or earlier if small extents are due to be merged. */
 export function nextExtent(extents: readonly Extent[], { joined, fullBytes }: ExtentRules): NextExtent {
   let first = extents.length;
   for (let level = 0; ; level++) {
@@ -18,12 +18,12 @@ export function nextExtent(extents: readonly Extent[], { joined, fullBytes }: Ex
   }
 }
 
-/** Packs that nothing should be in any more. */
+/** Packs whose remaining contents must move to other objects. */
 export function oldPacks({ objects, number }: Point, { packPoints }: ExtentRules): ReadonlySet<string> {
   return new Set([...objects.keys()].filter((key) => isPack(key) && dataNumberOf(key)! < number - packPoints));
 }
 
-/** Records that are to become large objects: from before the backup began, or in old packs. */
+/** The next range to upload as large objects: records that predate the backup or are in old packs. */
 export function unsettled(
   row: PointRow,
   old: ReadonlySet<string>,
@@ -38,15 +38,15 @@ export function unsettled(
   return { from: some[0]!.base, to: some.at(-1)!.next, level: Math.max(...some.map(({ level }) => level)) };
 }
 
-/** With new ones at the end, which may be in the place of some. */
+/** Appends uploaded extents, replacing those that they overlap. */
 export function withUploaded(extents: readonly Extent[], uploaded: readonly Extent[]): readonly Extent[] {
   const base = uploaded[0]?.base ?? Number.POSITIVE_INFINITY;
   const before = extents.filter(({ next }) => next <= base);
-  // Unless they meet, the records between them were deleted, and all before.
+  // A hole means that its records, and all earlier ones, were deleted.
   return uploaded.length === 0 || before.at(-1)?.next === base ? [...before, ...uploaded] : uploaded;
 }
 
-/** With others in the place of the same records, or in front; undefined if they do not fit any more. */
+/** Replaces or prepends extents with settled ones. Undefined if they no longer fit the row. */
 export function withSettled(
   { extents, logStartOffset }: PointRow,
   settled: readonly Extent[],

@@ -1,4 +1,4 @@
-/** The cluster as the keeper of its backup sees it. */
+/** The backup leader's view of the cluster. */
 import type { BackupFolder } from './backup-folder.ts';
 import type { PartitionId } from './backup-keys.ts';
 import type { Owner } from './ownership.ts';
@@ -6,36 +6,35 @@ import type { QuestionKind, Questions } from './questions.ts';
 
 export interface KeptPartition extends PartitionId {
   readonly topic: string;
-  /** Its state speaks of records elsewhere, so it is captured before those. */
+  /** Its state refers to records of other partitions, so it is captured before them. */
   readonly isCoordinator: boolean;
-  /** A coordinator that is captured before the others: what it has committed is complete in all of them. */
+  /** A transaction coordinator. It is captured first, so that its commits are complete in all other partitions. */
   readonly decidesTransactions?: boolean;
-  /** Until it has a leader, what there is of it is in the backup that it comes from. */
+  /** Until it has a leader, all of its data is in the backup that it is restored from. */
   readonly isBeingRestored: boolean;
-  /** If it has no leader, it gets none before a recovery. */
+  /** Once leaderless, it gets no leader without a recovery. */
   readonly isLostForGood?: boolean;
 }
 
-/** Cluster metadata at one moment. */
 export interface MetadataCapture {
   readonly featureLevel: number;
   readonly partitions: readonly KeptPartition[];
-  /** Also of those that are not in the backup. */
+  /** Includes topics that are excluded from the backup. */
   hasTopic(topicId: string): boolean;
   encode(): Uint8Array;
-  /** Equal as long as nothing changed but the time. */
+  /** Stays the same while only the time changes. */
   fingerprint(): number;
 }
 
-/** What a cluster left behind that this one took over. */
+/** The backup of a cluster that this one took over from. */
 export interface TakenOverFolder {
   readonly clusterId: string;
-  /** When this cluster looked last. */
+  /** As of the last check. */
   readonly owner: Owner;
-  /** This cluster still reads it. */
+  /** A restore in this cluster may still read it. */
   readonly isNeeded: boolean;
   open(): Promise<BackupFolder>;
-  /** It belongs to another cluster now. */
+  /** Records that another cluster owns it now. */
   noteOwner(owner: Owner): Promise<void>;
   noteRemoved(): Promise<void>;
 }
@@ -43,35 +42,34 @@ export interface TakenOverFolder {
 export interface ClusterSource {
   readonly clusterId: string;
   readonly brokerId: number;
-  /** Leads the metadata, so this broker keeps the backup. */
+  /** Whether this broker is the controller, and therefore the backup leader. */
   isKeeper(): boolean;
-  /** With everything that was committed before the call; undefined if this broker can not be sure. */
+  /** Covers everything committed before the call. Undefined if this broker cannot confirm that. */
   metadata(): Promise<MetadataCapture | undefined>;
-  /** The broker that keeps the backup, as far as this one knows. */
+  /** The last known backup leader. */
   keeper(): number | undefined;
   leaderOf(partition: PartitionId): number | undefined;
-  /** For people. */
+  /** The topic's name, for messages. */
   topicOf(topicId: string): string;
-  /** Whether there is a topic of this name now. */
   isNameTaken(name: string): boolean;
-  /** Names of topics by id, in metadata that {@link MetadataCapture.encode} gave. */
+  /** Topic names by id, from the output of {@link MetadataCapture.encode}. */
   topicNamesIn(metadata: Uint8Array): ReadonlyMap<string, string>;
-  /** Rejects if there is no answer. */
+  /** Rejects if the broker does not respond. */
   ask<Kind extends QuestionKind>(
     broker: number,
     kind: Kind,
     question: Questions[Kind]['question'],
     timeoutMs: number,
   ): Promise<Questions[Kind]['answer']>;
-  /** Commits of transactions wait for `work`, up to a limit. Gives the coordinators that certainly decided none. */
+  /** Delays transaction commits during `work`, up to a limit. Returns the coordinators that certainly made none. */
   withoutCommits(
     hold: { readonly name: string; readonly limitMs: number },
     work: () => Promise<void>,
   ): Promise<ReadonlySet<number>>;
-  /** So that all brokers know whose the backup of this cluster is, although its place may be away later. */
+  /** Stores the backup's owner in the metadata, so that brokers know it during an object store outage too. */
   noteOwner(owner: Owner): Promise<void>;
-  /** Without those of which nothing is left. */
+  /** Excludes backups that are fully deleted. */
   takenOver(): readonly TakenOverFolder[];
-  /** The time as records get it. */
+  /** The clock used for record timestamps. */
   nowMs(): number;
 }

@@ -5,8 +5,8 @@ import type { PartitionSource } from './partition-source.ts';
 import type { Extent } from './point.ts';
 
 /**
- * Whether a log has the batch with which an extent of its backup ends; undefined if that cannot be told. After a rollback of
- * all disks it can have other records at the same offsets, even in the same term. Rejects while the store is away.
+ * Whether the log has the batch with which `extent` ends; undefined if unknown. After a rollback of all disks, the log
+ * can have different records at the same offsets, even in the same term. Rejects if the store is unavailable.
  */
 export async function continuesExtent(
   source: PartitionSource,

@@ -25,20 +25,20 @@ function setup() {
     write,
     create: () => time.settle(createPoint(folder, POINT, { environment, recentMs: RECENT_MS })),
     points: () => bucket.keys().map((key) => Number(key.slice(-1))),
-    /** Others made points, and removed the second one since. */
+    /** Another backup leader has created later points and deleted point 2. */
     goOn: () => write(3),
   };
 }
 
 describe('createPoint()', () => {
-  it('does not bring back a point that is over', async () => {
+  it('does not recreate an expired recovery point', async () => {
     const { create, goOn, points } = setup();
     goOn();
     expect(await create()).toBe(false);
     expect(points()).toEqual([1, 3]);
   });
 
-  it('does not trust an answer from before it was frozen', async () => {
+  it('does not trust a listing from before a long pause', async () => {
     const { time, machine, bucket, create, goOn, points } = setup();
     bucket.onCall = (operation) => {
       if (operation !== 'list' || time.now > RECENT_MS) return;
@@ -50,7 +50,7 @@ describe('createPoint()', () => {
     expect(points()).toEqual([1, 3]);
   });
 
-  it('knows its own point again when an answer was lost, and that of another broker', async () => {
+  it('tells its own recovery point from that of another broker after a lost response', async () => {
     const own = setup();
     own.bucket.faults.lostAnswers = 1;
     own.time.after(300, () => Object.assign(own.bucket.faults, { lostAnswers: 0 }));

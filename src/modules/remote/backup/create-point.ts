@@ -1,8 +1,8 @@
 /**
- * Creates a point unless the backup went on without it.
+ * Creates a recovery point unless the backup has moved past it.
  *
- * That its key is free says nothing: a keeper that was frozen for hours finds the one of a point that others made and removed since.
- * What its own point names was removed, too, and it would come between points that do not follow from it.
+ * A free key is not enough. While a backup leader was paused for hours, another may have created and expired a point
+ * with that number. The late point would refer to deleted objects, and later points would not follow from it.
  */
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment } from '../../../std/environment.ts';
@@ -14,11 +14,11 @@ import { encodePoint, type Point } from './point.ts';
 
 export interface CreatePointOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
-  /** No point is removed that is younger. */
+  /** Points younger than this are never deleted. */
   readonly recentMs: number;
 }
 
-/** Gives whether it is there; if not, another broker made one in its place. */
+/** Returns false if another broker created a point with this number first. */
 export async function createPoint(
   folder: BackupFolder,
   point: Point,
@@ -30,15 +30,15 @@ export async function createPoint(
   const create = async (name: string, content: readonly Uint8Array[]): Promise<'created' | 'exists'> => {
     const askedAtMs = clock.monotonicMs();
     if (await folder.hasPointAfter(point.number - 1)) return 'exists';
-    // The other half is for the request that creates it.
+    // The other half is reserved for the create request.
     if (clock.monotonicMs() - askedAtMs > recentMs / 2) {
-      throw new ObjectStoreError('unavailable', `${folder.addressOf('')} took too long to list its points`);
+      throw new ObjectStoreError('unavailable', `Listing the recovery points in ${folder.addressOf('')} took too long`);
     }
     return folder.store.create(name, content);
   };
   const outcome = await createObject({ ...environment, store: { create } }, folder.keyOf(key), [bytes]);
   if (outcome === 'created') return true;
   const found = await folder.store.read(folder.keyOf(key));
-  // An attempt of our own whose answer was lost, unless another broker was faster.
+  // The object is ours if an earlier attempt succeeded and its response was lost.
   return found !== undefined && bytesEqual(found, bytes);
 }

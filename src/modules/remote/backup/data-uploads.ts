@@ -1,6 +1,6 @@
 /**
- * The objects that a broker makes for one point. Small things share a pack, which is uploaded as soon as it is full; what is being
- * uploaded stays in memory, so whoever adds more waits while that is too much.
+ * A broker's uploads for one recovery point. Small items share a pack, which is uploaded as soon as it is full. Uploads
+ * in flight stay in memory, so callers wait while these exceed a limit.
  */
 import { crc32c } from '../../../std/crc32c.ts';
 import { createObject } from '../../../std/create-object.ts';
@@ -18,7 +18,7 @@ export interface DataUploadsOptions {
   readonly brokerId: number;
   readonly environment: Pick<Environment, 'timers' | 'random'>;
   readonly rules: ExtentRules;
-  /** Of all that this broker uploads. */
+  /** Shared by all uploads of this broker. */
   readonly pace: Pace;
 }
 
@@ -42,7 +42,7 @@ export class DataUploads {
     this.number = number;
   }
 
-  /** The content must not change any more. Rejects if an earlier upload failed. */
+  /** The caller must not modify `content` afterwards. Rejects if an earlier upload failed. */
   async addSmall(content: readonly Uint8Array[]): Promise<Place> {
     this.#pack ??= { key: packKey(this.number, this.#options.brokerId, this.#nonce()), content: [], sizeBytes: 0 };
     const pack = this.#pack;
@@ -59,7 +59,7 @@ export class DataUploads {
     return place;
   }
 
-  /** Resolves when everything is there. */
+  /** Waits for all uploads, and returns their keys and sizes. */
   async finish(): Promise<readonly (readonly [string, number])[]> {
     await this.#closePack();
     await Promise.all(this.#underWay);
@@ -74,7 +74,7 @@ export class DataUploads {
   }
 
   async #upload(key: string, content: readonly Uint8Array[], sizeBytes: number): Promise<void> {
-    // Two large ones: one is read while the other is sent.
+    // Room for two large objects: one is read while the other is sent.
     const underWayBytesMax = 2 * this.#options.rules.objectBytes;
     while (this.#underWayBytes > 0 && this.#underWayBytes + sizeBytes > underWayBytesMax) {
       await Promise.race(this.#underWay);

@@ -4,7 +4,7 @@ import { BackupFolder } from './backup-folder.ts';
 import { deletedKey } from './backup-keys.ts';
 import { lastNotes } from './deleted-topics.ts';
 
-it('tells of a topic once that two keepers noted, and of others of its name, too', async () => {
+it('lists each incarnation of a deleted topic once, even if two backup leaders recorded it', async () => {
   const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
   const keys = [
     deletedKey('a', 3, 'first'),

@@ -1,6 +1,6 @@
 /**
- * Topics that somebody deleted, each with the last point that has it: an object `deleted/NAME/POINT-TOPIC`. It is created before the
- * first point that lacks the topic. As long as it is there that point stays, whatever becomes of its neighbors.
+ * An object `deleted/NAME/POINT-TOPIC` records the last recovery point that has a deleted topic. It is created before
+ * the first point that lacks the topic, and keeps its point from expiring.
  */
 
 import type { DeletedTopic } from '../../../admin-api/backup.ts';
@@ -20,7 +20,7 @@ export interface DeletedTopicNote {
 
 const CALLS_MAX = 16;
 
-/** `last`: the last point that has them; names by id. */
+/** `last` is the last point that has the topics. `topics` maps ids to names. */
 export async function noteDeletedTopics(
   folder: BackupFolder,
   environment: Pick<Environment, 'timers' | 'random'>,
@@ -45,7 +45,6 @@ export async function noteDeletedTopics(
   await Promise.all(Array.from({ length: CALLS_MAX }, work));
 }
 
-/** `name`: only those that were called so. */
 export async function* deletedTopicNotes(folder: BackupFolder, name?: string): AsyncGenerator<DeletedTopicNote> {
   for await (const { key, modifiedMs } of folder.list(name === undefined ? DELETED : `${DELETED}${name}/`)) {
     const topic = deletedTopicOf(key);
@@ -53,7 +52,7 @@ export async function* deletedTopicNotes(folder: BackupFolder, name?: string): A
   }
 }
 
-/** Each topic once, with its last point: a keeper that lost the race for a point had noted the one before. */
+/** Yields each topic's latest note. A backup leader that lost the race for a point may have left an earlier one. */
 export async function* lastNotes(folder: BackupFolder): AsyncGenerator<DeletedTopicNote> {
   const notes = new Map<string, DeletedTopicNote>();
   let name: string | undefined;
@@ -63,14 +62,14 @@ export async function* lastNotes(folder: BackupFolder): AsyncGenerator<DeletedTo
       notes.clear();
     }
     name = note.name;
-    // In the order of their keys, which tell how far an answer came.
+    // Keep key order, because keys are the pagination cursor.
     notes.delete(note.topicId);
     notes.set(note.topicId, note);
   }
   yield* notes.values();
 }
 
-/** Undefined: it is over. */
+/** Undefined if the note has expired. */
 export async function readDeletedTopic(
   folder: BackupFolder,
   { key, name, topicId, point }: DeletedTopicNote,
@@ -81,7 +80,7 @@ export async function readDeletedTopic(
   return { name, topicId, point, startedMs, partitions, bytes, incomplete };
 }
 
-/** The newest one of that name that was there at some time. */
+/** The latest deleted topic with this name whose last point is not after `asOfMs`. */
 export async function findDeletedTopic(
   folder: BackupFolder,
   name: string,

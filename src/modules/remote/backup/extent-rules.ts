@@ -1,15 +1,15 @@
-/** How large the objects of a backup become, and how long small things share one. */
+/** Sizes of backup objects, and the rules for merging and packing small extents. */
 export interface ExtentRules {
-  /** Small extents of one level that are uploaded again as one of the next. */
+  /** How many small extents of one level are merged into one of the next level. */
   readonly joined: number;
-  /** From this size on an extent stays as it is. */
+  /** Extents of at least this size are not merged. */
   readonly fullBytes: number;
-  /** Of what is read at a time for an object of its own. */
+  /** The target size of an object with a single extent. */
   readonly objectBytes: number;
   /** Smaller extents share a pack with others. */
   readonly singleBytes: number;
   readonly packBytes: number;
-  /** Packs are for what is soon replaced: what is still in one after so many points leaves it, or a partition at rest would keep the data of all the others. */
+  /** Data is moved out of packs older than this many points. Otherwise an idle partition would pin its pack. */
   readonly packPoints: number;
 }
 
@@ -21,6 +21,6 @@ export const EXTENT_RULES: ExtentRules = {
   objectBytes: 64 * MIB,
   singleBytes: 4 * MIB,
   packBytes: 32 * MIB,
-  // A day, usually.
+  // One day at the default interval.
   packPoints: 2_880,
 };

@@ -12,7 +12,7 @@ const TOPIC = Buffer.alloc(16, 1).toString('base64url');
 const RULES = { retentionMs: 5, recentPoints: 1, recentMs: 0, step: 1_000 };
 const environment = { timers: { after: () => ({ cancel() {} }), soon() {} }, random: new SeededRandom(1) };
 
-/** Point N names data of its own only, and is N milliseconds old. */
+/** Point N shares no data with other points, and is created at N ms. */
 async function backupOf(points: number): Promise<{ store: MapObjectStore; folder: BackupFolder; all: Point[] }> {
   let nowMs = 0;
   const store = new MapObjectStore('s3://b', () => nowMs);
@@ -50,8 +50,8 @@ async function addPoint(folder: BackupFolder, number: number): Promise<Point> {
   return point;
 }
 
-describe('a held point', () => {
-  it('keeps its data when it goes, until it is let go', async () => {
+describe('a held recovery point', () => {
+  it('keeps its data after it expires, until the hold is released', async () => {
     const { store, folder, all } = await backupOf(3);
     await holdPoint(folder, environment, 'restore-a', all[0]!);
     await sweepBackup(folder, RULES);
@@ -66,16 +66,16 @@ describe('a held point', () => {
     expect(data()).toEqual([4]);
   });
 
-  it('is refused if it went before', async () => {
+  it('is rejected if it has already expired', async () => {
     const { store, folder, all } = await backupOf(3);
     await sweepBackup(folder, RULES);
-    await expect(holdPoint(folder, environment, 'restore-a', all[0]!)).rejects.toThrow('was removed just now');
+    await expect(holdPoint(folder, environment, 'restore-a', all[0]!)).rejects.toThrow('has just expired');
     expect([...store.objects.keys()].filter((key) => key.includes('/holds/'))).toEqual([]);
   });
 });
 
-describe('the last point of a deleted topic', () => {
-  it('stays for as long as deleted records do', async () => {
+describe('the last recovery point of a deleted topic', () => {
+  it('is kept for the whole retention time', async () => {
     const { folder, all } = await backupOf(3);
     await noteDeletedTopics(folder, environment, all[0]!, new Map([[TOPIC, 'orders']]));
     await sweepBackup(folder, RULES);

@@ -1,9 +1,9 @@
 /**
- * Objects in `holds/` keep what points name, although the points themselves may be over. Each has the number of a point that is to
- * stay, or a point itself, or a part of one, that somebody restores.
+ * Objects in `holds/` keep data from expiring. A hold contains either the number of a recovery point to keep, or a full
+ * or partial copy of a point that is being restored. A copy protects the data, though the point may expire.
  *
- * Whoever holds a point in the second way creates the object, and then looks whether the point is still there. Whoever sweeps removes
- * points, then reads the holds, and only then removes data. So one of them sees the other in time.
+ * A restore creates its hold and then checks that the point still exists. A sweep deletes points, then reads the holds,
+ * and only then deletes data. So at least one of the two notices the other in time.
  */
 import { createObject } from '../../../std/create-object.ts';
 import type { Environment } from '../../../std/environment.ts';
@@ -13,9 +13,8 @@ import { HOLDS, pointKey } from './backup-keys.ts';
 import { decodePoint, encodePoint, isPoint, type Point } from './point.ts';
 
 export interface Holds {
-  /** Points that stay. */
   readonly points: ReadonlySet<number>;
-  /** Data that stay, whatever points there are. */
+  /** Kept even if no point refers to them. */
   readonly objects: ReadonlySet<string>;
 }
 
@@ -33,11 +32,12 @@ export async function readHolds(folder: BackupFolder): Promise<Holds> {
 
 function numberIn(folder: BackupFolder, key: string, content: Uint8Array): number {
   const number = Number(Buffer.from(content).toString().trim());
-  if (!Number.isSafeInteger(number)) throw new BackupDamageError(`${folder.addressOf(key)} names no point`);
+  if (!Number.isSafeInteger(number))
+    throw new BackupDamageError(`${folder.addressOf(key)} contains no recovery point number`);
   return number;
 }
 
-/** `name`: nobody else uses it for another point. Rejects if the point is not there any more. */
+/** `name` must not be in use for another point. Rejects if the point has expired. */
 export async function holdPoint(
   folder: BackupFolder,
   environment: Pick<Environment, 'timers' | 'random'>,
@@ -49,7 +49,7 @@ export async function holdPoint(
     createObject({ ...environment, store: folder.store }, folder.keyOf(HOLDS + name), [content]);
   if ((await create()) === 'exists') {
     const found = await folder.store.read(folder.keyOf(HOLDS + name));
-    // Of an attempt from which nothing came, and which left out something else.
+    // An abandoned attempt may have left a hold that skips different objects.
     if (found === undefined || !bytesEqual(found, content)) {
       await releasePoint(folder, name);
       await create();
@@ -57,10 +57,9 @@ export async function holdPoint(
   }
   if ((await folder.store.sizeOf(folder.keyOf(pointKey(point.number)))) !== undefined) return;
   await releasePoint(folder, name);
-  throw new Error(`Point ${point.number} was removed just now: try again`);
+  throw new Error(`Recovery point ${point.number} has just expired: try again`);
 }
 
-/** Undefined: nobody holds it under this name. */
 export async function readHeldPoint(folder: BackupFolder, name: string): Promise<Point | undefined> {
   const content = await folder.store.read(folder.keyOf(HOLDS + name));
   return content === undefined ? undefined : decodePoint(content);

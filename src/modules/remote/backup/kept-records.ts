@@ -1,9 +1,9 @@
-/** Records of a compacted partition as the backup has them: what compaction removed since is only there. */
+/** Reads a compacted partition's records from the backup, which still has those that compaction has removed. */
 import type { BackupFolder } from './backup-folder.ts';
 import type { BatchRun, PartitionSource } from './partition-source.ts';
 import type { Extent } from './point.ts';
 
-/** `read` of a source, but from the backup where that has something. */
+/** Like `source.read`, but prefers the `kept` extents. */
 export function withKept(
   source: PartitionSource,
   folder: BackupFolder,

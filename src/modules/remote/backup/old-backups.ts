@@ -1,6 +1,6 @@
 /**
- * Removes what clusters left behind that this one took over: once its own backup has everything, and for as long as deleted records stay
- * there, too. Who owned the backup stays, for a cluster that comes back.
+ * Deletes the backups of clusters that this one took over from, once its own backup is complete and
+ * `backup.keep.deleted.ms` has passed. `owners/` is kept in case an old cluster comes back.
  */
 import type { BackupFolder } from './backup-folder.ts';
 import { HOLDS, OWNERS, POINTS } from './backup-keys.ts';
@@ -9,12 +9,12 @@ import { readOwner } from './ownership.ts';
 
 export interface OldBackup {
   readonly clusterId: string;
-  /** Why it is still there. */
+  /** Why it is not deleted yet. */
   readonly reason: string;
 }
 
 export interface OldBackupsOptions {
-  /** This one. */
+  /** This cluster's id. */
   readonly clusterId: string;
   takenOver(): readonly TakenOverFolder[];
   /** backup.keep.deleted.ms */
@@ -33,12 +33,13 @@ export class OldBackups {
   }
 
   describe(): OldBackup[] {
-    return this.#options
-      .takenOver()
-      .map(({ clusterId }) => ({ clusterId, reason: this.#reasons.get(clusterId) ?? 'It goes once it is not needed' }));
+    return this.#options.takenOver().map(({ clusterId }) => ({
+      clusterId,
+      reason: this.#reasons.get(clusterId) ?? 'It will be deleted when it is no longer needed',
+    }));
   }
 
-  /** `nowMs`: by the store's time; undefined: the own backup lacks something. Never rejects: there is time. */
+  /** `nowMs` is the store's time, or undefined while this cluster's backup is incomplete. Never rejects. */
   async sweep(nowMs: number | undefined): Promise<void> {
     for (const backup of this.#options.takenOver()) {
       const reason = await this.#sweep(backup, nowMs).catch((error: Error) => error.message);
@@ -47,35 +48,35 @@ export class OldBackups {
     }
   }
 
-  /** Gives why something is left. */
+  /** Returns why the backup is not fully deleted, if it is not. */
   async #sweep(backup: TakenOverFolder, nowMs: number | undefined): Promise<string | undefined> {
-    if (backup.isNeeded || nowMs === undefined) return 'The own backup does not have everything yet';
+    if (backup.isNeeded || nowMs === undefined) return "This cluster's own backup is not complete yet";
     const folder = await backup.open();
-    if (!(await this.#isOwn(folder, backup))) return 'Another cluster has it now';
+    if (!(await this.#isOwn(folder, backup))) return 'Another cluster owns it now';
     let sinceMs = 0;
     for await (const { modifiedMs } of folder.list(OWNERS)) sinceMs = modifiedMs;
     const untilMs = sinceMs + this.#options.retentionMs;
     if (nowMs <= untilMs) return `Kept until ${new Date(untilMs).toISOString()} (backup.keep.deleted.ms)`;
     const held = await firstKey(folder, HOLDS);
-    if (held !== undefined) return `${folder.addressOf(held)} keeps it`;
-    // Points first: a restore that begins now finds its point gone, or is seen here.
+    if (held !== undefined) return `Kept by the hold ${folder.addressOf(held)}`;
+    // Points first: a concurrent restore either finds its point missing, or its hold is seen below.
     let found = await this.#remove(folder, backup, POINTS);
-    if ((await firstKey(folder, HOLDS)) !== undefined) return 'Somebody restores from it';
+    if ((await firstKey(folder, HOLDS)) !== undefined) return 'A restore is reading it';
     found += await this.#remove(folder, backup, '');
-    // What was written late is found the next time.
-    if (found > 0) return 'It is being removed';
+    // The next sweep finds objects that were written late.
+    if (found > 0) return 'It is being deleted';
     await backup.noteRemoved();
     return undefined;
   }
 
-  /** Gives how many objects there were. */
+  /** Returns the number of deleted objects. */
   async #remove(folder: BackupFolder, backup: TakenOverFolder, prefix: string): Promise<number> {
     let found = 0;
     let keys: string[] = [];
     const flush = async (): Promise<void> => {
-      // Whoever takes it back uploads everything again, or, of tiered topics, what is missing.
+      // A race with a reopen is safe: that cluster uploads its backup and missing tiered objects again.
       if (keys.length === 0) return;
-      if (!(await this.#isOwn(folder, backup))) throw new Error('Another cluster has it now');
+      if (!(await this.#isOwn(folder, backup))) throw new Error('Another cluster owns it now');
       await folder.store.remove(keys.map((key) => folder.keyOf(key)));
       this.removedObjects += keys.length;
       keys = [];

@@ -1,7 +1,7 @@
 import { type ByteRange, type ObjectPage, type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { OwnerWatch } from './owner-watch.ts';
 
-/** A store in which only the owner of the backup writes. Everybody reads. */
+/** Rejects writes unless this cluster owns the backup. */
 export class OwnedStore implements ObjectStore {
   readonly location: string;
   readonly #store: ObjectStore;

@@ -1,6 +1,6 @@
 /**
- * Whether this cluster still has its backup. Once another one took over, this one is an old copy that came back: it writes nothing there, and
- * takes no records from clients, who would lose them.
+ * Tracks whether this cluster still owns its backup. After a take-over it is a stale copy: it must not write to the
+ * backup, or accept records, which would be lost.
  */
 import type { Environment } from '../../../std/environment.ts';
 import type { Log } from '../../../std/log.ts';
@@ -9,13 +9,12 @@ import { becomeOwner, firstPointOf, type Owner, readOwner, timeOf } from './owne
 
 export interface OwnerWatchOptions {
   readonly folder: BackupFolder;
-  /** This one. */
   readonly clusterId: string;
   readonly environment: Pick<Environment, 'timers' | 'random'>;
   readonly log: Log;
 }
 
-/** Clients of a broker that starts wait no longer for a place that does not answer. */
+/** The longest that a starting broker waits for the object store before it serves clients. */
 const FIRST_LOOK_MS = 5_000;
 
 export class OwnerWatch {
@@ -27,7 +26,7 @@ export class OwnerWatch {
     this.#options = options;
   }
 
-  /** The cluster that took over; undefined: none, as far as this broker knows. */
+  /** The cluster that took over, if this broker knows of one. */
   get successor(): Owner | undefined {
     return this.#owner?.clusterId === this.#options.clusterId ? undefined : this.#owner;
   }
@@ -36,30 +35,30 @@ export class OwnerWatch {
   get refusal(): string | undefined {
     const { successor } = this;
     if (successor === undefined) return undefined;
-    return `Cluster ${successor.clusterId} took over from this one at ${timeOf(successor)}, so no record is taken here. If this cluster is to go on instead: flotilla backup reopen`;
+    return `Cluster ${successor.clusterId} took over from this one at ${timeOf(successor)}, so this cluster rejects writes. To keep using it: flotilla backup reopen`;
   }
 
   get firstPoint(): number {
     return firstPointOf(this.#owner);
   }
 
-  /** Called when another cluster has it, or this one again. */
+  /** Calls `listener` when {@link successor} changes. */
   onChanged(listener: () => void): void {
     this.#listeners.add(listener);
   }
 
-  /** Gives what is known afterwards. Rejects if the place does not answer. */
+  /** Reads the current owner. Rejects if the object store is unavailable. */
   async look(): Promise<Owner | undefined> {
     this.know(await readOwner(this.#options.folder, this.#owner));
     return this.#owner;
   }
 
-  /** Before clients are served. Without an answer nobody can know. */
+  /** The check before clients are served. A failure is only logged. */
   async lookFirst(): Promise<void> {
     const { environment, log } = this.#options;
     const { timers } = environment;
     const problem = await new Promise<string | undefined>((resolve) => {
-      const deadline = timers.after(FIRST_LOOK_MS, () => resolve('No answer in time'));
+      const deadline = timers.after(FIRST_LOOK_MS, () => resolve('The object store did not respond in time'));
       this.look()
         .then(
           () => resolve(undefined),
@@ -68,10 +67,10 @@ export class OwnerWatch {
         .finally(() => deadline.cancel());
     });
     if (problem === undefined || this.successor !== undefined) return;
-    log.warn({ reason: problem }, 'Whether another cluster took over from this one can not be told now');
+    log.warn({ reason: problem }, 'Cannot check whether another cluster took over from this one');
   }
 
-  /** Somebody else found out. */
+  /** Adopts `owner` if it is newer than the known one. */
   know(owner: Owner | undefined): void {
     if (owner === undefined || owner.number <= (this.#owner?.number ?? 0)) return;
     const before = this.successor?.clusterId;
@@ -79,11 +78,11 @@ export class OwnerWatch {
     const { successor, refusal } = this;
     if (successor?.clusterId === before) return;
     if (refusal !== undefined) this.#options.log.error({ clusterId: owner.clusterId }, refusal);
-    else this.#options.log.info({}, 'This cluster has its backup again, and takes records');
+    else this.#options.log.info({}, 'This cluster owns its backup again and accepts writes');
     for (const listener of this.#listeners) listener();
   }
 
-  /** Takes it back, whoever has it. */
+  /** Takes the backup back from any owner. */
   async reopen(sinceMs: number): Promise<Owner | undefined> {
     const { folder, environment, clusterId } = this.#options;
     await this.look();

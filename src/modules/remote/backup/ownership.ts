@@ -1,7 +1,7 @@
 /**
- * Whose a backup is. It belongs to the cluster whose id it has, until another one that was restored from it takes over: each such change is
- * an object `owners/NUMBER`, numbered without gaps, and the highest number counts. Only one can create it, and nobody ever removes it, so
- * that a cluster that comes back finds it, however late.
+ * A backup belongs to the cluster that created it, until a restored cluster takes over. Each change of owner is an
+ * object `owners/NUMBER`, numbered consecutively, and the highest number wins. Only one cluster can create each object.
+ * They are never deleted, so a cluster finds them however late it comes back.
  */
 import { assert } from '../../../std/assert.ts';
 import { createObject } from '../../../std/create-object.ts';
@@ -12,11 +12,11 @@ import { ownerKey } from './backup-keys.ts';
 export interface Owner {
   readonly number: number;
   readonly clusterId: string;
-  /** By the clock of that cluster. */
+  /** By the owner's clock. */
   readonly sinceMs: number;
 }
 
-/** Another cluster has the backup. */
+/** Another cluster owns the backup. */
 export class TakenOverError extends Error {
   override name = 'TakenOverError';
   readonly owner: Owner;
@@ -27,11 +27,11 @@ export class TakenOverError extends Error {
   }
 }
 
-/** More points than one owner can ever make. */
+/** More points than one owner can ever create. */
 const POINTS_PER_OWNER = 1e9;
 const OWNERS_MAX = 999;
 
-/** Behind one that is known. Undefined: nobody ever took it over. */
+/** Reads the newest owner, starting after `known`. Undefined if the backup was never taken over. */
 export async function readOwner(folder: BackupFolder, known?: Owner): Promise<Owner | undefined> {
   let owner = known;
   for (;;) {
@@ -43,7 +43,7 @@ export async function readOwner(folder: BackupFolder, known?: Owner): Promise<Ow
   }
 }
 
-/** Whoever asks twice gets the same answer. `mayFollow`: false for an owner that stays; then it rejects with a {@link TakenOverError}. */
+/** Idempotent. Rejects with a {@link TakenOverError} if `mayFollow` is false for the current owner. */
 export async function becomeOwner(
   folder: BackupFolder,
   environment: Pick<Environment, 'timers' | 'random'>,
@@ -59,21 +59,20 @@ export async function becomeOwner(
     }
     const number: number = (owner?.number ?? 0) + 1;
     assert(number <= OWNERS_MAX, `${folder.addressOf('')} was taken over too often`);
-    // Perhaps somebody else was faster: the object says who.
+    // Another cluster may win the race, so the owner is read back.
     await createObject({ ...environment, store: folder.store }, folder.keyOf(ownerKey(number)), content);
     owner = await readOwner(folder, owner);
   }
 }
 
 /**
- * The first point that an owner makes. It follows from none of those before: whoever had the backup meanwhile may have removed what they
- * name, or be about to.
+ * The number of an owner's first point. That point builds on no earlier one, because the previous owner may have
+ * deleted their objects, or may be about to.
  */
 export function firstPointOf(owner: Owner | undefined): number {
   return owner === undefined ? 0 : owner.number * POINTS_PER_OWNER;
 }
 
-/** For people. */
 export function timeOf({ sinceMs }: Pick<Owner, 'sinceMs'>): string {
   return new Date(sinceMs).toISOString();
 }
@@ -83,7 +82,7 @@ function decodeOwner(content: Uint8Array, address: string): Omit<Owner, 'number'
     const { clusterId, sinceMs } = JSON.parse(Buffer.from(content).toString()) as Partial<Owner>;
     if (typeof clusterId === 'string' && Number.isSafeInteger(sinceMs)) return { clusterId, sinceMs: sinceMs! };
   } catch {
-    // As below.
+    // Reported below.
   }
-  throw new BackupDamageError(`${address} does not say whose the backup is`);
+  throw new BackupDamageError(`${address} does not contain a valid backup owner`);
 }

@@ -1,13 +1,11 @@
-/** A replica on this broker as its backup needs it. */
+/** The backup's view of a local replica. */
 import type { PartitionId } from './backup-keys.ts';
 import type { CapturedLog, CompactedLog, TieredObjects } from './questions.ts';
 
 export interface PartitionCapture extends CapturedLog {
-  /** A function where encoding takes long, so that it is not done while commits of transactions wait. */
+  /** A function if encoding is slow, so that it can run after transaction commits have resumed. */
   readonly state: Uint8Array | (() => Promise<Uint8Array>);
-  /** Undefined: there are none. */
   readonly tiered?: TieredRecords | undefined;
-  /** Undefined: compaction goes on regardless. */
   readonly hold?: RecordsHold | undefined;
 }
 
@@ -17,15 +15,15 @@ export interface RecordsHold {
   release(): void;
 }
 
-/** Records that the partition itself has in the store, without holes up to its log start. The backup needs no copies of them. */
+/** A partition's tiered records, contiguous from its log start. The backup needs no copies of them. */
 export interface TieredRecords {
-  /** Behind the last one. */
+  /** Exclusive. */
   readonly end: number;
-  /** What follows the object of this key; everything if it is none of them. */
+  /** The objects after the one with this key, or all of them if the key is unknown. */
   after(key: string): TieredObjects;
 }
 
-/** Whole record batches back to back; none if compaction left nothing. */
+/** Consecutive whole record batches. Empty if compaction removed them all. */
 export interface BatchRun {
   readonly base: number;
   readonly next: number;
@@ -34,16 +32,22 @@ export interface BatchRun {
 
 export interface PartitionSource extends PartitionId {
   readonly logStartOffset: number;
-  /** Of the last thing that was applied. */
+  /** The applied Raft index. */
   readonly index: number;
-  /** Undefined: nothing was ever compacted. */
+  /** Undefined if the log was never compacted. */
   readonly compacted: CompactedLog | undefined;
-  /** Everything that was acknowledged before the call; undefined if this broker does not lead the partition, or can not be sure. `same`: it is still at `knownIndex`. */
+  /**
+   * Covers everything acknowledged before the call. Returns `same` if the partition is still at `knownIndex`, and
+   * undefined if this broker cannot confirm its leadership.
+   */
   capture(knownIndex: number, knownTerm?: number): Promise<PartitionCapture | 'same' | undefined>;
-  /** A part of the committed batches from the one that holds `from` up to `to`, where one ends. Undefined: they were deleted. */
+  /**
+   * Reads some committed batches, from the one containing `from` to at most the batch boundary `to`. Undefined if they
+   * were deleted.
+   */
   read(from: number, to: number): Promise<BatchRun | undefined>;
-  /** The offset that has about so many bytes between it and `to`, or the log start. */
+  /** The offset about `sizeBytes` before `to`, but not below the log start. */
   offsetBefore(to: number, sizeBytes: number): number;
-  /** About as many bytes are stored between two offsets. */
+  /** An estimate, in bytes. */
   sizeBetween(from: number, to: number): number;
 }

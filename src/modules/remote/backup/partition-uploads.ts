@@ -1,4 +1,4 @@
-/** The part of a backup that every broker has: takes the states of the partitions that it leads, and uploads what the keeper wants of them. */
+/** Serves the backup leader's requests to capture and upload the partitions that this broker leads. */
 import type { Environment } from '../../../std/environment.ts';
 import { nameOf, type PartitionId } from './backup-keys.ts';
 import { continuesExtent } from './continues-extent.ts';
@@ -19,21 +19,20 @@ import type {
 } from './questions.ts';
 import { ROLLED_BACK } from './questions.ts';
 
-/** Captured at a time; their states are in memory until they are in a pack. */
+/** Bounds the memory of states that are not in a pack yet. */
 const CAPTURED_AT_ONCE = 200;
 const COMPARED_AT_ONCE = 16;
-/** After so long the point is made with what is there, and the rest follows with the next ones. */
+/** After this time the point is created with what is uploaded. The rest follows in later rounds. */
 const UPLOAD_MS = 45_000;
 /** A new log of up to so many objects is uploaded whole. A larger one would delay the point of all others. */
 const WHOLE_OBJECTS_MAX = 8;
 const LATE = 'There was too much to upload at a time';
 const COMPACTED = 'It was compacted meanwhile';
-/** Objects of tiered topics that one answer names. */
+/** The most tiered objects in one response. */
 const TIERED_MAX = 50_000;
 
 export interface PartitionUploadsOptions extends DataUploadsOptions {
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
-  /** Undefined: this broker has no replica. */
   find(partition: PartitionId): PartitionSource | undefined;
 }
 
@@ -48,7 +47,7 @@ interface Round {
   readonly id: string;
   readonly uploads: DataUploads;
   readonly captured: Map<string, Captured>;
-  /** Objects of tiered topics that the answer may still name. */
+  /** How many more tiered objects fit in the response. */
   tieredLeft: number;
 }
 
@@ -59,14 +58,14 @@ interface Range {
   /** Each extent becomes an object of its own. */
   readonly isSingle: boolean;
   readonly untilMs: number;
-  /** Instead of the log, which may lack some of it. */
+  /** Read instead of the log, from which compaction may have removed records. */
   readonly kept: readonly Extent[];
 }
 
 interface Uploaded {
-  /** None: the records were deleted, or compaction left nothing. */
+  /** Empty if the records were deleted or compacted away. */
   readonly extents: Extent[];
-  /** Nothing is left from there on. */
+  /** Compaction removed all records from this offset to the end of the range. */
   readonly emptyFrom: number | undefined;
 }
 
@@ -77,7 +76,7 @@ interface Records {
   readonly sizeBytes: number;
 }
 
-/** The replica here can not give its records; others may. */
+/** This replica cannot read its records, though other replicas may. */
 class UnreadableError extends Error {
   override name = 'UnreadableError';
 }
@@ -85,7 +84,7 @@ class UnreadableError extends Error {
 export class PartitionUploads {
   readonly #options: PartitionUploadsOptions;
   #round: Round | undefined;
-  /** Names of partitions that were found to continue their backup. A rollback would end this process. */
+  /** Partitions verified to continue their backup. Once is enough, because a rollback restarts the process. */
   readonly #continuing = new Set<string>();
 
   constructor(options: PartitionUploadsOptions) {
@@ -113,10 +112,10 @@ export class PartitionUploads {
 
   async upload({ round: id, partitions }: UploadQuestion): Promise<UploadAnswer> {
     const round = this.#round;
-    if (round?.id !== id) throw new Error('Another round of the backup has begun');
+    if (round?.id !== id) throw new Error('Another backup round has started');
     const untilMs = this.#options.environment.clock.monotonicMs() + UPLOAD_MS;
     const answers: (UploadedPartition | string)[] = partitions.map(() => LATE);
-    // A partition with very much to upload must not keep the others waiting.
+    // Smallest first, so that a large upload does not starve the others.
     const bySize = partitions
       .map((partition, position) => ({ partition, position, sizeBytes: this.#sizeOf(round, partition) }))
       .sort((some, other) => some.sizeBytes - other.sizeBytes);
@@ -164,7 +163,7 @@ export class PartitionUploads {
     return log;
   }
 
-  /** Those that must not continue their backup now, each with the reason. */
+  /** Returns the partitions that must not continue their backup now, each with the reason. */
   async #findRolledBack(
     { captured }: Round,
     partitions: UploadQuestion['partitions'],
@@ -225,7 +224,7 @@ export class PartitionUploads {
       if (isOlder && isCompacted(source, fromLog)) return COMPACTED;
       const isWhole = extents.length === 0 || extents.at(-1)!.next === to;
       if (!isWhole) return { extents };
-      // Else the log start has passed them meanwhile.
+      // False if the log start has moved past the tiered objects meanwhile.
       const isJoined = (extents[0]?.base ?? to) === first;
       return { state, extents, ...(tiered !== undefined && isJoined ? { tiered } : {}) };
     } catch (error) {
@@ -235,8 +234,8 @@ export class PartitionUploads {
   }
 
   /**
-   * Objects of the partition's own that the backup does not name yet. Undefined: there are none, or they end so far before `from` that more would be uploaded again than an object has. Then copies are
-   * uploaded, and others have to wait until the partition is further.
+   * The tiered objects that the backup does not refer to yet. Undefined if there are none, or if they end more than one
+   * object's size before `from`. The backup then uploads copies until tiering has caught up.
    */
   #tieredBefore(
     round: Round,
@@ -252,7 +251,7 @@ export class PartitionUploads {
     return following;
   }
 
-  /** Ends early, but never without an object, when the time is over. */
+  /** Stops at the deadline, but uploads at least one extent. */
   async #uploadRange(uploads: DataUploads, source: PartitionSource, range: Range): Promise<Uploaded> {
     const { environment, rules, folder } = this.#options;
     const { to, level, isSingle, untilMs, kept } = range;
@@ -263,7 +262,7 @@ export class PartitionUploads {
       if (extents.length > 0 && environment.clock.monotonicMs() >= untilMs) break;
       const records = await readRecords(source, read, { from: at, to, sizeBytesMax: rules.objectBytes });
       if (records === undefined) {
-        // What lies before is deleted, too.
+        // All earlier records are deleted too.
         extents = [];
         emptyFrom = undefined;
         at = source.logStartOffset;
@@ -288,12 +287,12 @@ function release({ captured }: Round): void {
   for (const { hold } of captured.values()) hold?.release();
 }
 
-/** Some records from there on may be gone because others cover them. */
+/** Whether compaction may have removed records at or after `from`. */
 function isCompacted({ compacted }: PartitionSource, from: number): boolean {
   return compacted !== undefined && compacted.to > from;
 }
 
-/** As many as an object should have; undefined if the log start passed `from`. */
+/** Reads enough records for one object. Undefined if the log start has moved past them. */
 async function readRecords(
   source: PartitionSource,
   read: PartitionSource['read'],
@@ -309,7 +308,7 @@ async function readRecords(
     });
     if (run === undefined) {
       if (source.logStartOffset > next) return undefined;
-      throw new UnreadableError(`Offset ${next} can not be read`);
+      throw new UnreadableError(`Offset ${next} cannot be read`);
     }
     if (content.length === 0) base = run.base;
     content.push(run.bytes);

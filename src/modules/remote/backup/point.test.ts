@@ -54,8 +54,8 @@ const point: fc.Arbitrary<Point> = fc
     });
   });
 
-describe('a point of a backup', () => {
-  it('comes back as it was', () => {
+describe('a recovery point', () => {
+  it('survives encoding and decoding', () => {
     fc.assert(
       fc.property(point, (written) => {
         const read = decodePoint(encodePoint(written));
@@ -67,7 +67,7 @@ describe('a point of a backup', () => {
     );
   });
 
-  it('is refused with any byte changed, or cut', () => {
+  it('is rejected if truncated or if any byte is changed', () => {
     fc.assert(
       fc.property(point, fc.nat(), fc.integer({ min: 1, max: 255 }), (written, at, change) => {
         const bytes = encodePoint(written);

@@ -1,7 +1,7 @@
 /**
- * A point of a backup: the whole cluster as it was at one moment, told in one object that names the others. It is written last,
- * so a point that exists is complete, and every point follows from the one before it: what it names was named by that one or
- * was uploaded for it.
+ * A recovery point ("point") describes the whole cluster at one moment, in one object that refers to the data objects.
+ * It is written last, so its data is complete. Every object that it refers to is either in the previous point or was
+ * uploaded for this one.
  *
  *     point  = magic "FLVT" | version int16 (1) | number int64 | cluster id | feature level int8 | started int64
  *              | length int32, metadata state | gaps | objects | rows | CRC-32C uint32 of all before it
@@ -12,10 +12,10 @@
  *     place  = object uvarint | position uint32 | size uint32 | CRC-32C uint32
  *     extent = base int64 | place | level int8
  *
- * Lists begin with their length, strings are compact ones of Kafka's protocol.
+ * Lists are prefixed with their length. Strings are the compact strings of Kafka's protocol.
  *
- * A row is what a leader gives to a follower that has nothing (`partition/catch-up-source.ts`): the batches of the extents, and
- * the state, in which the log start has to be {@link firstOffset}.
+ * A row has the contents of a snapshot transfer to an empty follower (`partition/catch-up-source.ts`): the batches and
+ * the state. A restore must set the state's log start to {@link firstOffset}.
  */
 import { ByteReader } from '../../../kafka-protocol/byte-reader.ts';
 import { ByteWriter } from '../../../kafka-protocol/byte-writer.ts';
@@ -26,24 +26,24 @@ const MAGIC = 0x464c_5654;
 const VERSION = 1;
 const CHECKSUM_BYTES = 4;
 
-/** Bytes of an object. */
+/** A byte range of an object. */
 export interface Place {
-  /** Below the folder of the cluster. */
+  /** Relative to the cluster's folder. */
   readonly key: string;
   readonly position: number;
   readonly sizeBytes: number;
   readonly checksum: number;
 }
 
-/** Whole record batches of one partition, back to back as Kafka stores them: offsets from `base` to below `next`. */
+/** Consecutive whole record batches of one partition in Kafka's format, with offsets in [`base`, `next`). */
 export interface Extent extends Place {
   readonly base: number;
   readonly next: number;
-  /** How often small extents were joined to make this one. */
+  /** How many times small extents were merged to produce this one. */
   readonly level: number;
 }
 
-/** One partition: its committed log up to an index, and the state of that index. */
+/** One partition: its committed log up to a Raft index, and its state at that index. */
 export interface PointRow {
   readonly topicId: string;
   readonly partition: number;
@@ -52,56 +52,54 @@ export interface PointRow {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly logEndOffset: number;
-  /** As the leader gives it to a follower, see `partition/catch-up-codec.ts`. */
+  /** Encoded by `partition/catch-up-codec.ts`. */
   readonly state: Place;
   /**
-   * In order and without holes. One of them ends at the log end; what is behind it was uploaded for a later point. None: what a
-   * coordinator keeps is all in its state.
+   * Ordered and contiguous. One ends at the log end, and any after it were uploaded for a later point. Empty for a
+   * coordinator, whose data is all in its state.
    */
   readonly extents: readonly Extent[];
 }
 
-/** A partition whose row may lack what was acknowledged last, because there was no newer one in time. */
+/** A partition whose row may be out of date, because it was not captured or uploaded in time. */
 export interface Gap {
   readonly topicId: string;
   readonly partition: number;
-  /** What was acknowledged before is there. */
+  /** The row has everything acknowledged before this time. */
   readonly completeUntilMs: number;
   readonly reason: string;
 }
 
 export interface Point {
   readonly number: number;
-  /** Whose backup this is, and who goes on with it. */
   readonly clusterId: string;
   readonly featureLevel: number;
-  /** Everything that was acknowledged before this time is in here, {@link gaps} excepted. */
+  /** The point has everything acknowledged before this time, except for {@link gaps}. */
   readonly startedMs: number;
-  /** See `cluster/metadata-state-codec.ts`. Newer than all rows: a topic without rows was empty. */
+  /** See `cluster/metadata-state-codec.ts`. Captured after all rows, so a topic without rows was empty. */
   readonly metadata: Uint8Array;
-  /** None: committed offsets of groups are never above the end of a log. */
+  /** If there are none, no committed offset is beyond the end of its log. */
   readonly gaps: readonly Gap[];
-  /** All that the rows name, with their sizes. */
+  /** The size of every object that the rows refer to, by key. */
   readonly objects: ReadonlyMap<string, number>;
   readonly rows: readonly PointRow[];
 }
 
-/** Where the restored log begins: the records before are not uploaded yet, or were deleted since. */
+/** Where the restored log begins. Earlier records are deleted or not uploaded yet. */
 export function firstOffset({ extents, logStartOffset, logEndOffset }: PointRow): number {
   return Math.max(logStartOffset, extents[0]?.base ?? logEndOffset);
 }
 
-/** Its first records are not uploaded yet. */
+/** Whether the partition's oldest records are not uploaded yet. */
 export function isIncomplete(row: PointRow): boolean {
   return firstOffset(row) > row.logStartOffset;
 }
 
-/** Every partition is there from its start up to the same moment, so each transaction is there whole or not at all. */
+/** Every partition is complete from its log start to the same moment, so no transaction is split. */
 export function isConsistent({ gaps, rows }: Pick<Point, 'gaps' | 'rows'>): boolean {
   return gaps.length === 0 && !rows.some(isIncomplete);
 }
 
-/** What the restored log consists of. */
 export function restoredExtents({ extents, logEndOffset }: PointRow): readonly Extent[] {
   return extents.filter(({ next }) => next <= logEndOffset);
 }
@@ -110,7 +108,7 @@ export function sizeOfRecords({ extents }: PointRow): number {
   return extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
-/** Whether that is what the content of an object says that it is. */
+/** Checks only the magic number. */
 export function isPoint(content: Uint8Array): boolean {
   return content.length > CHECKSUM_BYTES && new ByteReader(content).uint32() === MAGIC;
 }
@@ -147,19 +145,19 @@ export function encodePoint(point: Point): Uint8Array {
   return Buffer.concat([body, checksum]);
 }
 
-/** Throws an error with a sentence for people, if it is no point, damaged, or newer than this version. */
+/** Throws a user-facing error if the bytes are not a point, are corrupt, or have a newer version. */
 export function decodePoint(bytes: Uint8Array): Point {
   const bodyBytes = bytes.length - CHECKSUM_BYTES;
   const reader = new ByteReader(bytes, 0, Math.max(0, bodyBytes));
-  if (reader.remaining < 6 || reader.uint32() !== MAGIC) throw new Error('This is no point of a backup');
+  if (reader.remaining < 6 || reader.uint32() !== MAGIC) throw new Error('Not a recovery point');
   const version = reader.int16();
   if (version !== VERSION) {
     throw new Error(
-      `This point has version ${version}, which a newer version of Flotilla wrote. Known here: ${VERSION}`,
+      `The recovery point has format version ${version} and needs a newer Flotilla. This one supports version ${VERSION}`,
     );
   }
   const checksum = new ByteReader(bytes, bodyBytes).uint32();
-  if (crc32c(bytes.subarray(0, bodyBytes)) !== checksum) throw new Error('This point is damaged');
+  if (crc32c(bytes.subarray(0, bodyBytes)) !== checksum) throw new Error('The recovery point is corrupt');
   const number = reader.int64();
   const clusterId = reader.compactString();
   const featureLevel = reader.int8();
@@ -174,14 +172,14 @@ export function decodePoint(bytes: Uint8Array): Point {
   const objects = list(reader, (): [string, number] => [reader.compactString(), reader.int64()]);
   const keys = objects.map(([key]) => key);
   const rows = list(reader, () => readRow(reader, keys));
-  assert(reader.remaining === 0, 'A point has bytes behind its end');
+  assert(reader.remaining === 0, 'The recovery point has trailing bytes');
   return { number, clusterId, featureLevel, startedMs, metadata, gaps, objects: new Map(objects), rows };
 }
 
 function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<string, number>): void {
   const writePlace = ({ key, position, sizeBytes, checksum }: Place): void => {
     const object = positions.get(key);
-    assert(object !== undefined, `A row names ${key}, which its point does not`);
+    assert(object !== undefined, `A row refers to ${key}, which its recovery point does not list`);
     writer.uvarint(object);
     writer.uint32(position);
     writer.uint32(sizeBytes);
@@ -214,7 +212,7 @@ function writeRow(writer: ByteWriter, row: PointRow, positions: ReadonlyMap<stri
 function readRow(reader: ByteReader, keys: readonly string[]): PointRow {
   const readPlace = (): Place => {
     const key = keys[reader.uvarint()];
-    assert(key !== undefined, 'A row names an object that its point does not have');
+    assert(key !== undefined, 'A row refers to an object that its recovery point does not list');
     return { key, position: reader.uint32(), sizeBytes: reader.uint32(), checksum: reader.uint32() };
   };
   const topicId = reader.uuid();

@@ -1,19 +1,19 @@
-/** What the keeper of the backup asks of all brokers, itself included, and what they answer. */
+/** Requests and responses between the backup leader and all brokers, including itself. */
 import type { PartitionId } from './backup-keys.ts';
 import type { Extent, Place } from './point.ts';
 
-/** Take the state of partitions that you lead, and keep it for the upload. */
+/** Asks a broker to capture the states of partitions that it leads, and keep them for the upload. */
 export interface CaptureQuestion {
-  /** A new one ends what was begun for another. */
+  /** A new round id abandons the previous round. */
   readonly round: string;
-  /** Of the point that it is for. */
+  /** The number of the point being built. */
   readonly number: number;
-  /** What was acknowledged before is in the backup: for a broker that becomes the keeper while the store is away. */
+  /** The backup's progress, in case the receiver becomes the backup leader during an object store outage. */
   readonly completeUntilMs: number;
   readonly partitions: readonly (PartitionId & {
-    /** Nothing is taken of a partition that is still there; -1: in any case. */
+    /** A partition that is still at this index is not captured. -1 forces a capture. */
     readonly knownIndex: number;
-    /** After a recovery or a rollback an index can be reached a second time, in another term. Older brokers do not send it. */
+    /** After a recovery or rollback, an index can recur in another term. Older brokers do not send this. */
     readonly knownTerm?: number | undefined;
   })[];
 }
@@ -28,55 +28,54 @@ export interface CapturedLog {
   readonly compacted?: CompactedLog | undefined;
 }
 
-/** In the order of the question. `unknown`: this broker can not say what is committed. */
+/** In request order. `unknown` means that this broker cannot tell what is committed. */
 export type CaptureAnswer = readonly ('unknown' | 'same' | CapturedLog)[];
 
-/** Upload what you took, and the records that belong to it. */
+/** Asks a broker to upload the captured states and their records. */
 export interface UploadQuestion {
   readonly round: string;
   readonly partitions: readonly (PartitionId & NextExtent & KnownObjects)[];
 }
 
-/** In the place of an upload: the log does not continue {@link KnownObjects.last}. */
+/** The response if the log does not continue {@link KnownObjects.last}. Stored in points and compared as text. */
 export const ROLLED_BACK = 'It has other records than the backup, and is uploaded again';
 
 export interface KnownObjects {
-  /** The extent that the upload is to continue. Older brokers do not send it. */
+  /** The extent that the upload continues. Older brokers do not send it. */
   readonly last?: Extent | undefined;
-  /** What the backup has from there on, if the log may lack some of it. */
+  /** The backup's extents from `from` on, if compaction may have removed some of their records from the log. */
   readonly kept?: readonly Extent[] | undefined;
-  /** Key of the newest object of the partition's own that the backup names, empty if it names none; undefined: it must not name any. */
+  /** The key of the newest tiered object in the backup, or empty if none. Undefined forbids tiered references. */
   readonly newestTiered?: string | undefined;
 }
 
 export interface NextExtent {
-  /** Where it begins; undefined: nothing is uploaded yet, so the newest records come first. */
+  /** Undefined if nothing is uploaded yet. The newest records are then uploaded first. */
   readonly from?: number | undefined;
   readonly level: number;
-  /** Without `from`: the rest of the backup is up to date, so a log of moderate size is uploaded whole and the point stays consistent. */
+  /** Without `from`, upload a log of moderate size in full, so that an up-to-date backup stays consistent. */
   readonly prefersWhole?: boolean;
 }
 
 export interface UploadAnswer {
-  /** With their sizes. */
   readonly objects: readonly (readonly [key: string, sizeBytes: number])[];
-  /** In the order of the question; a string says why there is nothing. */
+  /** In request order. A string is the reason why a partition was not uploaded. */
   readonly partitions: readonly (UploadedPartition | string)[];
 }
 
 export interface UploadedPartition {
-  /** Undefined: the time was over before all records were there. */
+  /** Undefined if time ran out before all records were uploaded. */
   readonly state?: Place | undefined;
   readonly extents: readonly Extent[];
-  /** What comes before the extents, and takes the place of what the backup has of these records. */
+  /** These precede `extents`, and replace the backup's copies of their records. */
   readonly tiered?: TieredObjects | undefined;
 }
 
-/** Objects that a partition has of its own, one behind the other. There may be very many, so they are told in few bytes. */
+/** A partition's consecutive tiered objects. The form is compact because there can be very many. */
 export interface TieredObjects {
-  /** What all keys begin with. */
+  /** The common prefix of the keys. */
   readonly folder: string;
-  /** Of the first record. */
+  /** The first offset. */
   readonly base: number;
   readonly objects: readonly (readonly [
     name: string,
@@ -87,28 +86,28 @@ export interface TieredObjects {
   ])[];
 }
 
-/** Upload records as large objects: those from before the backup began, and what would keep old packs. */
+/** Asks a broker to upload old records as large objects: those that predate the backup or are in old packs. */
 export interface SettleQuestion extends PartitionId {
   readonly number: number;
-  /** Undefined: as many as an object should have. */
+  /** If undefined, one object's worth of records before `to`. */
   readonly from?: number | undefined;
   readonly to: number;
   readonly level: number;
-  /** What the backup has of these records. The log may lack some of them. */
+  /** The backup's extents in this range. Compaction may have removed some of their records from the log. */
   readonly kept?: readonly Extent[] | undefined;
 }
 
 export interface SettleAnswer {
   readonly objects: UploadAnswer['objects'];
-  /** None: the records were deleted. */
+  /** Empty if the records were deleted. */
   readonly extents: readonly Extent[];
-  /** Compaction left nothing from there on: what follows begins there. */
+  /** Compaction removed the whole range from this offset on, so the following extent is extended back to it. */
   readonly emptyFrom?: number | undefined;
-  /** Rows of an earlier index may need what compaction has removed since. */
+  /** Rows with a lower Raft index may need records that compaction has removed since. */
   readonly index?: number | undefined;
 }
 
-/** Get everything of these topics into the backup that was acknowledged until now: they are about to be deleted. Asked of the keeper. */
+/** Asks the backup leader to back up all acknowledged records of topics that are about to be deleted. */
 export interface CoverQuestion {
   readonly topicIds: readonly string[];
   readonly limitMs: number;
@@ -127,10 +126,10 @@ export interface Questions {
 
 export type QuestionKind = keyof Questions;
 
-/** What is gone of a log whose topic is compacted. */
+/** How far a log is compacted. */
 export interface CompactedLog {
-  /** Below, records that others below cover. */
+  /** Superseded records are removed below this offset. */
   readonly to: number;
-  /** Below, deletions, too. */
+  /** Tombstones are removed below this offset. */
   readonly removeTo: number;
 }

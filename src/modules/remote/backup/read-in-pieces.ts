@@ -4,7 +4,7 @@ import type { Place } from './point.ts';
 
 const READ_BYTES = 4 * 2 ** 20;
 
-/** Of something large. Rejects with a {@link BackupDamageError} behind the last piece if it is not as it was written. */
+/** Streams a large range. A wrong checksum throws a {@link BackupDamageError} only after the last piece. */
 export async function* readInPieces(folder: BackupFolder, place: Place): AsyncGenerator<Uint8Array> {
   const { key, position, sizeBytes, checksum } = place;
   const end = position + sizeBytes;
@@ -12,11 +12,11 @@ export async function* readInPieces(folder: BackupFolder, place: Place): AsyncGe
   for (let from = position; from < end; from += READ_BYTES) {
     const to = Math.min(end, from + READ_BYTES);
     const bytes = await folder.store.read(folder.keyOf(key), { from, to });
-    if (bytes?.length !== to - from) throw new BackupDamageError(`${folder.addressOf(key)} is missing or short`);
+    if (bytes?.length !== to - from) throw new BackupDamageError(`${folder.addressOf(key)} is missing or truncated`);
     actual = crc32c(bytes, actual);
     yield bytes;
   }
   if (actual !== checksum) {
-    throw new BackupDamageError(`${folder.addressOf(key)} is damaged between ${position} and ${end}`);
+    throw new BackupDamageError(`${folder.addressOf(key)} is corrupt between bytes ${position} and ${end}`);
   }
 }

@@ -14,7 +14,7 @@ const OWN = { ownClusterId: 'new' };
 const find = (store: MapObjectStore, wish: PointWish, hasTransactions = true): Promise<ChosenPoint> =>
   findPoint(store, '', wish, () => hasTransactions);
 
-/** `gaps`: of each point whether it is uneven. They are an hour apart, the last two a minute. */
+/** `gaps` says which points are partial. Points are an hour apart, and the last two a minute. */
 async function backupOf(store: MapObjectStore, clusterId: string, gaps: readonly boolean[]): Promise<void> {
   const folder = new BackupFolder(store, '', clusterId);
   await store.create(folder.keyOf(STATES), [STATE, STATE]);
@@ -48,11 +48,11 @@ async function backupOf(store: MapObjectStore, clusterId: string, gaps: readonly
 }
 
 describe('findPoint()', () => {
-  it('takes the newest before a time, and rather one that is even', async () => {
+  it('chooses the newest recovery point before a time, and prefers a consistent one', async () => {
     const store = new MapObjectStore('s3://b');
     await expect(find(store, OWN)).rejects.toThrow('There is no backup at s3://b');
     await backupOf(store, 'old', [false, true, false, true]);
-    // The new cluster backs itself up there, too.
+    // The new cluster uses the same location for its own backup.
     await backupOf(store, 'new', [false]);
     const numberOf = async (asOfMs?: number): Promise<number> => (await find(store, { ...OWN, asOfMs })).point.number;
     expect(await numberOf()).toBe(3);
@@ -61,27 +61,27 @@ describe('findPoint()', () => {
     await expect(numberOf(1)).rejects.toThrow('The backup begins at 1970-01-01T01:00:00.000Z');
   });
 
-  it('passes over a partial point only for transactions, names it, and takes it by its number', async () => {
+  it('skips and reports a partial recovery point only if transactions are used, unless it is chosen by number', async () => {
     const store = new MapObjectStore('s3://b');
     await backupOf(store, 'old', [false, true]);
     expect(await find(store, OWN)).toMatchObject({ point: { number: 1 }, passedOver: { number: 2 } });
     for (const found of [await find(store, OWN, false), await find(store, { ...OWN, point: 2 })]) {
       expect([found.point.number, found.passedOver]).toEqual([2, undefined]);
     }
-    await expect(find(store, { ...OWN, point: 7 })).rejects.toThrow('has no point 7 (--point). The nearest: 2');
+    await expect(find(store, { ...OWN, point: 7 })).rejects.toThrow('has no recovery point 7 (--point). Nearest: 2');
   });
 
-  it('asks whose backup is meant where there are several', async () => {
+  it('requires a cluster id if there are several backups', async () => {
     const store = new MapObjectStore('s3://b');
     for (const id of ['one', 'two']) await backupOf(store, id, [false]);
-    await expect(find(store, OWN)).rejects.toThrow('one, two. Say which with --cluster');
+    await expect(find(store, OWN)).rejects.toThrow('one, two. Choose one with --cluster');
     await expect(find(store, { ...OWN, clusterId: 'three' })).rejects.toThrow('one, two');
     expect((await find(store, { ...OWN, clusterId: 'two' })).point.clusterId).toBe('two');
   });
 });
 
 describe('checkPoint()', () => {
-  it('shows every state, and names what is damaged, short or missing', async () => {
+  it('visits every state, and reports corrupt, truncated and missing objects', async () => {
     const store = new MapObjectStore('s3://b');
     await backupOf(store, 'old', [false]);
     const found = await find(store, OWN);
@@ -90,7 +90,7 @@ describe('checkPoint()', () => {
     expect(seen).toEqual(['0 state', '1 state']);
     const check = (): Promise<void> => checkPoint(found, () => undefined);
     await store.put(`old/${STATES}`, [STATE, Buffer.from('stats')]);
-    await expect(check()).rejects.toThrow(/is damaged between 0 and 10.*--as-of 1970-01-01/);
+    await expect(check()).rejects.toThrow(/is corrupt between bytes 0 and 10.*--as-of 1970-01-01/);
     await store.put(`old/${STATES}`, [STATE]);
     await expect(check()).rejects.toThrow('has 5 bytes instead of 10');
     await store.remove([`old/${STATES}`]);

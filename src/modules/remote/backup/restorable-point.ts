@@ -1,4 +1,4 @@
-/** Finds the point of a backup that a restore starts from, and makes sure that everything is there before anything is created. */
+/** Chooses the recovery point for a restore, and checks its objects before anything is created. */
 import { crc32c } from '../../../std/crc32c.ts';
 import type { ObjectStore } from '../../../std/object-store.ts';
 import { BackupDamageError, BackupFolder, clustersIn } from './backup-folder.ts';
@@ -7,13 +7,11 @@ import { findDeletedTopic } from './deleted-topics.ts';
 import { firstOffset, isConsistent, isIncomplete, type Place, type Point, type PointRow } from './point.ts';
 
 export interface PointWish {
-  /** Undefined: the only one that has a backup there. */
+  /** Optional if only one cluster has a backup at the location. */
   readonly clusterId?: string | undefined;
-  /** Into which is restored: it may have begun a backup of its own at the same place. */
+  /** The target cluster, which may already have its own backup at the same location. */
   readonly ownClusterId: string;
-  /** Undefined: the newest. */
   readonly asOfMs?: number | undefined;
-  /** Exactly this one. */
   readonly point?: number | undefined;
 }
 
@@ -27,13 +25,13 @@ export interface ChosenPoint extends FoundPoint {
   readonly passedOver?: Point;
 }
 
-/** A consistent point is preferred to a partial one that is up to so much newer. */
+/** How much older a consistent point may be and still be preferred to a partial one. */
 const CONSISTENT_PREFERRED_MS = 10 * 60_000;
 const CALLS_MAX = 16;
 const READ_BYTES_MAX = 8 * 2 ** 20;
 const PROBLEMS_NAMED_MAX = 5;
 
-/** Rejects with a sentence for people if there is none. `prefix`: empty, or with a slash at its end. `hasTransactions`: whether the cluster with this metadata used any. */
+/** Rejects with a user-facing error if there is no such point. `prefix` is empty or ends with a slash. */
 export async function findPoint(
   store: ObjectStore,
   prefix: string,
@@ -51,7 +49,7 @@ export async function findPoint(
   return isBetter ? { folder, point: older, passedOver: newest } : { folder, point: newest };
 }
 
-/** The newest point that has a topic is better than an even one: other topics do not matter. `isIn`: whether the metadata of a point have it. */
+/** Chooses the newest point that has the topic, even a partial one, because other topics do not matter. */
 export async function findPointOfTopic(
   store: ObjectStore,
   prefix: string,
@@ -63,18 +61,18 @@ export async function findPointOfTopic(
     const point = await readNumbered(folder, wish.point);
     if (isIn(point.metadata)) return { folder, point };
     throw new Error(
-      `Point ${wish.point} has no topic ${wish.topic}: flotilla backup topics --deleted lists what was deleted`,
+      `Recovery point ${wish.point} has no topic ${wish.topic}. To list deleted topics: flotilla backup topics --deleted`,
     );
   }
   const { newest: point } = await newestBefore(folder, wish.asOfMs);
   const deleted = await findDeletedTopic(folder, wish.topic, wish.asOfMs);
-  // By number, as the clock that gave the times may have been another one. The very time of a deleted topic means that one.
+  // Compare numbers, since the times may come from different clocks. A deleted topic's exact time selects it.
   const isDeletedMeant = deleted !== undefined && (deleted.point > point.number || deleted.startedMs === wish.asOfMs);
   if (isIn(point.metadata) && !isDeletedMeant) return { folder, point };
   if (deleted !== undefined) return { folder, point: await readExisting(folder, deleted.point) };
   const time = new Date(point.startedMs).toISOString();
   throw new Error(
-    `There was no topic ${wish.topic} at ${time} (point ${point.number}). Say with --as-of when there was; flotilla backup topics --deleted lists what was deleted`,
+    `There was no topic ${wish.topic} at ${time} (recovery point ${point.number}). Choose another time with --as-of. To list deleted topics: flotilla backup topics --deleted`,
   );
 }
 
@@ -90,7 +88,7 @@ function chooseBackup(
   if (clusterIds.includes(clusterId) && (wanted !== undefined || clusterIds.length === 1)) {
     return new BackupFolder(store, prefix, clusterId);
   }
-  throw new Error(`${address} has backups of these clusters: ${clusterIds.join(', ')}. Say which with --cluster`);
+  throw new Error(`${address} has backups of these clusters: ${clusterIds.join(', ')}. Choose one with --cluster`);
 }
 
 async function newestBefore(
@@ -98,12 +96,12 @@ async function newestBefore(
   timeMs = Number.POSITIVE_INFINITY,
 ): Promise<{ readonly numbers: readonly number[]; readonly newest: Point }> {
   const numbers = (await folder.pointNumbers()).filter((number) => number > 0);
-  if (numbers.length === 0) throw new Error(`The backup at ${folder.addressOf('')} has no point yet`);
+  if (numbers.length === 0) throw new Error(`The backup at ${folder.addressOf('')} has no recovery point yet`);
   let found: Point | undefined;
   let from = 0;
   let to = numbers.length;
   while (from < to) {
-    // The last one first: it is what is mostly asked for.
+    // Without a time limit, only the newest point is read.
     const middle = timeMs === Number.POSITIVE_INFINITY ? to - 1 : (from + to) >> 1;
     const point = await readExisting(folder, numbers[middle]!);
     if (point.startedMs > timeMs) to = middle;
@@ -141,17 +139,17 @@ async function readNumbered(folder: BackupFolder, number: number): Promise<Point
   if (point !== undefined) return point;
   const numbers = (await folder.pointNumbers()).filter((each) => each > 0);
   const nearest = [numbers.findLast((each) => each < number), numbers.find((each) => each > number)];
-  const advice = numbers.length === 0 ? '' : `. The nearest: ${nearest.filter(Boolean).join(' and ')}`;
-  throw new Error(`The backup at ${folder.addressOf('')} has no point ${number} (--point)${advice}`);
+  const advice = numbers.length === 0 ? '' : `. Nearest: ${nearest.filter(Boolean).join(' and ')}`;
+  throw new Error(`The backup at ${folder.addressOf('')} has no recovery point ${number} (--point)${advice}`);
 }
 
 async function readExisting(folder: BackupFolder, number: number): Promise<Point> {
   const point = await folder.readPoint(number);
-  if (point === undefined) throw new Error(`Point ${number} was removed just now: try again`);
+  if (point === undefined) throw new Error(`Recovery point ${number} has just expired: try again`);
   return point;
 }
 
-/** Rejects with a {@link BackupDamageError} unless every object has its length and every state its checksum. `see` is shown each state. */
+/** Rejects with a {@link BackupDamageError} if an object's size or a state's checksum is wrong. */
 export async function checkPoint(
   { folder, point }: FoundPoint,
   see: (row: PointRow, state: Uint8Array) => void,
@@ -171,13 +169,13 @@ export async function checkPoint(
       const from = row.state.position - position;
       const state = bytes?.subarray(from, from + row.state.sizeBytes);
       if (state?.length === row.state.sizeBytes && crc32c(state) === row.state.checksum) see(row, state);
-      else problems.push(`${folder.addressOf(key)} is damaged between ${range.from} and ${range.to}`);
+      else problems.push(`${folder.addressOf(key)} is corrupt between bytes ${range.from} and ${range.to}`);
     }
   });
   if (problems.length > 0) throw damage(point, problems);
 }
 
-/** Rows whose states follow each other in one object: a request for each of thousands would take long. */
+/** Groups rows whose states are adjacent in one object, so that one request reads them all. */
 function runsOf(rows: readonly PointRow[]): PointRow[][] {
   const sorted = [...rows].sort(({ state: some }, { state: other }) =>
     some.key === other.key ? some.position - other.position : some.key < other.key ? -1 : 1,
@@ -203,7 +201,7 @@ function damage({ number, startedMs }: Point, problems: readonly string[]): Back
   const more = problems.length > some.length ? ` and ${problems.length - some.length} more` : '';
   const before = new Date(startedMs - 1).toISOString();
   return new BackupDamageError(
-    `Point ${number} can not be restored: ${some.join('; ')}${more}. An older one: --as-of ${before}. What is still there: --skip-damaged`,
+    `Recovery point ${number} cannot be restored: ${some.join('; ')}${more}. Choose an older one with --as-of ${before}, or restore the intact data with --skip-damaged`,
   );
 }
 

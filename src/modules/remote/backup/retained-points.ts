@@ -1,15 +1,15 @@
 /**
- * Decides which points of a backup go. Times are those of the store, compared with each other: a point is as old as the newest one
- * is younger, so neither a wrong clock nor a backup that stands still removes anything.
+ * Decides which recovery points expire. Ages are relative to the newest point, by the object store's timestamps, so
+ * neither a wrong clock nor a stalled backup expires anything.
  */
 
 export interface RetentionRules {
   /** backup.keep.deleted.ms */
   readonly retentionMs: number;
-  /** Of the newest points all stay: so many, and those of so long. */
+  /** Points among the newest `recentPoints`, or younger than `recentMs`, are not thinned out. */
   readonly recentPoints: number;
   readonly recentMs: number;
-  /** Of older ones each of so many. */
+  /** Older points are kept only if their number is a multiple of this. */
   readonly step: number;
 }
 
@@ -25,7 +25,7 @@ export interface ListedPoint {
   readonly modifiedMs: number;
 }
 
-/** `points` ascending, without the empty one at the beginning. `held`: somebody reads these. */
+/** `points` must be in ascending order, without the empty point 0. */
 export function pointsToRemove(
   points: readonly ListedPoint[],
   held: ReadonlySet<number>,

@@ -12,7 +12,7 @@ const LATE = 'data/000000000002/log-late';
 const FOLLOWED = 'data/000000000002/log-followed';
 const UNNAMED = 'data/000000000002/pack-unnamed';
 
-it('keeps what the newest point names, even if one before it came late and does not', async () => {
+it('keeps the objects of the newest recovery point, even if an earlier point was written late without them', async () => {
   let nowMs = 0;
   const store = new MapObjectStore('s3://b', () => nowMs);
   const folder = new BackupFolder(store, '', 'one');

@@ -1,10 +1,8 @@
 /**
- * Removes points that are over, and the data that only they named, or nobody.
+ * Deletes expired recovery points, and data objects that no remaining point or hold (`holds.ts`) refers to.
  *
- * Every point follows from the one before it, so the points that name an object stand in a row, from the one of the object's number
- * on. Whether an object is needed is therefore told by one point: the next one that stays, counted from that number.
- *
- * Somebody who reads a point for long says so with an object in `holds/`, see `holds.ts`.
+ * Each point builds on its predecessor, so the points that refer to an object are consecutive, starting at the number
+ * in its key. The first remaining point at or after that number therefore decides whether it is needed.
  */
 import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import {
@@ -28,7 +26,7 @@ const REMOVED_AT_ONCE = 1_000;
 export interface Swept {
   readonly points: number;
   readonly objects: number;
-  /** Of those that stay. */
+  /** The oldest remaining point. */
   readonly oldest: ListedPoint | undefined;
 }
 
@@ -38,11 +36,11 @@ export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): 
     const number = pointNumberOf(key);
     if (number !== undefined && number > 0) points.push({ number, modifiedMs });
   }
-  // Later than the points: what is said of one is said before the next one is there.
+  // Read after listing the points: a note about a point is written before the next point exists.
   const held = await readHolds(folder);
   const noted = await sweepNotes(folder, points.at(-1)?.modifiedMs ?? 0, rules);
   const going = pointsToRemove(points, new Set([...held.points, ...noted]), rules);
-  // Points first, so that one that is there is whole. What nobody removes after that goes when a neighbor does.
+  // Points first, so that every existing point is complete. Leftover data is deleted when a neighbor expires.
   await remove(folder, [...going].map(pointKey));
   const kept = going.size === 0 ? held.objects : (await readHolds(folder)).objects;
   let objects = 0;
@@ -59,7 +57,7 @@ export async function sweepBackup(folder: BackupFolder, rules: RetentionRules): 
   return { points: going.size, objects, oldest: points.find(({ number }) => !going.has(number)) };
 }
 
-/** Gives the points that are the last to have a deleted topic or superseded records, and removes old notes of them. */
+/** Deletes expired notes. Returns the points that are the last to have a deleted topic or superseded records. */
 async function sweepNotes(
   folder: BackupFolder,
   newestMs: number,
@@ -81,18 +79,18 @@ async function sweepNotes(
 
 interface Range {
   readonly first: number;
-  /** The only one of these points that stays. */
+  /** The last point of the range, and the only one that remains. */
   readonly judge: number;
-  /** The next one that stays; undefined: the judge is the newest. */
+  /** The next remaining point, unless `judge` is the newest. */
   readonly next: number | undefined;
-  /** Whatever these name. */
+  /** Held objects. */
   readonly kept: ReadonlySet<string>;
 }
 
-/** Among the data of a range of points. */
+/** Deletes the unreferenced data objects of a range of points. */
 async function removeUnnamed(folder: BackupFolder, { first, judge, next, kept }: Range): Promise<number> {
   const named = await namedBy(folder, judge);
-  // The same, unless the judge came late, between points that do not follow from it: then it must not cost them anything.
+  // Matters only if `judge` was written late: later points do not build on it then, and must not lose objects.
   const namedNext = next === undefined ? named : await namedBy(folder, next);
   let removed = 0;
   let keys: string[] = [];

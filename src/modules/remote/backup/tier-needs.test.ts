@@ -11,17 +11,17 @@ const TOPIC = Buffer.alloc(16, 1).toString('base64url');
 const PARTITION = { topicId: TOPIC, partition: 0, term: 1 };
 const STATE = 'data/000000000001/pack-1-00';
 
-/** The object of an extent that was dropped by the entry of this index. */
+/** An object that was dropped at this Raft index. */
 const dropped = (index: number) => ({ key: `tier/${TOPIC}/0/${index}`, index, term: 1 });
 
-/** In which the partition is as it was at `index`. */
+/** A recovery point with the partition at `index`. */
 function pointAt(number: number, index: number, named: readonly number[], term = 1): Uint8Array {
   const state = { key: STATE, position: 0, sizeBytes: 1, checksum: 0 };
   const row = { ...PARTITION, index, term, logStartOffset: 0, logEndOffset: 0, state, extents: [] };
   return encodePoint({ ...pointNaming(number, [STATE, ...named.map((each) => dropped(each).key)]), rows: [row] });
 }
 
-it('keeps what somebody holds, and nothing else for it', async () => {
+it('a hold keeps only the objects that it refers to', async () => {
   const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
   const put = (key: string, content: Uint8Array) => folder.store.put(folder.keyOf(key), [content]);
   await put(pointKey(1), pointAt(1, 10, [11, 50]));
@@ -32,9 +32,9 @@ it('keeps what somebody holds, and nothing else for it', async () => {
     const unneeded = await (await needs.look()).unneeded(PARTITION, indexes.map(dropped));
     return unneeded.map(({ index }) => index);
   };
-  // Whatever was there behind the oldest point may be named by one that follows.
+  // A later point may refer to any object that was dropped after the oldest point.
   expect(await among(9, 11, 20, 30, 50)).toEqual([9]);
-  // Held by its number, the oldest one keeps only what it names itself.
+  // Once held by number, the oldest point keeps only its own objects.
   await put(`${HOLDS}audit`, Buffer.from('1\n'));
   expect(await among(9, 11, 20, 30, 50)).toEqual([9, 30]);
   await folder.store.remove([
@@ -45,7 +45,7 @@ it('keeps what somebody holds, and nothing else for it', async () => {
   expect(await among(9, 11, 20, 30, 50)).toEqual([9, 11, 20, 30]);
 });
 
-it('lets go what the oldest point does not know once two more points are made of what is there now', async () => {
+it('releases objects of a partition that the oldest point lacks after two more recovery points', async () => {
   const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
   const putPoint = (number: number, named: readonly number[]) => {
     const content = encodePoint(pointNaming(number, [STATE, ...named.map((each) => dropped(each).key)]));
@@ -61,7 +61,7 @@ it('lets go what the oldest point does not know once two more points are made of
   await putPoint(2, [7]);
   expect(await isNeeded()).toEqual([true, true]);
   await putPoint(3, []);
-  // The second point names an object of the topic.
+  // The second point refers to an object of the topic.
   expect(await isNeeded()).toEqual([true, true]);
   await folder.store.remove([folder.keyOf(pointKey(2))]);
   await putPoint(4, []);
@@ -79,7 +79,7 @@ it('does not compare indexes from before a recovery with those after it', async 
   expect(await unneeded()).toEqual([dropped(0)]);
 });
 
-it('keeps an object that its partition does not know until the oldest point is of a later term', async () => {
+it('keeps an object unknown to its partition until the oldest point has a later term', async () => {
   const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
   await folder.store.put(folder.keyOf(pointKey(1)), [pointAt(1, 5_000, [])]);
   await folder.store.put(folder.keyOf(pointKey(2)), [pointAt(2, 6_000, [], 2)]);
@@ -89,9 +89,9 @@ it('keeps an object that its partition does not know until the oldest point is o
   expect(await unneeded()).toEqual([dropped(0)]);
 });
 
-it('decides nothing if the oldest point expires while it looks, since a restore may hold it by then', async () => {
+it('fails if the oldest point expires during the check, because a restore may hold it', async () => {
   const folder = new BackupFolder(new MapObjectStore('s3://b'), '', 'one');
   await folder.store.put(folder.keyOf(pointKey(2)), [pointAt(2, 30, [])]);
   folder.pointNumbers = async () => [1, 2];
-  await expect(new TierNeeds(folder).look()).rejects.toThrow('Point 1 is gone');
+  await expect(new TierNeeds(folder).look()).rejects.toThrow('Recovery point 1 has expired');
 });

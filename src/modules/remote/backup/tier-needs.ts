@@ -1,21 +1,23 @@
 /**
- * Says which objects of tiered topics no point needs. Points name them instead of having copies, and whoever leads a partition removes those that it dropped: this is what that waits for.
+ * Decides which tiered objects no recovery point needs. Points refer to these objects instead of copying them, so a
+ * partition leader checks here before it deletes objects that the partition has dropped.
  *
- * A row names what its partition had in the bucket at the row's index, and rows only move forward. So once the oldest point has a row from behind the entry that dropped an object, no later point can have
- * come to name it; the oldest one itself still may, where tiering was turned off and the records stayed. Points that somebody holds count by what they name, or one that is kept for a year would keep
- * everything that was dropped since.
+ * A row refers to the objects that its partition had at the row's index, and rows only move forward. So once the oldest
+ * point's row has reached the entry that dropped an object, no later point can have added it. The oldest point itself
+ * may still refer to it, if tiering was turned off and the records stayed. A held point protects only its own objects;
+ * otherwise a point held for a year would keep everything dropped since.
  *
- * A partition without a row in the oldest point is new, was left out of the backup, or is deleted. There it counts that a point is made of what was there after the one before it was created: from the
- * second new point on nothing names what was dropped before, and the points until then are looked at. It does not matter who leads the partition or keeps the backup, or thinks so: what was dropped is
- * committed, and points are created one after the other.
+ * A partition without a row in the oldest point is new, excluded from the backup, or deleted. A point is captured after
+ * its predecessor was created, so from the second new point on, none can add an object that is dropped now. The points
+ * up to then are read. Stale leaders do no harm: drops are committed, and points are created in sequence.
  *
- * A recovery starts a new era of terms, and may take a partition back to a lower index. So a row of another era says
- * nothing about what was dropped, and everything stays until the oldest point has one of the current era.
+ * A recovery starts a new era of terms and may lower a partition's index. Indexes of different eras cannot be compared,
+ * so everything is kept until the oldest point has a row of the current era.
  *
- * An object that the partition does not know may come from a history that was rolled back. Only rows of its own term can
- * be the first to name it, so it stays until the oldest point has a row of a later one.
+ * An object unknown to its partition may come from a history that was rolled back. Only a row of the object's own term
+ * can be the first to refer to it, so it is kept until the oldest point has a row of a later term.
  *
- * Points are listed before the holds are read, for the reason that `holds.ts` gives.
+ * Points are listed before the holds are read; `holds.ts` explains why.
  */
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import { eraOf } from '../../../std/term-era.ts';
@@ -24,27 +26,27 @@ import { nameOf, type PartitionId, tieredTopicOf } from './backup-keys.ts';
 import { readHolds } from './holds.ts';
 import type { Point, PointRow } from './point.ts';
 
-/** With the term of the leader that asks. */
+/** `term` is that of the calling leader. */
 type LedPartition = PartitionId & { readonly term: number };
 
 interface DroppedObject {
-  /** Below the folder of the cluster. */
+  /** Relative to the cluster's folder. */
   readonly key: string;
-  /** Of the entry that dropped it; 0 if the partition knows nothing of it. */
+  /** The index of the entry that dropped it, or 0 if the partition does not know the object. */
   readonly index: number;
-  /** Of the leader that uploaded it. */
+  /** The term in which it was uploaded. */
   readonly term: number;
 }
 
-/** When something was first seen to be dropped. */
+/** When dropped objects were first seen. */
 interface Sighting {
   readonly throughIndex: number;
-  /** The newest point then. */
+  /** The newest point at that time. */
   readonly point: number;
 }
 
 interface Look {
-  /** Of all points, ascending. */
+  /** All point numbers, ascending. */
   readonly numbers: readonly number[];
   readonly oldest: Point | undefined;
   readonly rows: ReadonlyMap<string, PointRow>;
@@ -53,16 +55,16 @@ interface Look {
 
 export class TierNeeds {
   readonly #folder: BackupFolder;
-  /** Of which each point names objects. Points never change. */
+  /** The topics whose tiered objects each point refers to. Cached because points never change. */
   readonly #topics = new Map<number, ReadonlySet<string>>();
-  /** By partition, and by topic if all of it was deleted. */
+  /** By partition, or by topic id for a deleted topic. */
   readonly #sightings = new Map<string, Sighting>();
 
   constructor(folder: BackupFolder) {
     this.#folder = folder;
   }
 
-  /** For what was dropped before the call. */
+  /** The result is valid for objects that were dropped before the call. */
   async look(): Promise<{
     unneeded<T extends DroppedObject>(partition: LedPartition, dropped: readonly T[]): Promise<readonly T[]>;
     isTopicNeeded(topicId: string): Promise<boolean>;
@@ -85,9 +87,9 @@ export class TierNeeds {
     }
     const first = numbers.find((number) => !holds.points.has(number)) ?? numbers.at(-1);
     const oldest = first === undefined ? undefined : await folder.readPoint(first);
-    // It was removed meanwhile, and a restore may hold what it named.
+    // The point has just expired, and a restore may hold its objects.
     if (first !== undefined && oldest === undefined)
-      throw new ObjectStoreError('unavailable', `Point ${first} is gone`);
+      throw new ObjectStoreError('unavailable', `Recovery point ${first} has expired`);
     const rows = new Map(oldest?.rows.map((row) => [nameOf(row), row]));
     return { numbers, oldest, rows, held };
   }
@@ -106,7 +108,7 @@ export class TierNeeds {
     return dropped.filter((each) => isPassed(each) && !held.has(each.key) && oldest?.objects.has(each.key) !== true);
   }
 
-  /** Nothing that was dropped up to this index is named by a point, now or later; -1 if that is not certain. */
+  /** No current or future point refers to objects dropped up to the returned index. -1 if that is uncertain. */
   async #unnamedThrough(look: Look, { topicId, partition, term }: LedPartition, throughIndex: number): Promise<number> {
     const name = `${nameOf({ topicId, partition })} ${eraOf(term)}`;
     const seen = this.#seen(look, name, throughIndex);
@@ -122,7 +124,7 @@ export class TierNeeds {
     return false;
   }
 
-  /** Undefined until points are made of what is there since. */
+  /** Undefined until two points have been created since the first sighting. */
   #seen({ numbers }: Look, name: string, throughIndex: number): Sighting | undefined {
     const seen = this.#sightings.get(name);
     if (seen === undefined) this.#sightings.set(name, { throughIndex, point: numbers.at(-1) ?? 0 });
@@ -131,7 +133,7 @@ export class TierNeeds {
   }
 
   async #isNamed({ numbers }: Look, topicId: string): Promise<boolean> {
-    // The newest one has most of those that are there.
+    // The newest point is the most likely match.
     for (const number of [...numbers.slice(-1), ...numbers]) {
       let topics = this.#topics.get(number);
       if (topics === undefined) {

@@ -1,9 +1,9 @@
-/** Objects of tiered topics as a point names them. */
+/** Represents tiered objects as extents of a recovery point. */
 import { isTiered } from './backup-keys.ts';
 import type { Extent } from './point.ts';
 import type { TieredObjects } from './questions.ts';
 
-/** They are never joined with others. */
+/** The highest level, so that they are never merged. */
 const LEVEL = 127;
 
 export function extentsOf({ folder, base, objects }: TieredObjects): Extent[] {
@@ -15,7 +15,6 @@ export function extentsOf({ folder, base, objects }: TieredObjects): Extent[] {
   });
 }
 
-/** Empty if there is none. */
 export function newestTiered(extents: readonly Extent[]): string {
   return extents.findLast(({ key }) => isTiered(key))?.key ?? '';
 }

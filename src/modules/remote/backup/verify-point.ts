@@ -1,4 +1,4 @@
-/** Looks whether everything that a point names is there: by names and sizes, or by reading it. */
+/** Verifies the objects of a recovery point, either by size or by reading them. */
 import { BackupDamageError, type BackupFolder } from './backup-folder.ts';
 import { DATA, TIER } from './backup-keys.ts';
 import type { Extent, Place, Point, PointRow } from './point.ts';
@@ -6,15 +6,14 @@ import type { Extent, Place, Point, PointRow } from './point.ts';
 export interface Flaw {
   readonly topicId: string;
   readonly partition: number;
-  /** Offsets that a restore would lack; undefined: its state, and so all of it. */
+  /** The offsets that a restore would lack. Undefined if the state, and so the whole partition, is affected. */
   readonly from?: number;
   readonly to?: number;
-  /** Of the object. */
   readonly key: string;
   readonly problem: string;
 }
 
-/** What is wrong with objects that a point names, by key. One pass over the names in the backup; what the list lacks is asked for one by one. */
+/** Returns problems by key. Lists the backup once, then checks each object that the listing lacks. */
 export async function missingObjects(folder: BackupFolder, point: Point): Promise<ReadonlyMap<string, string>> {
   const sizes = new Map<string, number>();
   for (const part of [DATA, TIER]) {
@@ -42,11 +41,11 @@ export async function verifyNames(folder: BackupFolder, point: Point): Promise<F
 export interface ReadPart {
   readonly flaws: readonly Flaw[];
   readonly bytes: number;
-  /** Undefined: everything was read. */
+  /** Where to resume; undefined when everything is read. */
   readonly next: number | undefined;
 }
 
-/** Reads what a point names, from the `first` of all places on, for as long as `isTime`, but one at least. */
+/** Reads the point's byte ranges, starting at number `first`, while `isTime()` is true. Reads at least one. */
 export async function verifyContent(
   folder: BackupFolder,
   { rows }: Point,

@@ -1,22 +1,22 @@
-/** What the backup of the cluster needs of the objects of tiered topics: its points name them instead of having copies. */
+/** Tells which tiered objects the backup still needs. Recovery points refer to them instead of copying them. */
 import type { DroppedExtent, TieredPartition } from '../../../broker/partition/tier/tiered-extent.ts';
 
-/** With the key of its object below the folder of the cluster. */
+/** `key` is relative to the cluster's folder. */
 export interface DroppedObject extends DroppedExtent {
   readonly key: string;
 }
 
 export interface BackupNeeds {
-  /** As it is now, for what was dropped before the call. Rejects with an ObjectStoreError while that can not be read. */
+  /** The result is valid for objects dropped before the call. Rejects with an ObjectStoreError. */
   look(): Promise<NeedsNow>;
 }
 
 export interface NeedsNow {
-  /** Those that no point needs, and none will. `term` is that of the leader whose state has them as dropped. */
+  /** The objects that no current or future point needs. `term` is that of the calling leader. */
   unneeded(
     partition: TieredPartition & { readonly term: number },
     dropped: readonly DroppedObject[],
   ): Promise<readonly DroppedObject[]>;
-  /** Whether a point needs objects of a topic that is not there any more, or may need some soon. */
+  /** Whether a current or upcoming point may need objects of a deleted topic. */
   isTopicNeeded(topicId: string): Promise<boolean>;
 }

@@ -1,4 +1,4 @@
-/** Says what is wrong with the bucket when it begins, now and then while it lasts, and when it is over: one line, whatever the number of partitions that suffer from it. */
+/** Logs a bucket problem when it starts, periodically, and when it ends, once for all affected partitions. */
 
 import type { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
 import type { Clock } from '../../../std/environment.ts';
@@ -15,31 +15,30 @@ interface Problem {
 }
 
 const REMINDER_MS = 600_000;
-/** Objects that are remembered as damaged. */
 const DAMAGED_MAX = 1_000;
 const TROUBLE: Readonly<Record<BucketTask, string>> = {
-  copy: 'Records of tiered topics can not be copied to the bucket. They stay on the disks of the brokers',
-  check: 'Objects of tiered topics cannot be checked in the bucket. Their records stay on the disks of the brokers',
+  copy: "Cannot upload tiered records to the bucket. They stay on the brokers' disks",
+  check: "Cannot check tiered objects in the bucket. Their records stay on the brokers' disks",
   share:
-    'Records of tiered topics stay on the disks, as other brokers do not find their objects. All need the same remote.storage.url, and a folder that they share',
-  fetch: 'Records of tiered topics can not be read from the bucket. Their consumers wait',
-  delete: 'Objects that no tiered topic needs any more can not be removed from the bucket. They only cost space',
+    "Other brokers cannot find this broker's tiered objects, so the records stay on disk. All brokers need the same remote.storage.url, and a folder must be shared",
+  fetch: 'Cannot read tiered records from the bucket. Their consumers are waiting',
+  delete: 'Cannot delete unused tiered objects from the bucket. This only wastes space',
 };
 const END: Readonly<Record<BucketTask, string>> = {
-  copy: 'Records of tiered topics are copied to the bucket again',
-  check: 'Objects of tiered topics are checked in the bucket again',
-  share: 'Other brokers find the objects of tiered topics again',
-  fetch: 'Records of tiered topics are read from the bucket again',
-  delete: 'Objects that no tiered topic needs any more are removed from the bucket again',
+  copy: 'Uploads of tiered records have resumed',
+  check: 'Checks of tiered objects have resumed',
+  share: "Other brokers can find this broker's tiered objects again",
+  fetch: 'Reads of tiered records have resumed',
+  delete: 'Deletion of unused tiered objects has resumed',
 };
 
 export class BucketProblems {
-  /** Reads of consumers that failed because an object is missing or damaged. */
+  /** Consumer reads that failed on a missing or corrupt object. */
   damagedReads = 0;
   readonly #log: Log;
   readonly #clock: Clock;
   readonly #problems = new Map<BucketTask, Problem>();
-  /** When it was last said of an object. */
+  /** When each missing or corrupt object was last logged. */
   readonly #damaged = new Map<string, number>();
 
   constructor(log: Log, clock: Clock) {
@@ -47,20 +46,19 @@ export class BucketProblems {
     this.#clock = clock;
   }
 
-  /** For how long a task has been impossible; 0 if it is not. */
+  /** How long a task has been failing, or 0. */
   ageMs(task: BucketTask): number {
     const problem = this.#problems.get(task);
     return problem === undefined ? 0 : this.#clock.monotonicMs() - problem.sinceMs;
   }
 
-  /** It has no room for what is copied. */
   get isFull(): boolean {
     return this.#problems.get('copy')?.kind === 'full';
   }
 
   failed(task: BucketTask, error: ObjectStoreError): void {
     const kind = error.isFull ? 'full' : error.kind;
-    // Nobody has to do anything about it, and it is repeated.
+    // These are retried and need no operator action.
     if ((task === 'delete' || task === 'check') && kind === 'unavailable') return;
     const nowMs = this.#clock.monotonicMs();
     const known = this.#problems.get(task);
@@ -70,7 +68,7 @@ export class BucketProblems {
     this.#log.warn({ error: error.message, forMs }, `${TROUBLE[task]}. ${storeAdvice(error)}`);
   }
 
-  /** A consumer needs what is not in the bucket as it was. `partition`: its name. */
+  /** Reports that a consumer reached a missing or corrupt object. */
   foundDamage(partition: string, { path, message }: PartitionDamageError): void {
     this.damagedReads++;
     const nowMs = this.#clock.monotonicMs();
@@ -79,7 +77,7 @@ export class BucketProblems {
     this.#damaged.set(path, nowMs);
     this.#log.error(
       { partition, reason: message },
-      'An object of a tiered topic is missing or damaged, so consumers get an error at its records. Put it back from an older version or a copy of the bucket: they go on by themselves then. Otherwise have them begin behind it',
+      'A tiered object is missing or corrupt, so consumers get an error at its records. Restore it from an older version or a copy of the bucket, and they resume automatically. Otherwise move their offsets past it',
     );
   }
 

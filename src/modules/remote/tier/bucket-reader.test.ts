@@ -29,7 +29,7 @@ class Fixture {
   readonly chunks: ChunkCache;
   readonly reader: BucketReader;
   readonly #objectBytes: number;
-  /** Requests under way at a time, and the most memory. */
+  /** Peaks of concurrent requests and of memory. */
   requestsMax = 0;
   usedBytesMax = 0;
 
@@ -83,7 +83,7 @@ class Fixture {
 const BATCHES = fc.array(
   fc.record({
     records: fc.integer({ min: 1, max: 4 }),
-    // Some are in several chunks, and some larger than the memory for all of them.
+    // Some batches span several chunks, and some exceed the whole cache.
     valueBytes: fc.oneof(fc.integer({ min: 0, max: 400 }), fc.integer({ min: 0, max: 8_000 })),
     timestampMs: fc.integer({ min: 0, max: 40 }).map((ms) => ms * 10),
   }),
@@ -91,7 +91,7 @@ const BATCHES = fc.array(
 );
 
 describe('BucketReader', () => {
-  it('gives the batches from any offset on, whatever their sizes and limits', async () => {
+  it('returns batches from any offset, for any sizes and limits', async () => {
     await fc.assert(
       fc.asyncProperty(
         BATCHES,
@@ -124,7 +124,7 @@ describe('BucketReader', () => {
     );
   });
 
-  it('finds the first record that is as new as asked for', async () => {
+  it('finds the first record at or after a timestamp', async () => {
     await fc.assert(
       fc.asyncProperty(BATCHES, fc.nat(), fc.nat(450), async (descriptions, at, timestampMs) => {
         const fixture = new Fixture({ objectBytes: 1_000_000 });
@@ -138,7 +138,7 @@ describe('BucketReader', () => {
     );
   });
 
-  it('fetches each part once for readers that go on, a few at a time and in bounded memory', async () => {
+  it('fetches each chunk once for sequential consumers, with bounded concurrency and memory', async () => {
     const fixture = new Fixture({ objectBytes: 30_000, chunkBytes: 2_000, limitBytes: 20_000 });
     const { log, time, reader, bucket } = fixture;
     await fixture.fill(Array.from({ length: 400 }, () => testBatch({ valueBytes: 200 })));
@@ -157,7 +157,7 @@ describe('BucketReader', () => {
     expect(fixture.usedBytesMax).toBeLessThanOrEqual(20_000);
   });
 
-  it('serves many readers in little memory, one after the other', async () => {
+  it('serves many consumers in turn when the cache is small', async () => {
     const fixture = new Fixture({ objectBytes: 2_000, chunkBytes: 3_000, limitBytes: 6_000 });
     const { log, time, reader } = fixture;
     await fixture.fill(Array.from({ length: 300 }, () => testBatch({ valueBytes: 200 })));
@@ -169,7 +169,7 @@ describe('BucketReader', () => {
     expect(fixture.usedBytesMax).toBeLessThanOrEqual(6_000);
   });
 
-  it('fetches again what was damaged on the way, and never serves what is damaged in the bucket', async () => {
+  it('fetches again after corruption in transit, and never serves corrupt data', async () => {
     const fixture = new Fixture({ objectBytes: 100_000 });
     const { log, bucket } = fixture;
     await fixture.fill(Array.from({ length: 20 }, () => testBatch({ valueBytes: 200 })));
@@ -191,10 +191,10 @@ describe('BucketReader', () => {
     fixture.chunks.forget(key);
     expect(storedBaseOffset((await fixture.read(9))!.pieces[0]!, 0)).toBe(9);
     await expect(fixture.read(10)).rejects.toThrow(PartitionDamageError);
-    await expect(fixture.read(10)).rejects.toThrow(`Damage in ${key}: at position ${10 * size}, checksum is`);
+    await expect(fixture.read(10)).rejects.toThrow(`Corruption in ${key}: at position ${10 * size}, checksum is`);
   });
 
-  it('tells a missing object from a bucket that does not answer', async () => {
+  it('distinguishes a missing object from an unavailable bucket', async () => {
     const fixture = new Fixture();
     const { log, bucket } = fixture;
     await fixture.fill(Array.from({ length: 40 }, () => testBatch({ valueBytes: 200 })));
@@ -206,7 +206,7 @@ describe('BucketReader', () => {
     expect(await fixture.read(log.extents[1]!.base + 1)).toBeUndefined();
   });
 
-  it('still reads ahead after readers left the memory full of what was fetched for them', async () => {
+  it('still reads ahead when the cache is full of abandoned chunks', async () => {
     const { bucket, chunks, time } = new Fixture();
     bucket.change('object', Buffer.alloc(30_000));
     const placeOf = (index: number) => ({ key: 'object', from: 1_000 * index, to: 1_000 * (index + 1) });

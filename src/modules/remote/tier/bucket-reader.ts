@@ -1,8 +1,8 @@
 /**
- * {@link ColdReader} of the objects in the bucket.
+ * The {@link ColdReader} for objects in the bucket.
  *
- * A read waits for its first batch and takes along what is in memory behind it. A reader that goes on finds what follows there, also where that is in the next extents: the further it gets, the more is
- * fetched ahead of it.
+ * A read waits for its first batch, and also returns the following batches that are cached. Read-ahead grows while a
+ * consumer reads sequentially, and crosses extent boundaries.
  */
 
 import type { EpochTable } from '../../../broker/partition/log/epoch-table.ts';
@@ -28,7 +28,6 @@ import { ExtentWindow, ObjectGoneError, type TieredObject } from './extent-windo
 
 export interface BucketReaderOptions {
   readonly chunks: ChunkCache;
-  /** The object of an extent. */
   keyOf(log: TieredPartition, extent: TieredExtent): string;
   readonly chunkBytes: number;
   readonly clock: Clock;
@@ -39,33 +38,34 @@ export interface ReadLimit {
   readonly atLeastOne: boolean;
 }
 
-/** Where a read begins, and how many came before it in a row. */
+/** Where a read begins. `run` counts the sequential reads before it. */
 interface Position extends BatchStart {
   readonly run: number;
 }
 
-/** Besides a first batch that is larger: as much as from a local file. */
+/** The same limit as for local files. A first batch may exceed it. */
 const READ_BYTES_MAX = 2 ** 20;
-/** Of memory for it, unless a batch is larger: the C library has larger pieces mapped anew each time (see allocator-environment.ts), which would take most of the time of a read. */
+/**
+ * The largest buffer, unless a batch needs more. The C library maps larger allocations each time (see
+ * allocator-environment.ts), which would dominate the cost of a read.
+ */
 const PIECE_BYTES = 192 * 1024;
 const CHUNKS_AHEAD_MAX = 4;
-/** Where extents are small. */
+/** Limits read-ahead across small extents. */
 const OBJECTS_AHEAD_MAX = 8;
-/** A lookup needs a few batches, and perhaps nobody reads on there. */
+/** Small, because a lookup needs few batches and may not be followed by a read. */
 const LOOKUP_CHUNK_BYTES = 256 * 1024;
-/** Of readers that may go on. */
 const POSITIONS_MAX = 10_000;
 
 export class BucketReader implements ColdReader {
-  /** Reads whose first batch was in memory, and those that had to wait for it. */
+  /** A hit is a read whose first chunk was cached. */
   hits = 0;
   misses = 0;
-  /** How long reads took. */
   readonly readMs = new Histogram();
   readonly #options: BucketReaderOptions;
-  /** Under way, by what is read. */
+  /** Reads in flight, shared between identical requests. */
   readonly #reads = new Map<string, Promise<LogRead | undefined>>();
-  /** By key and offset; the longest unused one first. */
+  /** Where consumers may resume, by key and offset. Least recently used first. */
   readonly #positions = new Map<string, Position>();
 
   constructor(options: BucketReaderOptions) {
@@ -76,7 +76,7 @@ export class BucketReader implements ColdReader {
     const object = this.#objectOf(log, extent);
     this.#find(object, offset).then(
       ({ position }) => this.#options.chunks.prepare(this.#windowOf(object).placeOf(position)),
-      // The read says it.
+      // The read reports the error.
       () => undefined,
     );
   }
@@ -108,7 +108,7 @@ export class BucketReader implements ColdReader {
     return this.#checked(object, () => this.#findByTimestamp(object, log.epochs, from, timestampMs));
   }
 
-  /** Undefined where the object is gone. What was damaged on the way here is fetched a second time. */
+  /** Undefined if the object is missing. Retries once on corruption, which may have happened in transit. */
   async #checked<T>({ key }: TieredObject, work: () => Promise<T>): Promise<T | undefined> {
     try {
       return await work().catch((error: unknown) => {
@@ -174,7 +174,7 @@ export class BucketReader implements ColdReader {
     const id = `${key} ${offset}`;
     const known = this.#positions.get(id);
     if (known !== undefined) return known;
-    // Who begins at the first record usually wants all of them.
+    // A consumer that starts at the first record usually reads on, so read ahead at once.
     if (offset <= extent.base) return { position: 0, baseOffset: extent.base, run: 1 };
     const index = await this.#indexOf(object);
     const found = { ...(await this.#windowOf(object).find(offset, index.beforeOffset(offset))), run: 0 };
@@ -188,7 +188,7 @@ export class BucketReader implements ColdReader {
     if (indexBytes === 0) return new ExtentIndex(base);
     try {
       const bytes = await this.#options.chunks.get({ key, from: sizeBytes, to: sizeBytes + indexBytes });
-      if (bytes === undefined) throw new ObjectGoneError(`${key} is gone`);
+      if (bytes === undefined) throw new ObjectGoneError(`${key} is missing`);
       return new ExtentIndex(await this.#firstOffsetOf(object), bytes);
     } catch (error) {
       if (error instanceof PartitionDamageError) return new ExtentIndex(base);
@@ -204,7 +204,7 @@ export class BucketReader implements ColdReader {
     return storedBaseOffset(bytes, at);
   }
 
-  /** Whoever read up to there will probably go on. */
+  /** Remembers where the consumer's next read will probably start. */
   #noteReader(log: ColdLog, { key, extent }: TieredObject, next: Position): void {
     if (next.position < extent.sizeBytes) return this.#remember(`${key} ${next.baseOffset}`, next);
     const following = log.extents[positionOf(log.extents, extent) + 1];
@@ -252,7 +252,7 @@ export class BucketReader implements ColdReader {
   }
 }
 
-/** Batches from `start` on, and the position behind them. */
+/** Returns batches from `start` on, and the position after them. */
 async function collect(
   window: ExtentWindow,
   epochs: EpochTable,
@@ -275,7 +275,7 @@ async function collect(
     const expected = { offset: nextOffset, gapsTo: window.gapsTo };
     const run = intactRun(view.bytes, view.at, roomBytes, expected, epochs);
     if (run.end === view.at) {
-      // What lies before the damage is intact; who reads on meets it first.
+      // Return the intact batches. The next read reports the corruption.
       if (!isFirst) break;
       throw window.damage(position, run.flaw!);
     }
@@ -288,7 +288,7 @@ async function collect(
   return { read: { pieces, sizeBytes, nextOffset }, position };
 }
 
-/** Whole batches from `from` on, in up to `maxBytes`; ends before the first one with a flaw. */
+/** Finds whole batches from `from` on, up to `maxBytes` or the first corrupt batch. */
 function intactRun(
   bytes: Uint8Array,
   from: number,
@@ -314,7 +314,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Extents ascend. */
+/** `extents` must be sorted by offset. */
 function positionOf(extents: readonly TieredExtent[], { base }: TieredExtent): number {
   let low = 0;
   let high = extents.length;

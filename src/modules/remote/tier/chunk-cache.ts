@@ -1,9 +1,11 @@
 /**
- * Parts of objects in memory, for all who read them: fetched once however many wait, a few at a time.
+ * A shared cache of byte ranges of objects. Each chunk is fetched once, with bounded concurrency.
  *
- * The memory of chunks that went is used for the next ones: to have new memory mapped takes longer than to fill it. So what {@link ChunkCache.get} gives holds only until its caller awaits something else.
+ * Buffers of evicted chunks are reused, because mapping new memory costs more than filling it. So the result of {@link
+ * ChunkCache.get} is valid only until the caller's next await.
  *
- * What somebody waits for goes before what may be wanted soon. A chunk stays until it was read to its end, or until nobody asked for it for a while; then it goes when others need its place.
+ * Requested chunks have priority over read-ahead. A chunk can be evicted once it is read to its end, or has not been
+ * requested for a while.
  */
 
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
@@ -11,7 +13,6 @@ import type { Environment, TimerHandle } from '../../../std/environment.ts';
 import { type ObjectStore, ObjectStoreError } from '../../../std/object-store.ts';
 import type { Pace } from '../../../std/pace.ts';
 
-/** Bytes of an object. */
 export interface ChunkPlace {
   readonly key: string;
   readonly from: number;
@@ -27,45 +28,44 @@ export interface ChunkCacheOptions {
   readonly limitBytes: number;
   /** Size of most chunks. */
   readonly chunkBytes: number;
-  /** How a request ended. */
+  /** Called after each request to the store. */
   onFetched(error?: unknown): void;
 }
 
 interface Chunk extends ChunkPlace {
   readonly id: string;
-  /** Gives undefined if there is no such object. */
+  /** Resolves to undefined if the object is missing. */
   readonly arrival: Promise<Uint8Array | undefined>;
   arrive(bytes: Uint8Array | undefined): void;
   fail(error: unknown): void;
   bytes: Uint8Array | undefined;
-  /** In which the bytes may be. */
+  /** The reusable buffer that may back `bytes`. */
   memory: Uint8Array | undefined;
   isRead: boolean;
-  /** Who asked for it may come back until then. */
+  /** An unread chunk is not evicted before this time. */
   keptUntilMs: number;
 }
 
 const REQUESTS_MAX = 8;
-/** Consumers that go on ask again sooner. */
+/** An active consumer fetches again within this time. */
 const KEEP_MS = 3_000;
-/** After so much longer its reader has left, and it is not worth more than what is read ahead for others. */
+/** After this additional time, a chunk may be evicted for read-ahead too. */
 const ABANDONED_MS = 30_000;
-/** For a request, besides the time that its bytes take on a connection that is good enough. */
+/** A request times out after this time plus its transfer time at {@link BYTES_PER_MS}. */
 const REQUEST_MS = 30_000;
 const BYTES_PER_MS = 512;
-/** As many as are fetched at a time. */
 const FREE_MAX = REQUESTS_MAX;
-/** Of the memory, for what nobody waits for yet. */
+/** Read-ahead may fill the cache up to this share. */
 const AHEAD_SHARE = 0.75;
 
 export class ChunkCache {
   readonly #options: ChunkCacheOptions;
-  /** The longest unused one first. */
+  /** Least recently used first. */
   readonly #chunks = new Map<string, Chunk>();
-  /** To be fetched, in this order. */
+  /** Fetch queues, in order of priority. */
   readonly #wanted = new Set<Chunk>();
   readonly #ahead = new Set<Chunk>();
-  /** Memory of chunks that went. */
+  /** Buffers of evicted chunks. */
   readonly #free: Uint8Array[] = [];
   #requests = 0;
   #usedBytes = 0;
@@ -75,7 +75,7 @@ export class ChunkCache {
     this.#options = options;
   }
 
-  /** Held, and on their way. */
+  /** Includes chunks in flight. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
@@ -88,18 +88,21 @@ export class ChunkCache {
     return this.#chunks.get(idOf(place))?.bytes !== undefined;
   }
 
-  /** At once if it is here. Undefined: there is no such object. Rejects with an ObjectStoreError, or a PartitionDamageError where the object is too short. */
+  /**
+   * Returns a cached chunk synchronously. Resolves to undefined if the object is missing. Rejects with an
+   * ObjectStoreError, or with a PartitionDamageError if the object is truncated.
+   */
   get(place: ChunkPlace): Uint8Array | Promise<Uint8Array | undefined> {
     const chunk = this.#want(place);
     return chunk.bytes ?? chunk.arrival;
   }
 
-  /** Begins to fetch what somebody will wait for. */
+  /** Starts fetching a chunk that is about to be requested. */
   prepare(place: ChunkPlace): void {
     this.#want(place);
   }
 
-  /** Fetches it if nobody needs the memory more. */
+  /** Fetches a chunk only if there is spare memory. */
   readAhead(place: ChunkPlace): void {
     const id = idOf(place);
     const known = this.#chunks.get(id);
@@ -111,7 +114,7 @@ export class ChunkCache {
     this.#fetchNext();
   }
 
-  /** Somebody has all that he needs of it. */
+  /** Makes a chunk evictable. */
   didRead(place: ChunkPlace): void {
     const chunk = this.#chunks.get(idOf(place));
     if (chunk === undefined || chunk.isRead) return;
@@ -119,7 +122,7 @@ export class ChunkCache {
     if (this.#wanted.size + this.#ahead.size > 0) this.#fetchNext();
   }
 
-  /** Everything of an object that is here is fetched anew. */
+  /** Evicts all cached chunks of an object. */
   forget(key: string): void {
     for (const chunk of this.#chunks.values()) if (chunk.key === key && chunk.bytes !== undefined) this.#drop(chunk);
   }
@@ -151,7 +154,7 @@ export class ChunkCache {
       arrive = resolve;
       fail = reject;
     });
-    // Perhaps nobody waits.
+    // The promise may never be awaited.
     arrival.catch(() => undefined);
     const keptUntilMs = this.#keptUntilMs();
     const state = { bytes: undefined, memory: undefined, isRead: false, keptUntilMs };
@@ -172,7 +175,7 @@ export class ChunkCache {
       if (next === undefined) return;
       if (!this.#makeRoom(next.to - next.from, wanted !== undefined)) {
         if (wanted !== undefined) return;
-        // Whoever comes to it asks for it.
+        // Skip the read-ahead. A consumer that gets there requests the chunk.
         this.#ahead.delete(next);
         this.#chunks.delete(next.id);
         continue;
@@ -183,7 +186,7 @@ export class ChunkCache {
     }
   }
 
-  /** `isWanted`: also what may still be read goes, if nobody asked for it for a while. */
+  /** With `isWanted`, also evicts unread chunks that have not been requested for a while. */
   #makeRoom(sizeBytes: number, isWanted: boolean): boolean {
     const { environment } = this.#options;
     const limitBytes = this.limitBytes * (isWanted ? 1 : AHEAD_SHARE);
@@ -239,7 +242,7 @@ export class ChunkCache {
       chunk.memory = this.#memoryFor(chunk);
       const bytes = await this.#read(chunk);
       if (bytes !== undefined && bytes.length !== to - from) {
-        throw new PartitionDamageError(key, `it ends ${to - from - bytes.length} bytes early`);
+        throw new PartitionDamageError(key, `it is ${to - from - bytes.length} bytes too short`);
       }
       this.#options.onFetched();
       chunk.keptUntilMs = this.#keptUntilMs();
@@ -249,7 +252,7 @@ export class ChunkCache {
       chunk.arrive(bytes);
     } catch (error) {
       this.#options.onFetched(error);
-      // Something may still be written there.
+      // Do not reuse the buffer: the failed request may still write to it.
       chunk.memory = undefined;
       this.#drop(chunk);
       chunk.fail(error);
@@ -265,9 +268,9 @@ export class ChunkCache {
     return new Promise((resolve, reject) => {
       const timeoutMs = REQUEST_MS + (to - from) / BYTES_PER_MS;
       const timer = environment.timers.after(timeoutMs, () => {
-        const error = new ObjectStoreError('unavailable', `${store.location}/${key} did not come in time`);
+        const error = new ObjectStoreError('unavailable', `Timed out reading ${store.location}/${key}`);
         reject(error);
-        // The others would wait as long, one after the other.
+        // Fail the queue too, or each chunk would wait for its own timeout in turn.
         for (const waiting of this.#wanted) {
           this.#chunks.delete(waiting.id);
           waiting.fail(error);

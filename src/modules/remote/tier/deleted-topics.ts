@@ -1,7 +1,7 @@
 /**
- * Removes the objects of topics that were deleted. The broker that leads the metadata does: it alone can be sure that there is no such topic.
- *
- * A topic has to be missing twice, long enough apart for everybody who still reads or uploads to have noticed, and no point of the backup may need it.
+ * Deletes the tiered objects of deleted topics. It runs on the controller, which alone can be sure that a topic does
+ * not exist. The topic must be missing in two checks, far enough apart for reads and uploads to have stopped, and no
+ * recovery point may need it.
  */
 
 import { TIER } from '../../../broker/partition/tier/tiered-extent.ts';
@@ -13,20 +13,18 @@ import type { BucketProblems } from './bucket-problems.ts';
 
 export interface DeletedTopicsOptions {
   readonly store: ObjectStore;
-  /** In front of the keys of extents. */
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
   readonly problems: BucketProblems;
   readonly needs: BackupNeeds;
-  /** Between two looks. */
   readonly intervalMs: number;
-  /** Ids of all topics that were committed before the call; undefined if this broker does not lead the metadata, or can not be sure. */
+  /** All topic ids committed before the call. Undefined unless this broker is confirmed as the controller. */
   topicIds(): Promise<ReadonlySet<string> | undefined>;
 }
 
 export class DeletedTopics {
   readonly #options: DeletedTopicsOptions;
-  /** Topics that were missing, with the time since when. */
+  /** When each topic was first found missing. */
   #missing = new Map<string, number>();
   #timer: TimerHandle | undefined;
   #isStopped = false;
@@ -58,7 +56,7 @@ export class DeletedTopics {
       return;
     }
     const found = await foldersIn(this.#options.store, this.#options.prefix + TIER);
-    // Asked behind the list: whoever uploaded something knew its topic.
+    // Read after the listing, so that every listed topic was created before this call.
     const existing = await topicIds();
     if (existing === undefined) return;
     const nowMs = environment.clock.monotonicMs();

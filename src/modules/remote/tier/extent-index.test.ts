@@ -18,7 +18,7 @@ const BATCHES = fc.array(
   { minLength: 1, maxLength: 30 },
 );
 
-it('an index leads to a batch at or before what is looked for, and never passes it by', () => {
+it('an index lookup returns a batch at or before the target', () => {
   fc.assert(
     fc.property(BATCHES, fc.nat(2_000), fc.nat(60), (descriptions, intervalBytes, timestampMs) => {
       const partition = new FakeTierablePartition();
@@ -48,7 +48,7 @@ it('an index leads to a batch at or before what is looked for, and never passes 
   );
 });
 
-it('a damaged index has no entries', () => {
+it('a corrupt index has no entries', () => {
   const writer = new ExtentIndexWriter(0);
   const partition = new FakeTierablePartition();
   partition.append([testBatch(), testBatch()]);

@@ -1,9 +1,10 @@
 /**
- * The sparse index of a tiered extent, in its object behind the batches: where who looks for an offset or a time has to begin.
+ * The sparse offset and time index of a tiered extent, stored after the batches in its object.
  *
- *     version int8 = 0 | entries × (offset int64 relative to the first batch's, position uint32, largest timestamp before it int64) | CRC-32C uint32
+ *     index = version int8 (0) | entries | CRC-32C uint32
+ *     entry = offset int64, relative to the first batch | position uint32 | largest timestamp before it int64
  *
- * It follows from the batches: without an intact one a lookup reads them from the first on.
+ * If the index is corrupt, a lookup scans from the first batch.
  */
 
 import type { BatchStart } from '../../../broker/partition/log/segment-reader.ts';
@@ -26,7 +27,7 @@ const ENTRY_BYTES = 20;
 const CHECKSUM_BYTES = 4;
 
 interface Entry extends BatchStart {
-  /** Of all batches before it; -1 if none has one. */
+  /** The largest timestamp of all earlier batches, or -1. */
   readonly maxTimestampMs: number;
 }
 
@@ -41,12 +42,11 @@ export class ExtentIndexWriter {
     this.#intervalBytes = intervalBytes;
   }
 
-  /** Of all batches so far. */
   get maxTimestampMs(): number {
     return this.#maxTimestampMs;
   }
 
-  /** Notes whole batches, which follow those before. */
+  /** Adds whole batches, in log order. */
   add(batches: Uint8Array): void {
     for (let at = 0; at < batches.length; at += storedSizeBytes(batches, at)) {
       const position = this.#sizeBytes + at;
@@ -81,7 +81,7 @@ export class ExtentIndex {
   readonly #bytes: Uint8Array;
   readonly #count: number;
 
-  /** `base`: offset of the extent's first batch. Undefined, or bytes that are no index: one without an entry. */
+  /** `base` is the offset of the extent's first batch. Missing or corrupt bytes give an empty index. */
   constructor(base: number, bytes?: Uint8Array) {
     this.#base = base;
     this.#bytes = bytes ?? new Uint8Array(0);
@@ -94,12 +94,12 @@ export class ExtentIndex {
     return this.#last((at) => readInt64(this.#bytes, at) <= relativeOffset);
   }
 
-  /** A batch before which all are older than `timestampMs`. */
+  /** A batch whose predecessors are all older than `timestampMs`. */
   beforeTimestamp(timestampMs: number): BatchStart {
     return this.#last((at) => readInt64(this.#bytes, at + TIMESTAMP_AT) < timestampMs);
   }
 
-  /** `matches` holds for the first entries. */
+  /** `matches` must be true for a prefix of the entries. */
   #last(matches: (at: number) => boolean): BatchStart {
     let low = -1;
     let high = this.#count;

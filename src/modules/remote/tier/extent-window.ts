@@ -1,4 +1,4 @@
-/** The batches of one tiered extent at their positions, as far as somebody looks at them. */
+/** Reads the batches of one tiered extent by byte position, fetching chunks on demand. */
 import { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
 import { type BatchStart, follows } from '../../../broker/partition/log/segment-reader.ts';
 import {
@@ -11,35 +11,34 @@ import type { TieredExtent } from '../../../broker/partition/tier/tiered-extent.
 import type { ChunkCache, ChunkPlace } from './chunk-cache.ts';
 
 export interface TieredObject {
-  /** In the store. */
+  /** The full key in the store. */
   readonly key: string;
   readonly extent: TieredExtent;
-  /** Up to here compaction may have removed batches. */
+  /** Compaction may have removed batches below this offset. */
   readonly gapsTo: number;
 }
 
-/** Holds until something else is awaited. */
+/** Valid until the next await. */
 export interface View {
   readonly bytes: Uint8Array;
   readonly at: number;
-  /** The bytes are one batch, which nobody changes any more. */
+  /** The bytes are exactly one batch, in a buffer that is never reused. */
   readonly isWhole: boolean;
 }
 
-/** Somebody removed the object. */
 export class ObjectGoneError extends Error {
   override name = 'ObjectGoneError';
 }
 
 const MAGIC_AT = 16;
-/** A batch that is in more chunks is fetched as a whole: they might not find room together. */
+/** A batch that spans more chunks is fetched in one piece, because the chunks might not fit in the cache together. */
 const CHUNKS_JOINED_MAX = 3;
 
 export class ExtentWindow {
   readonly #chunks: ChunkCache;
   readonly #object: TieredObject;
   readonly #chunkBytes: number;
-  /** Batches that were fetched as a whole. */
+  /** Batches that were fetched in one piece. */
   readonly #wholes: ChunkPlace[] = [];
 
   constructor(chunks: ChunkCache, object: TieredObject, chunkBytes: number) {
@@ -62,12 +61,12 @@ export class ExtentWindow {
     return { key: this.#object.key, from, to: Math.min(from + this.#chunkBytes, this.endPosition) };
   }
 
-  /** Whether {@link view} needs to wait for nothing. */
+  /** Whether the whole range is cached. */
   has(position: number, sizeBytes: number): boolean {
     return this.#placesOf(position, sizeBytes).every((place) => this.#chunks.has(place));
   }
 
-  /** At least `sizeBytes` from `position` on. Rejects with an {@link ObjectGoneError}, and as the cache does. */
+  /** At least `sizeBytes` from `position` on. Rejects with an {@link ObjectGoneError} or the cache's errors. */
   async view(position: number, sizeBytes: number): Promise<View> {
     const places = this.#placesOf(position, sizeBytes);
     const first = places[0]!;
@@ -84,9 +83,9 @@ export class ExtentWindow {
     return { bytes: joined, at: 0, isWhole: true };
   }
 
-  /** The header of the batch at `position`, which must follow on `offset`. Rejects as {@link view}, and with a PartitionDamageError. */
+  /** Reads the batch header at `position`. Rejects with a PartitionDamageError unless it continues from `offset`. */
   async header(position: number, offset: number): Promise<View> {
-    if (position + BATCH_HEADER_BYTES > this.endPosition) throw this.damage(position, 'it ends inside of a batch');
+    if (position + BATCH_HEADER_BYTES > this.endPosition) throw this.damage(position, 'it ends inside a batch');
     const header = await this.view(position, BATCH_HEADER_BYTES);
     const { bytes, at } = header;
     const sizeBytes = storedSizeBytes(bytes, at);
@@ -101,7 +100,10 @@ export class ExtentWindow {
     return header;
   }
 
-  /** The batch that contains `offset`, or the next one if compaction removed it, from an earlier one on; the end if there is none. Rejects as {@link header}. */
+  /**
+   * Scans from `from` to the batch that contains `offset`, or to the next one if compaction removed it. Returns the end
+   * of the extent if there is none. Rejects like {@link header}.
+   */
   async find(offset: number, from: BatchStart): Promise<BatchStart> {
     let { position, baseOffset } = from;
     for (;;) {
@@ -116,7 +118,7 @@ export class ExtentWindow {
     }
   }
 
-  /** Bytes from one position to another were read, in this order. */
+  /** Releases the chunks that a sequential read of this range has finished with. */
   didRead(from: number, to: number): void {
     for (const place of this.#wholes.splice(0)) if (place.to <= to) this.#chunks.didRead(place);
     for (let place = this.placeOf(from); place.to <= to; place = this.placeOf(place.to)) {
@@ -131,7 +133,7 @@ export class ExtentWindow {
 
   async #get(place: ChunkPlace): Promise<Uint8Array> {
     const bytes = await this.#chunks.get(place);
-    if (bytes === undefined) throw new ObjectGoneError(`${place.key} is gone`);
+    if (bytes === undefined) throw new ObjectGoneError(`${place.key} is missing`);
     return bytes;
   }
 

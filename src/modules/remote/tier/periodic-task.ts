@@ -1,6 +1,6 @@
 import type { TimerHandle, Timers } from '../../../std/environment.ts';
 
-/** Runs at its start and then at a fixed rate, skipping a turn while the last run has not ended. `run` must not reject. */
+/** Runs at once and then at a fixed rate, skipping a turn while a run is in progress. `run` must not reject. */
 export class PeriodicTask {
   readonly #timers: Timers;
   readonly #intervalMs: number;

@@ -1,4 +1,4 @@
-/** Takes records of a partition and makes the content of an object of them: whole batches, then their index. */
+/** Builds the content of a tiered object: whole batches, followed by their index. */
 
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
 import type { TieredExtent } from '../../../broker/partition/tier/tiered-extent.ts';
@@ -12,7 +12,7 @@ export interface ExtentContent {
   readonly sizeBytes: number;
 }
 
-/** Records from the batch that holds `from` on, up to `to` or until the object is full. Undefined: they are being deleted. */
+/** Reads from the batch containing `from` up to `to` or a full object. Undefined if the records are being deleted. */
 export async function readExtent(
   partition: Pick<TierablePartition, 'readBatches'>,
   { from, to }: { readonly from: number; readonly to: number },

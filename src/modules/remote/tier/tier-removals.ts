@@ -1,10 +1,10 @@
 /**
- * Removes the objects that nobody needs any more of partitions led by this broker: what their state dropped, once the backup lets it go; what failed uploads left; and, once a term, what earlier leaders
- * uploaded and the state does not name.
+ * Deletes unused objects of the partitions that this broker leads: dropped extents that the backup no longer needs,
+ * leftovers of failed uploads, and, once per term, orphans from earlier leaders.
  *
- * An extent is only taken from the leader of its own term, and a leader knows everything of earlier ones. It waits until nothing of theirs is under way any more.
- * But a recovery or a rollback of all disks can lose extents that the backup names. So unnamed objects count as dropped
- * at index 0, and wait for the backup like the others.
+ * A partition accepts an extent only in the term of its upload, so a leader knows all valid extents of earlier terms.
+ * It waits for their uploads to end before it looks for orphans. But a recovery or a rollback of all disks can lose
+ * extents that the backup refers to. So orphans count as dropped at index 0, and wait for the backup too.
  */
 
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
@@ -24,7 +24,6 @@ import type { TierRules } from './tier-rules.ts';
 
 export interface TierRemovalsOptions {
   readonly store: ObjectStore;
-  /** In front of the keys of extents. */
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
   readonly rules: Pick<TierRules, 'failedUploadsMs' | 'droppedMs'>;
@@ -33,28 +32,28 @@ export interface TierRemovalsOptions {
   /** remote.log.manager.task.interval.ms */
   readonly intervalMs: number;
   partitions(): Iterable<TierablePartition>;
-  /** Keys of what failed uploads left. */
+  /** Returns the keys of failed uploads. */
   takeRemains(): readonly string[];
 }
 
-/** The search for what earlier leaders left, once in a term. */
+/** The search for orphans from earlier leaders, once per term. */
 interface Sweep {
   readonly term: number;
   readonly atMs: number;
   isDone: boolean;
-  /** What it found, and is not deleted yet. */
+  /** Orphans that are not deleted yet. */
   lost: readonly DroppedExtent[];
 }
 
 const REMOVED_AT_ONCE = 1_000;
-/** Where deleting is forbidden a partition forgets what it dropped, and nobody needs, beyond that; the next leader finds the objects again. */
+/** If deletes are denied, a partition with more unused objects forgets them. The next leader finds them as orphans. */
 const DROPPED_MAX = 1_000;
 
 export class TierRemovals {
   readonly #options: TierRemovalsOptions;
   readonly #task: PeriodicTask;
   readonly #sweeps = new WeakMap<TierablePartition, Sweep>();
-  /** Of failed uploads, until they are gone: nobody else in this term looks for them. */
+  /** Keys of failed uploads. Kept until deleted, because the orphan search skips the current term. */
   #remains: readonly string[] = [];
   #lookedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -75,7 +74,7 @@ export class TierRemovals {
     this.#task.stop();
   }
 
-  /** What was dropped first: after a failover there is much to look through. */
+  /** Dropped objects come first, because the orphan search takes long after a failover. */
   async #work(): Promise<void> {
     const partitions = [...this.#options.partitions()].filter(({ ledTerm }) => ledTerm !== undefined);
     await this.#removeDropped(partitions.filter((each) => each.dropped.length + this.#lostOf(each).length > 0));
@@ -123,7 +122,7 @@ export class TierRemovals {
         if (!isForbidden || dropped.length <= DROPPED_MAX) throw error;
         this.#options.problems.failed('delete', error);
       }
-      // Whoever leads now repeats it if that fails.
+      // If this step is skipped or fails, the current leader repeats the deletion.
       if (partition.ledTerm === undefined) return;
       await partition.forgetDropped(some).catch(() => undefined);
       const sweep = this.#sweeps.get(partition);
@@ -145,7 +144,7 @@ export class TierRemovals {
     if (sweep.isDone || nowMs < sweep.atMs || !partition.mayHaveObjects) return;
     const lost: DroppedExtent[] = [];
     for await (const objects of listPages(store, prefix + tieredFolder(partition))) {
-      // As the state is now: an extent that came in since is named.
+      // Read the state again for each page, to include extents added meanwhile.
       if (partition.ledTerm !== ledTerm) return;
       const needed = new Set([...partition.extents, ...partition.dropped].map(({ nonce }) => nonce));
       for (const { key } of objects) {

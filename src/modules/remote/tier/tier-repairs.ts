@@ -1,6 +1,6 @@
 /**
- * Checks that the bucket still has the objects that partitions count on: before their local copies are deleted, at the
- * start of a term, and hourly. A missing object is uploaded again, under the same key, if this broker has its records.
+ * Checks that the bucket still has each partition's tiered objects: before their local copies are deleted, at the start
+ * of a term, and hourly. A missing object is uploaded again, under the same key, if this broker has its records.
  */
 
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
@@ -22,7 +22,6 @@ import type { TierRules } from './tier-rules.ts';
 
 export interface TierRepairsOptions {
   readonly store: ObjectStore;
-  /** In front of the keys of extents. */
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers'>;
   readonly rules: Pick<TierRules, 'auditMs' | 'indexIntervalBytes'>;
@@ -32,9 +31,9 @@ export interface TierRepairsOptions {
   /** remote.log.manager.task.interval.ms */
   readonly intervalMs: number;
   partitions(): Iterable<TierablePartition>;
-  /** Whether the bucket says that another cluster once owned this folder, and so may have emptied it. */
+  /** Whether another cluster once owned this folder, and so may have emptied it. */
   wasTakenOver(): Promise<boolean>;
-  /** Whether another broker finds this key in its store; undefined if no other one runs. */
+  /** Whether another broker finds this key in its store. Undefined if no other broker is running. */
   othersFind(key: string): Promise<boolean | undefined>;
 }
 
@@ -43,7 +42,7 @@ export interface MissingObject {
   readonly topic: string;
   readonly partition: number;
   readonly address: string;
-  /** Behind its last record. */
+  /** The offset after its last record. */
   readonly next: number;
 }
 
@@ -87,7 +86,7 @@ export class TierRepairs {
     });
   }
 
-  /** Up to which offset the bucket has these consecutive extents now; 0 if that cannot be told. */
+  /** Returns the offset up to which the bucket has these consecutive extents, or 0 if unknown. */
   async confirm(partition: TierablePartition, extents: readonly TieredExtent[]): Promise<number> {
     const { store, prefix } = this.#options;
     let confirmed = 0;
@@ -103,12 +102,12 @@ export class TierRepairs {
     return confirmed;
   }
 
-  /** A folder that was not mounted yet when this broker started takes objects too, and hides them later. */
+  /** A mount point that is not mounted yet accepts objects too, and the mount hides them later. */
   async #checkShared(partition: TierablePartition, extent: TieredExtent): Promise<boolean> {
     const { othersFind, prefix, problems } = this.#options;
     const isFound = await othersFind(prefix + tieredKey(partition, extent));
     this.#isShared = isFound === true;
-    const message = `No other broker finds ${this.#addressOf(partition, extent)}`;
+    const message = `No other broker can find ${this.#addressOf(partition, extent)}`;
     if (isFound === false) problems.failed('share', new ObjectStoreError('refused', message));
     else problems.wentWell('share');
     return isFound !== false;
@@ -124,14 +123,14 @@ export class TierRepairs {
     }
   }
 
-  /** Never rejects: whatever fails is tried again with the next check. */
+  /** Never rejects: the next check retries. */
   #inTurn(partition: TierablePartition, check: () => Promise<void>): Promise<unknown> {
     const { problems, log } = this.#options;
     this.#tail = this.#tail
       .then(() => (this.#task.isStopped || partition.ledTerm === undefined ? undefined : check()))
       .catch((error: unknown) => {
         if (error instanceof ObjectStoreError) problems.failed('check', error);
-        else log.debug({ topic: partition.topic, error: String(error) }, 'Objects in the bucket were not checked');
+        else log.debug({ topic: partition.topic, error: String(error) }, 'Failed to check tiered objects');
       });
     return this.#tail;
   }
@@ -144,7 +143,7 @@ export class TierRepairs {
     const found = await this.#listFrom(partition, first);
     problems.wentWell('check');
     const absent = extents.filter((extent) => found.get(extent.nonce)?.sizeBytes !== objectBytes(extent));
-    // A broker with the wrong remote.storage.url misses everything, and must not begin a second copy of the log there.
+    // A broker with the wrong remote.storage.url finds nothing, and must not start a second copy of the log there.
     const isKnownPlace = found.has(first.nonce) || [...found.values()].some(({ base }) => base > first.base);
     const mayUpload = absent.length > 0 && (isKnownPlace || (await this.#options.wasTakenOver()));
     let missing: TieredExtent | undefined;
@@ -157,11 +156,11 @@ export class TierRepairs {
     if (missing === undefined || missing.nonce === before?.nonce) return;
     log.error(
       { topic, partition: partition.partition, object: this.#addressOf(partition, missing) },
-      'An object of a tiered topic is missing and cannot be uploaded again. Local copies are kept; see flotilla doctor',
+      'A tiered object is missing and cannot be uploaded again. Local copies are kept; see flotilla doctor',
     );
   }
 
-  /** By nonce, the objects that begin at or after an extent. */
+  /** The objects that begin at or after an extent, by nonce. */
   async #listFrom(
     partition: TierablePartition,
     { base }: TieredExtent,
@@ -190,7 +189,7 @@ export class TierRepairs {
     if ((await store.sizeOf(key)) !== records.sizeBytes) return false;
     log.warn(
       { topic: partition.topic, partition: partition.partition, object: this.#addressOf(partition, extent) },
-      'An object of a tiered topic was missing, and is uploaded again. Check what deletes objects in the bucket',
+      'A tiered object was missing and has been uploaded again. Find out what deletes objects in the bucket',
     );
     return true;
   }

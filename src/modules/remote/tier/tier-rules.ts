@@ -1,25 +1,24 @@
-/** How large the objects of tiered topics become, and how they are read. */
+/** Sizes and intervals of tiered storage. */
 export interface TierRules {
-  /** Of the batches in an object; what is read at a time may come on top, and so may one large batch. */
+  /** The target size of an object's batches. The last read, or one large batch, may exceed it. */
   readonly objectBytes: number;
-  /** From one entry of an object's index to the next. */
   readonly indexIntervalBytes: number;
-  /** Of an object, fetched at a time for consumers. */
+  /** The unit in which objects are fetched for consumers. */
   readonly chunkBytes: number;
-  /** Between the two looks that a topic has to be missing in before its objects go. */
+  /** The interval between the two checks in which a topic must be missing before its objects are deleted. */
   readonly deletedTopicsMs: number;
-  /** Between two checks that the bucket has all objects of a partition. */
+  /** How often to check that the bucket has all objects of a partition. */
   readonly auditMs: number;
-  /** Between two looks at what the backup still needs of what partitions dropped. */
+  /** How often to check which dropped objects the backup still needs. */
   readonly droppedMs: number;
-  /** After so long nothing of a failed upload is under way any more, and what it left can be removed. */
+  /** After this time a failed upload is no longer in flight, and its object can be deleted. */
   readonly failedUploadsMs: number;
 }
 
 const MIB = 2 ** 20;
 
 export const TIER_RULES: TierRules = {
-  // With its index and the last read such an object still goes up in one request.
+  // Leaves room for the index and the last read within a single upload request.
   objectBytes: 62 * MIB,
   indexIntervalBytes: 128 * 1024,
   chunkBytes: 4 * MIB,

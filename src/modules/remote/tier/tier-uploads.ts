@@ -1,9 +1,10 @@
 /**
- * Copies records of the partitions that this broker leads into the bucket: closed segments, and of those that are written to as much as fills an object. So the backup needs copies of its own of the
- * newest records alone, however large segments are. One object after the other of each partition, several partitions at a time.
+ * Uploads the records of partitions that this broker leads: closed segments, and full objects' worth of the active
+ * segment. So the backup needs its own copies only of the newest records, however large segments are. Partitions upload
+ * concurrently, each one object at a time.
  *
- * First the object, then a look at it, then the command that makes the partition count on it. Whatever breaks in between leaves an object that nobody needs, and never a gap: what the partition does not name is copied
- * again, by whoever leads it then.
+ * An object is uploaded, verified, and then added to the partition's state. A failure in between leaves an unused
+ * object but never a gap, because the leader uploads again whatever the state lacks.
  */
 
 import type { TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
@@ -20,11 +21,10 @@ import type { TierRules } from './tier-rules.ts';
 
 export interface TierUploadsOptions {
   readonly store: ObjectStore;
-  /** In front of the keys of extents. */
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly rules: TierRules;
-  /** Of all that this broker uploads. */
+  /** Shared by all uploads of this broker. */
   readonly pace: Pace;
   readonly problems: BucketProblems;
   readonly log: Log;
@@ -33,19 +33,19 @@ export interface TierUploadsOptions {
   partitions(): Iterable<TierablePartition>;
 }
 
-/** Partitions at a time; large objects have less company, as {@link TierUploads.limitBytes} says. */
+/** Concurrent partitions. {@link TierUploads.limitBytes} allows fewer if their objects are large. */
 const COPIES_MAX = 8;
 const NONCE_BYTES = 8;
 const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 60_000;
-/** What nobody could remove by then is left to the next leader. */
+/** Further failed uploads are left to the next leader's orphan search. */
 const FAILED_MAX = 10_000;
 
-/** Its object may be there, now or soon, and nobody needs it. */
+/** Its object may exist already or appear later. */
 interface FailedUpload {
   readonly key: string;
   readonly atMs: number;
-  /** The partition may have come to count on it after all. */
+  /** Whether the partition's state has come to refer to the object after all. */
   isNamed(): boolean;
 }
 
@@ -54,7 +54,7 @@ export class TierUploads {
   readonly #queue = new Set<TierablePartition>();
   readonly #busy = new Set<TierablePartition>();
   #failed: FailedUpload[] = [];
-  /** Of {@link #findsEarlier}. */
+  /** Cached results of {@link #findsEarlier}. */
   readonly #findings = new WeakMap<TierablePartition, { readonly term: number; readonly isThere: boolean }>();
   #probe: Promise<void> | undefined;
   #usedBytes = 0;
@@ -66,7 +66,7 @@ export class TierUploads {
     this.#options = options;
   }
 
-  /** Read, or about to be, and not in the bucket yet. */
+  /** Memory reserved by uploads in progress. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
@@ -87,7 +87,7 @@ export class TierUploads {
     this.#queue.clear();
   }
 
-  /** Keys of what failed uploads left; each is given once. */
+  /** Returns the keys of failed uploads that can be deleted, each once. */
   takeRemains(): string[] {
     const { environment, rules } = this.#options;
     const untilMs = environment.clock.monotonicMs() - rules.failedUploadsMs;
@@ -130,7 +130,7 @@ export class TierUploads {
     }
   }
 
-  /** False: it has to wait for the next look. */
+  /** Returns false if the partition must wait for the next interval. */
   async #copy(partition: TierablePartition): Promise<boolean> {
     const { store, environment, rules, pace, problems, prefix } = this.#options;
     const { ledTerm: term } = partition;
@@ -146,7 +146,7 @@ export class TierUploads {
     const key = prefix + tieredKey(partition, extent);
     const isNamed = (): boolean => partition.extents.some(({ nonce }) => nonce === extent.nonce);
     try {
-      // A name that nobody else has: if it exists, an attempt without an answer made it. The store repeats what is worth it.
+      // The key is unique, so 'exists' means that one of the store's own retries succeeded.
       await store.create(key, records.content);
       await this.#confirm(key, records.sizeBytes);
     } catch (error) {
@@ -155,13 +155,13 @@ export class TierUploads {
     }
     this.#pauseMs = 0;
     problems.wentWell('copy');
-    // Where that is not known, the object may be needed: whoever leads in another term sees it.
+    // If this rejects, the outcome is unknown and the object must stay. A later leader's orphan search decides.
     const isNeeded = await partition.addExtent(extent);
     if (!isNeeded) this.#leave(key, isNamed);
     return isNeeded;
   }
 
-  /** Passes once; after a failure the next copy probes again. */
+  /** A success is cached. After a failure, the next upload probes again. */
   #probeStore(): Promise<void> {
     const { store, prefix, environment } = this.#options;
     const onLeft = (key: string): void => this.#leave(key, () => false);
@@ -172,16 +172,19 @@ export class TierUploads {
     return this.#probe;
   }
 
-  /** The object may become the only copy of its records, so the store's answer to the upload is not enough. */
+  /** The object may become the only copy of its records, so the response to the upload is not enough. */
   async #confirm(key: string, sizeBytes: number): Promise<void> {
     const { store } = this.#options;
     const found = await store.sizeOf(key);
     if (found === sizeBytes) return;
     const has = found === undefined ? 'does not have it' : `has ${found} of its ${sizeBytes} bytes`;
-    throw new ObjectStoreError('refused', `The store accepted ${store.location}/${key}, but ${has}`);
+    throw new ObjectStoreError('refused', `The object store accepted ${store.location}/${key}, but ${has}`);
   }
 
-  /** Whether what leaders before uploaded is here, too. A broker whose properties name another place must not go on there: the log would be spread over both, and nobody could read all of it. */
+  /**
+   * Whether this broker's store has the partition's newest object. A broker with a different location must not upload,
+   * or the log would be split between two locations and no broker could read all of it.
+   */
   async #findsEarlier(partition: TierablePartition, term: number): Promise<boolean> {
     const { store, prefix, log } = this.#options;
     const newest = partition.extents.at(-1);
@@ -193,7 +196,7 @@ export class TierUploads {
     if (!isThere && known?.term !== term) {
       log.error(
         { topic: partition.topic, partition: partition.partition, object: `${store.location}/${object}` },
-        'An object of a tiered topic is not in the bucket, so nothing more of its partition is copied there. All brokers need the same remote.storage.url, and a folder that they share',
+        'A tiered object is not in the bucket, so uploads of its partition have stopped. All brokers need the same remote.storage.url, and a folder must be shared',
       );
     }
     return isThere;
@@ -207,8 +210,8 @@ export class TierUploads {
   #copyFailed({ topic, partition }: TierablePartition, error: unknown): void {
     const { environment, problems, log } = this.#options;
     if (!(error instanceof ObjectStoreError)) {
-      // Only this partition has it, and is tried again at the next look.
-      log.debug({ topic, partition, error: String(error) }, 'Records were not copied to the bucket');
+      // Only this partition is affected. It is retried at the next interval.
+      log.debug({ topic, partition, error: String(error) }, 'Failed to upload tiered records');
       return;
     }
     problems.failed('copy', error);

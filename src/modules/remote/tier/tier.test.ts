@@ -34,7 +34,7 @@ class Fixture {
   topicIds: ReadonlySet<string> | undefined;
   wasTakenOver = false;
   othersFind = true;
-  /** By the backup: keys, and ids of topics. */
+  /** Keys and topic ids that the backup needs. */
   readonly needed = new Set<string>();
 
   constructor({ seed = 1, partitions = 1, copyBytesPerSecond = Number.MAX_SAFE_INTEGER } = {}) {
@@ -85,14 +85,14 @@ class Fixture {
     return log;
   }
 
-  /** Keys that the states of all partitions name. */
+  /** The keys that the partitions refer to. */
   named(): string[] {
     return this.partitions
       .flatMap((log) => [...log.extents, ...log.dropped].map((extent) => PREFIX + tieredKey(log, extent)))
       .sort();
   }
 
-  /** Everything from the log start on, as consumers read it. */
+  /** Reads the whole log as a consumer would. */
   async expectWhole(log: FakeTierablePartition): Promise<void> {
     const bytes: Uint8Array[] = [];
     for (const extent of log.extents) {
@@ -111,7 +111,7 @@ class Fixture {
 }
 
 describe('Tier', () => {
-  it('copies everything and leaves nothing else, whatever happens to the bucket and the leaders', async () => {
+  it('uploads everything and leaves no orphans under random bucket faults and leader changes', async () => {
     for (let seed = 1; seed <= 15; seed++) {
       const fixture = new Fixture({ seed, partitions: 4 });
       const { time, random, bucket, partitions } = fixture;
@@ -160,7 +160,7 @@ describe('Tier', () => {
     }
   });
 
-  it('says once that the bucket is away, and goes on by itself', async () => {
+  it('logs a bucket outage once, and resumes automatically', async () => {
     const fixture = new Fixture({ partitions: 20 });
     const { time, bucket, partitions, lines, tier } = fixture;
     for (const log of partitions) fixture.fill(log);
@@ -168,17 +168,17 @@ describe('Tier', () => {
     fixture.start();
     await time.runFor(300_000);
     expect(lines).toEqual([
-      'Records of tiered topics can not be copied to the bucket. They stay on the disks of the brokers. It goes on by itself once the store answers',
+      "Cannot upload tiered records to the bucket. They stay on the brokers' disks. Work resumes automatically once the object store responds",
     ]);
     expect(tier.copyStalledMs).toBeGreaterThan(200_000);
     bucket.faults.unavailable = false;
     await time.runFor(120_000);
     expect(partitions.every((each) => each.untiered() === undefined)).toBe(true);
-    expect(lines.slice(1)).toEqual(['Records of tiered topics are copied to the bucket again']);
+    expect(lines.slice(1)).toEqual(['Uploads of tiered records have resumed']);
     expect(tier.copyStalledMs).toBe(0);
   });
 
-  it('says what to do when the bucket is full, and loses nothing', async () => {
+  it('logs advice when the bucket is full, and loses nothing', async () => {
     const fixture = new Fixture({ partitions: 3 });
     const { time, bucket, partitions, lines, tier } = fixture;
     for (const log of partitions) fixture.fill(log);
@@ -187,9 +187,12 @@ describe('Tier', () => {
     bucket.faults.full = true;
     for (const log of partitions) fixture.fill(log);
     await time.runFor(300_000);
-    expect([tier.isBucketFull, lines]).toEqual([true, [expect.stringContaining('give it more room, or keep less')]]);
+    expect([tier.isBucketFull, lines]).toEqual([
+      true,
+      [expect.stringContaining('Enlarge it, or shorten the retention')],
+    ]);
     for (const log of partitions) {
-      // What is there can be read.
+      // Existing objects stay readable.
       expect(
         await time.settle(tier.cold.read(log, log.extents[0]!, 0, { maxBytes: 1, atLeastOne: true })),
       ).toBeDefined();
@@ -201,14 +204,14 @@ describe('Tier', () => {
     expect(partitions.every((each) => each.untiered() === undefined)).toBe(true);
   });
 
-  it('asks for other credentials where the bucket refuses them, and goes on with them', async () => {
+  it('reports rejected credentials, and resumes once they work', async () => {
     const fixture = new Fixture({ partitions: 3 });
     const { time, bucket, partitions, lines, tier } = fixture;
     for (const log of partitions) fixture.fill(log);
     bucket.faults.denied = true;
     fixture.start();
     await time.runFor(300_000);
-    expect(lines).toEqual([expect.stringContaining('Look at the credentials (s3.*) and their rights')]);
+    expect(lines).toEqual([expect.stringContaining('Check the credentials (s3.*) and their permissions')]);
     expect(tier.copyStalledMs).toBeGreaterThan(200_000);
     bucket.faults.denied = false;
     await time.runFor(120_000);
@@ -219,7 +222,7 @@ describe('Tier', () => {
   it.each([
     ['everything', () => true],
     ['objects with records', (key: string) => key.includes(TIER)],
-  ])('does not count on a bucket that accepts %s without keeping it', async (_, swallows) => {
+  ])('does not rely on a bucket that accepts %s without storing it', async (_, swallows) => {
     const fixture = new Fixture();
     const { time, bucket, lines, tier } = fixture;
     const log = fixture.partitions[0]!;
@@ -228,7 +231,7 @@ describe('Tier', () => {
     fixture.start();
     await time.runFor(300_000);
     expect(log.extents).toEqual([]);
-    expect(lines).toEqual([expect.stringContaining('They stay on the disks of the brokers')]);
+    expect(lines).toEqual([expect.stringContaining("They stay on the brokers' disks")]);
     expect(tier.copyStalledMs).toBeGreaterThan(200_000);
     bucket.swallows = () => false;
     await time.runFor(120_000);
@@ -246,20 +249,20 @@ describe('Tier', () => {
     expect(bucket.keys()).toEqual([]);
   });
 
-  it('says once of an object that it is missing or damaged, and counts the reads that suffer from it', async () => {
+  it('logs a missing or corrupt object once, and counts the failed reads', async () => {
     const { tier, lines, time } = new Fixture();
     const gone = new PartitionDamageError('tier/a/0/1', 'the object is gone');
     for (const damage of [gone, gone, new PartitionDamageError('tier/a/0/2', 'checksum')]) {
       tier.foundDamage('topic-0', damage);
     }
     expect([lines.length, tier.damagedReads]).toEqual([2, 3]);
-    expect(lines[0]).toContain('Put it back from an older version or a copy');
+    expect(lines[0]).toContain('Restore it from an older version or a copy');
     await time.runFor(HOUR_MS);
     tier.foundDamage('topic-0', gone);
     expect(lines).toHaveLength(3);
   });
 
-  it('copies nothing to a place that lacks what earlier leaders uploaded', async () => {
+  it('uploads nothing to a location that lacks the objects of earlier leaders', async () => {
     const fixture = new Fixture();
     const { time, bucket, lines } = fixture;
     const log = fixture.partitions[0]!;
@@ -285,7 +288,7 @@ describe('Tier', () => {
     await fixture.expectWhole(log);
   });
 
-  it('uploads a missing object again within an hour, and names one whose records have left the disk', async () => {
+  it('uploads a missing object again within an hour, and reports one whose records are no longer on disk', async () => {
     const fixture = new Fixture();
     const { time, bucket, tier } = fixture;
     const log = await fixture.startAndUpload();
@@ -316,16 +319,16 @@ describe('Tier', () => {
     await fixture.expectWhole(log);
   });
 
-  it('confirms nothing in a place that no other broker has', async () => {
+  it('confirms nothing in a location that no other broker shares', async () => {
     const fixture = Object.assign(new Fixture(), { othersFind: false });
     const log = await fixture.startAndUpload();
     expect(await fixture.time.settle(fixture.tier.confirm(log, log.extents))).toBe(0);
     await fixture.time.runFor(2 * HOUR_MS);
-    expect(fixture.lines).toEqual([expect.stringContaining('other brokers do not find their objects')]);
+    expect(fixture.lines).toEqual([expect.stringContaining("Other brokers cannot find this broker's tiered objects")]);
     expect(fixture.tier.copyStalledMs).toBeGreaterThan(HOUR_MS);
   });
 
-  it('keeps to its limits of memory and speed', async () => {
+  it('respects its memory and rate limits', async () => {
     const fixture = new Fixture({ partitions: 30, copyBytesPerSecond: 10_000 });
     const { time, bucket, partitions, tier } = fixture;
     for (const log of partitions) fixture.fill(log);
@@ -343,7 +346,7 @@ describe('Tier', () => {
     expect(usedBytesMax).toBeLessThanOrEqual(2 * OBJECT_BYTES);
   });
 
-  it('leaves what the backup needs, until it does not', async () => {
+  it('keeps dropped objects until the backup no longer needs them', async () => {
     const fixture = new Fixture();
     const { time, bucket, needed } = fixture;
     const log = await fixture.startAndUpload();
@@ -385,7 +388,7 @@ describe('Tier', () => {
     expect(bucket.keys()).toEqual([]);
   });
 
-  it('removes objects of a deleted topic once it was missing for an hour, and only where the metadata is led', async () => {
+  it('deletes the objects of a deleted topic after an hour, and only on the controller', async () => {
     const fixture = new Fixture({ partitions: 2 });
     const { time, bucket, partitions } = fixture;
     for (const log of partitions) fixture.fill(log);
@@ -402,7 +405,7 @@ describe('Tier', () => {
     await time.runFor(5 * HOUR_MS);
     expect(bucket.keys()).toEqual(keys);
     fixture.needed.clear();
-    // Missed anew.
+    // The hour starts over.
     fixture.topicIds = new Set(['topic-0', 'topic-1']);
     await time.runFor(1.5 * HOUR_MS);
     fixture.topicIds = new Set(['topic-0']);

@@ -1,4 +1,4 @@
-/** The records of tiered topics in the bucket, as one broker has to do with them: reads what its consumers want, copies what it leads, and removes what is over. */
+/** A broker's tiered storage: serves reads, and uploads, checks and deletes the objects of partitions that it leads. */
 
 import type { PartitionDamageError } from '../../../broker/partition/log/partition-damage-error.ts';
 import type { ConfirmExtents, TierablePartition } from '../../../broker/partition/tier/tierable-partition.ts';
@@ -21,12 +21,12 @@ import { TierUploads } from './tier-uploads.ts';
 
 export interface TierOptions {
   readonly store: ObjectStore;
-  /** In front of all keys of the cluster; with a slash at its end. */
+  /** The prefix of all keys of the cluster. It ends with a slash. */
   readonly prefix: string;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly log: Log;
   readonly rules: TierRules;
-  /** Of all that this broker uploads. */
+  /** Shared by all uploads of this broker. */
   readonly copyPace: Pace;
   /** remote.log.manager.fetch.max.bytes.per.second */
   readonly fetchBytesPerSecond: number;
@@ -39,7 +39,7 @@ export interface TierOptions {
   wasTakenOver(): Promise<boolean>;
 }
 
-/** What there is to know once the broker takes part in its cluster. */
+/** Available once the broker has joined its cluster. */
 export interface TieredCluster extends Pick<DeletedTopicsOptions, 'topicIds'>, Pick<TierRepairsOptions, 'othersFind'> {
   partitions(): Iterable<TierablePartition>;
 }
@@ -81,22 +81,19 @@ export class Tier {
     });
   }
 
-  /** How long nothing could be copied to where other brokers find it; 0 if it can. */
+  /** How long uploads have been failing or invisible to other brokers, or 0. */
   get copyStalledMs(): number {
     return Math.max(this.#problems.ageMs('copy'), this.#problems.ageMs('share'));
   }
 
-  /** The bucket has no room for what is copied. */
   get isBucketFull(): boolean {
     return this.#problems.isFull;
   }
 
-  /** See {@link BucketProblems.damagedReads}. */
   get damagedReads(): number {
     return this.#problems.damagedReads;
   }
 
-  /** See {@link BucketProblems.foundDamage}. */
   foundDamage(partition: string, damage: PartitionDamageError): void {
     this.#problems.foundDamage(partition, damage);
   }
@@ -105,7 +102,7 @@ export class Tier {
     return this.#repairs?.missingObjects() ?? [];
   }
 
-  /** That this broker leads now. */
+  /** The partitions that this broker leads. */
   *partitions(): Generator<TierablePartition> {
     for (const partition of this.#partitions()) if (partition.ledTerm !== undefined) yield partition;
   }

@@ -1,4 +1,4 @@
-/** What a partition has in the bucket, for points of the backup that name it instead of having copies: see backup/partition-source.ts. */
+/** Describes a partition's tiered objects for the backup. See backup/partition-source.ts. */
 import {
   type TieredExtent,
   type TieredPartition,
@@ -7,9 +7,9 @@ import {
 } from '../../../broker/partition/tier/tiered-extent.ts';
 
 export interface TieredRecords {
-  /** Behind the last one. */
+  /** Exclusive. */
   readonly end: number;
-  /** What follows the object of this key; everything if it is none of them. */
+  /** The objects after the one with this key, or all of them if the key is unknown. */
   after(key: string): {
     readonly folder: string;
     readonly base: number;
@@ -23,7 +23,6 @@ export interface TieredRecords {
   };
 }
 
-/** Undefined: there is nothing. */
 export function tieredRecords(partition: TieredPartition, extents: readonly TieredExtent[]): TieredRecords | undefined {
   const end = extents.at(-1)?.next;
   if (end === undefined) return undefined;
