@@ -40,7 +40,7 @@ describe('ConsumerOffsetsExtension', () => {
     expect(decodeVersioned(offsetCommitValue, record!.value!)).toMatchObject({ offset: 42, metadata: 'here' });
   });
 
-  it('logs only the newest changes where no replica could store a batch of them all', () => {
+  it('logs only the newest changes if a batch of all would be too large to store', () => {
     const offsets = Array.from({ length: 9_000 }, (_, partition) => ({ ...COMMIT.offsets[0]!, partition }));
     const records = recordsOf(new ConsumerOffsetsExtension(), { ...COMMIT, groupId: 'g'.repeat(32_000), offsets });
     expect(records.length).toBeLessThan(600);
@@ -66,13 +66,13 @@ describe('ConsumerOffsetsExtension', () => {
     expect(deleted.map(({ value }) => value)).toEqual([null, null]);
   });
 
-  it('appends nothing for a command that was refused', () => {
+  it('appends nothing for a rejected command', () => {
     const extension = new ConsumerOffsetsExtension();
     const refused = extension.apply(encodeGroupCommand({ ...COMMIT, generation: 3, memberId: 'm' }), CONTEXT);
     expect(refused).toEqual({ result: ErrorCode.UNKNOWN_MEMBER_ID, isRefused: true });
   });
 
-  it('keeps the log bounded and the state whole', () => {
+  it('trims the log without losing state', () => {
     const extension = new ConsumerOffsetsExtension();
     let endOffset = 0;
     let logStartOffset = 0;
@@ -91,7 +91,7 @@ describe('ConsumerOffsetsExtension', () => {
     expect([...successor.state.groups()]).toEqual([]);
   });
 
-  it('is restored without members, and with offsets that the restored partitions have', () => {
+  it('is restored without members, and with offsets limited to the restored logs', () => {
     const extension = new ConsumerOffsetsExtension();
     const member = {
       memberId: 'm',

@@ -1,7 +1,9 @@
 /**
- * The group coordinator's state on a `__consumer_offsets` partition: its commands are entries of that partition, its state part of that partition's checkpoints and catch-ups.
+ * The group coordinator's state on a `__consumer_offsets` partition. Its commands are entries of that partition, and
+ * its state is part of the checkpoints and snapshot transfers.
  *
- * Each change is also appended to the log as records that Kafka's tools read. As nothing is ever rebuilt from them, the log keeps the latest {@link KEPT_RECORDS} only and stays bounded without compaction.
+ * Each change is also appended as records for Kafka's tools. No state is rebuilt from them, so the log is trimmed to
+ * the latest {@link KEPT_RECORDS} instead of being compacted.
  */
 
 import type {
@@ -61,7 +63,7 @@ function effectsOf(
   if (records.length === 0) return { result: errorCode };
   const batches = [encodeGroupRecords(records, Math.max(0, timeMs))];
   const endOffset = nextOffset + records.length;
-  // In steps, so that not every command moves the start.
+  // Trim in large steps, so that not every command moves the log start.
   if (endOffset - logStartOffset <= 2 * KEPT_RECORDS) return { result: errorCode, batches };
   return { result: errorCode, batches, moveLogStartTo: endOffset - KEPT_RECORDS };
 }

@@ -1,10 +1,10 @@
-/** What members of `consumer` groups subscribe to. The coordinator reads it for two questions only and never changes it: members' metadata is their own business. */
+/** Reads the subscriptions of `consumer` group members. Their metadata is otherwise opaque to the coordinator. */
 import { readSubscribedTopics } from '../../kafka-protocol/coordinator-records.ts';
 import { ProtocolError } from '../../kafka-protocol/protocol-error.ts';
 
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
-/** Undefined if the bytes are no consumer's subscription. */
+/** Undefined if the bytes are not a consumer subscription. */
 export function subscribedTopics(metadata: Uint8Array): readonly string[] | undefined {
   try {
     return readSubscribedTopics(metadata);
@@ -14,7 +14,7 @@ export function subscribedTopics(metadata: Uint8Array): readonly string[] | unde
   }
 }
 
-/** Same topics in any order. What else is in there (owned partitions, generation, user data) differs after every restart of a member and is no other subscription. */
+/** Compares only the set of topics. Owned partitions, generation and user data change with every restart. */
 export function isSameSubscription(a: Uint8Array, b: Uint8Array): boolean {
   const [topicsA, topicsB] = [subscribedTopics(a), subscribedTopics(b)];
   if (topicsA === undefined || topicsB === undefined) return Buffer.compare(a, b) === 0;

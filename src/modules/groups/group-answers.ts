@@ -1,4 +1,4 @@
-/** Refusals of JoinGroup and SyncGroup, in the shape that every version can carry. */
+/** Error results of JoinGroup and SyncGroup, valid in every version. */
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { JoinResult, SyncResult } from './group-requests.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Commands of the group coordinator's state and their bytes. Versioned from the start: an unknown kind or version stops the replica, it is never skipped.
+ * The group coordinator's replicated commands and their encoding.
  *
  *     command = version int8 (0) | kind int8 | body of the kind
  */
@@ -15,7 +15,7 @@ export interface CommittedOffset {
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
-  /** Of the topic that the offset belongs to: a recreated topic does not inherit it. */
+  /** Keeps a recreated topic from inheriting the offset. */
   readonly topicId: string;
   readonly commitTimestampMs: number;
 }
@@ -38,7 +38,7 @@ export interface DurableGroup {
   readonly generation: number;
   readonly protocol: string | null;
   readonly leader: string | null;
-  /** When the group took its present state: an empty one expires from here on. */
+  /** When the group entered its current state. An empty group's retention counts from here. */
   readonly stateTimestampMs: number;
   readonly members: readonly DurableMember[];
 }
@@ -68,7 +68,7 @@ export type GroupCommand =
       readonly timestampMs: number;
     }
   | ({ readonly kind: 'commitOffsets' } & OffsetCommit)
-  /** They count when the transaction that the command belongs to is committed. */
+  /** These offsets take effect when their transaction commits. */
   | ({ readonly kind: 'commitPending' } & OffsetCommit)
   | { readonly kind: 'deleteGroup'; readonly groupId: string }
   | {
@@ -150,7 +150,7 @@ const snapshot = new Message('GroupSnapshot', { min: 0, max: 1 }, VERSIONS, {
   }),
 });
 
-/** Numbers on disk: never reused. */
+/** Stored on disk. Never reuse a number. */
 const KIND = {
   writeGroup: 1,
   removeMembers: 2,
@@ -160,7 +160,7 @@ const KIND = {
   commitPending: 6,
 } as const;
 
-/** All of a group, for checkpoints. */
+/** A group's full state, for checkpoints. */
 export interface GroupSnapshot {
   readonly group: DurableGroup;
   readonly offsets: readonly { topic: string; partition: number; value: CommittedOffset }[];
@@ -169,7 +169,7 @@ export interface GroupSnapshot {
 
 export interface PendingOffset {
   readonly producerId: number;
-  /** Of the command in the log. */
+  /** The log index of the command. */
   readonly index: number;
   readonly topic: string;
   readonly partition: number;
@@ -201,7 +201,7 @@ export function encodeGroupCommand(command: GroupCommand): Uint8Array {
   return Buffer.concat(writer.finish());
 }
 
-/** Throws on a version or kind that this broker does not know: it must stop rather than skip a committed command. */
+/** Throws on an unknown version or kind: a replica must stop rather than skip a committed command. */
 export function decodeGroupCommand(command: Uint8Array): GroupCommand {
   const reader = new ByteReader(command, 0, command.length, Number.POSITIVE_INFINITY);
   const version = reader.int8();
@@ -226,7 +226,7 @@ export function decodeGroupCommand(command: Uint8Array): GroupCommand {
 }
 
 const SNAPSHOT_FORMAT = 0;
-/** Only there are pending offsets. Brokers that know no transactions can not read it. */
+/** Used only if there are pending offsets, because brokers without transactions cannot read it. */
 const SNAPSHOT_FORMAT_PENDING = 1;
 
 function formatOf(groups: readonly GroupSnapshot[]): number {
@@ -265,7 +265,7 @@ export function decodeGroupSnapshot(encoded: Uint8Array): GroupSnapshot[] {
   }));
 }
 
-/** Decoded bytes are views on the entry; what stays in memory must own its bytes. */
+/** Copies the decoded bytes, which are views of the entry, so that they can be retained. */
 function ownGroup(group: DurableGroup): DurableGroup {
   return {
     ...group,

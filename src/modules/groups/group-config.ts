@@ -1,4 +1,3 @@
-/** Limits of the group coordinator, from the broker's properties of the same names. */
 export interface GroupConfig {
   /** group.initial.rebalance.delay.ms */
   readonly initialRebalanceDelayMs: number;

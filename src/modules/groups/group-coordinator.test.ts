@@ -21,13 +21,13 @@ beforeEach(() => {
 });
 
 describe('locate', () => {
-  it('creates the topic on first use and names the leader of the partition', async () => {
+  it('creates the topic on first use and returns the partition leader', async () => {
     expect(await coordinator.locate('g', 'PLAINTEXT')).toMatchObject({ brokerId: 2, host: 'host2' });
     expect(await coordinator.locate('g', 'PLAINTEXT')).toMatchObject({ brokerId: 2 });
     expect(ensured).toBe(1);
   });
 
-  it('sends nobody to a broker that is not in the Metadata list', async () => {
+  it('never returns a broker that is missing from the Metadata response', async () => {
     broker.addTopic(CONSUMER_OFFSETS_TOPIC, [2]);
     broker.live.delete(2);
     expect(await coordinator.locate('g', 'PLAINTEXT')).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE);
@@ -35,7 +35,7 @@ describe('locate', () => {
 });
 
 describe('positions', () => {
-  it('are compared with the topic that they were committed for, and no other one of its name', () => {
+  it('are not compared with a recreated topic of the same name', () => {
     const { topicId } = broker.addTopic('t', [1]);
     broker.partition('t').append(1);
     const value = { offset: 1, leaderEpoch: 0, metadata: '', topicId, commitTimestampMs: 0 };
@@ -52,7 +52,7 @@ describe('positions', () => {
     expect([...coordinator.positions()].map(({ highWatermark }) => highWatermark)).toEqual([1]);
   });
 
-  it('are told by every replica while nobody coordinates, so that the lag does not vanish with the quorum', () => {
+  it('are reported by every replica while there is no coordinator', () => {
     const { topicId } = broker.addTopic('t', [undefined]);
     broker.partition('t').append(1);
     const [placement] = broker.addTopic(CONSUMER_OFFSETS_TOPIC, [2]).partitions;

@@ -1,4 +1,4 @@
-/** The group coordinator of one broker: the shard of each group that it coordinates, by partition of `__consumer_offsets`. */
+/** A broker's group coordinator, with one shard for each partition of `__consumer_offsets`. */
 
 import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
 import type { CoordinatorCore } from '../../broker/coordinator/coordinator.ts';
@@ -15,13 +15,13 @@ import { GroupTransactions } from './group-transactions.ts';
 
 const REFRESH_TIMEOUT_MS = 2000;
 
-/** Where a group stands with one partition, for the lag metric. */
+/** A committed offset, for the lag metric. */
 export interface CommittedPosition {
   readonly groupId: string;
   readonly topic: string;
   readonly partition: number;
   readonly committedOffset: number;
-  /** As the replica on this broker knows it; undefined if it has none. */
+  /** From the local replica, if there is one. */
   readonly highWatermark: number | undefined;
 }
 
@@ -72,26 +72,26 @@ export class GroupCoordinator extends Coordinator<ConsumerOffsetsExtension, Grou
     for (const shard of this.shards()) shard.expireOffsets();
   }
 
-  /** Topic id for what is committed now; undefined if the topic or partition does not exist. */
+  /** Undefined if the topic or partition does not exist. */
   topicIdOf(topic: string, partition: number): string | undefined {
     const image = this.core.cluster.image.topics.get(topic);
     return image !== undefined && partition >= 0 && partition < image.partitions.length ? image.topicId : undefined;
   }
 
-  /** Looks at topics again, as the metadata leader knows them now; false if it could not be asked in time. */
+  /** Catches up with the controller's metadata. Returns false on timeout. */
   refreshTopics(): Promise<boolean> {
     return this.core.cluster.refresh(REFRESH_TIMEOUT_MS);
   }
 
   /**
-   * Committed positions of all groups that this broker coordinates. Those that nobody coordinates are told by every broker
-   * that has a replica of them, so that they do not vanish with a quorum.
+   * The committed offsets of the groups that this broker coordinates. Groups without a coordinator are reported by
+   * every replica, so that their metrics survive the loss of a quorum.
    */
   *positions(): Generator<CommittedPosition> {
     for (const [partition, shard] of this.shardsByPartition()) {
       if (shard.availability() !== ErrorCode.NONE && !this.#isLeaderless(partition)) continue;
       for (const { groupId, topic, partition, value } of shard.committedOffsets()) {
-        // A position in a topic that is gone says nothing about its successor of the same name.
+        // Skip offsets of a deleted topic, even if its name is in use again.
         if (this.topicIdOf(topic, partition) !== value.topicId) continue;
         const highWatermark = this.core.cluster.partition(topic, partition)?.highWatermark;
         yield { groupId, topic, partition, committedOffset: value.offset, highWatermark };

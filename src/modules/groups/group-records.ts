@@ -1,6 +1,6 @@
 /**
- * The group coordinator's changes as records of `__consumer_offsets`, in the layout of Kafka's own formatter, so that tools which read that topic find what they expect.
- * State is never rebuilt from them: it is applied from commands and kept in checkpoints (group-state.ts).
+ * Encodes the coordinator's changes as `__consumer_offsets` records in Kafka's format, for tools that read the topic.
+ * State is never rebuilt from them, but from commands and checkpoints (group-state.ts).
  */
 import {
   encodeVersioned,
@@ -15,23 +15,23 @@ import type { GroupRecord } from './group-state.ts';
 
 const OFFSET_KEY_VERSION = 1;
 const GROUP_KEY_VERSION = 2;
-/** The newest that every released Kafka tool reads. */
+/** The newest version that every released Kafka tool reads. */
 const VALUE_VERSION = 3;
 const OFFSET_RECORD_BYTES_MIN = 17;
-/** Of the records of one commit. */
+/** Limits the total size of one commit's records. */
 export const COMMIT_BYTES_MAX = 16 * 2 ** 20;
 
-/** One batch with all records of one command; at least one. Offsets and epoch are stamped by the partition. */
+/** Encodes one batch. `records` must not be empty. The partition assigns the offsets and the epoch. */
 export function encodeGroupRecords(records: readonly GroupRecord[], timestampMs: number): Uint8Array {
   return encodeRecordBatch(records.map((record) => toRecord(record, timestampMs)));
 }
 
-/** Each record repeats the group's id, so a small command can make a large batch. Gives a little less than its size. */
+/** A slight underestimate. Each record repeats the group id, so a small command can produce a large batch. */
 export function offsetRecordBytes(groupId: string, topic: string, metadata = ''): number {
   return OFFSET_RECORD_BYTES_MIN + Buffer.byteLength(groupId) + Buffer.byteLength(topic) + Buffer.byteLength(metadata);
 }
 
-/** All of them, unless no replica could store their batch: then the newest. Offsets pile up over many commits. */
+/** Keeps only the newest records if the batch would be too large to store. Offsets accumulate over many commits. */
 export function storableRecords(records: readonly GroupRecord[]): readonly GroupRecord[] {
   const sizes = records.map((each) =>
     each.kind === 'offset' ? offsetRecordBytes(each.groupId, each.topic, each.value?.metadata) : 0,

@@ -1,10 +1,10 @@
-/** What the group APIs ask of the coordinator and what it answers, free of any wire version. */
+/** Requests and results of the group APIs, independent of wire versions. */
 import type { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Protocol } from './classic/select-protocol.ts';
 
 export interface JoinRequest {
   readonly groupId: string;
-  /** Empty: the coordinator gives one. */
+  /** If empty, the coordinator assigns one. */
   readonly memberId: string;
   readonly groupInstanceId: string | null;
   readonly clientId: string;
@@ -13,7 +13,7 @@ export interface JoinRequest {
   readonly rebalanceTimeoutMs: number;
   readonly protocolType: string;
   readonly protocols: readonly Protocol[];
-  /** JoinGroup ≥ 4: a dynamic member must come back with the id that it was given (KIP-394). */
+  /** JoinGroup ≥ 4: a dynamic member must rejoin with the id that it was given (KIP-394). */
   readonly requiresKnownMemberId: boolean;
   /** JoinGroup ≥ 9: a returning static leader may be told to skip the assignment (KIP-814). */
   readonly supportsSkippingAssignment: boolean;
@@ -50,7 +50,6 @@ export interface SyncResult {
   readonly assignment: Uint8Array;
 }
 
-/** Who speaks: checked against the group before anything else. */
 export interface MemberIdentity {
   readonly memberId: string;
   readonly groupInstanceId: string | null;
@@ -58,12 +57,12 @@ export interface MemberIdentity {
 
 export interface CommitRequest extends MemberIdentity {
   readonly groupId: string;
-  /** -1: not a member (an admin or a consumer that assigns partitions itself). */
+  /** -1 for an admin or a consumer with manual assignment. */
   readonly generation: number;
   readonly offsets: readonly OffsetToCommit[];
-  /** How long they are to be kept, if not for offsets.retention.minutes. */
+  /** Overrides offsets.retention.minutes. */
   readonly retentionMs: number | undefined;
-  /** What an unknown group with a generation is told: GROUP_ID_NOT_FOUND from version 9 on, ILLEGAL_GENERATION before. */
+  /** For a commit with a generation: GROUP_ID_NOT_FOUND from version 9 on, and ILLEGAL_GENERATION before. */
   readonly unknownGroupError: ErrorCode;
 }
 
@@ -73,7 +72,6 @@ export interface TransactionalCommitRequest extends MemberIdentity, ProducerTran
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Whose transaction it is. */
 export interface ProducerTransaction {
   readonly transactionalId: string;
   readonly producerId: number;

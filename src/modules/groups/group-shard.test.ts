@@ -26,10 +26,10 @@ const CONFIG = {
   offsetsRetentionMs: 1_000_000,
 };
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
-/** Of commands that belong to no transaction. */
+/** For commands outside a transaction. */
 const AT = { index: 1, producerId: undefined };
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
-/** A consumer's metadata; what it owns changes with every restart and rebalance. */
+/** A consumer's metadata. Its owned partitions change with every restart and rebalance. */
 const subscription = (topics: string[], owned: number[] = []) =>
   encodeVersioned(
     consumerProtocolSubscription,
@@ -38,7 +38,7 @@ const subscription = (topics: string[], owned: number[] = []) =>
   );
 const text = (value: Uint8Array | undefined) => Buffer.from(value ?? []).toString();
 
-/** One shard on virtual time; proposals are applied when the test says so (or at once), to the state that a successor takes over. */
+/** One shard on virtual time. Proposals are applied at once, or when the test says so. */
 class Harness {
   readonly time = new SimulatedTime();
   readonly state = new GroupState();
@@ -98,7 +98,7 @@ class Harness {
     this.queue.shift()?.done({ kind: 'unknown' });
   }
 
-  /** The coordinator moves: this one is told, a new one starts from what was applied. */
+  /** Fails over to a new shard, which starts from the applied state. */
   async takeOver(): Promise<void> {
     this.isReady = false;
     this.shard.leadershipChanged();
@@ -246,7 +246,7 @@ describe('joining', () => {
     expect(leaders[0]!.result!.members).toHaveLength(2);
   });
 
-  it('gives a dynamic member an id first and admits it when it comes back with it', async () => {
+  it('gives a dynamic member an id first, and admits it when it rejoins with that id', async () => {
     const refused = h.join({ requiresKnownMemberId: true });
     expect(refused.result?.errorCode).toBe(ErrorCode.MEMBER_ID_REQUIRED);
     const { memberId } = refused.result!;
@@ -256,7 +256,7 @@ describe('joining', () => {
     expect(joined.result).toMatchObject({ errorCode: 0, memberId, generation: 1 });
   });
 
-  it('refuses what cannot work, each with its code', async () => {
+  it('rejects invalid joins with the right error codes', async () => {
     expect(h.join({ memberId: 'nobody' }).result?.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
     expect(h.join({ sessionTimeoutMs: 1 }).result?.errorCode).toBe(ErrorCode.INVALID_SESSION_TIMEOUT);
     expect(h.join({ protocols: [] }).result?.errorCode).toBe(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
@@ -271,14 +271,14 @@ describe('joining', () => {
     expect(h.join().result?.errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED);
   });
 
-  it('keeps to ids that fit into an answer, however long the name of the client is', () => {
+  it('truncates long client ids in member ids', () => {
     const { memberId } = h.join({ clientId: 'é'.repeat(16_000), requiresKnownMemberId: true }).result!;
     expect(memberId).toMatch(/^é{249}-[0-9a-f-]{36}$/);
     const half = h.join({ clientId: `${'x'.repeat(248)}😀`, requiresKnownMemberId: true }).result!;
     expect(half.memberId).toMatch(/^x{248}-[0-9a-f-]{36}$/);
   });
 
-  it('gives an id that it promised to a dynamic member to no static one', async () => {
+  it('does not let a static member use the pending id of a dynamic one', async () => {
     const first = h.join({ groupInstanceId: 'i1' });
     await h.time.runFor(200);
     h.sync(first.result!, {}, 'i1');
@@ -290,7 +290,7 @@ describe('joining', () => {
     expect(await h.describe()).toMatchObject({ members: 1, protocol: 'range' });
   });
 
-  it('drops dynamic members that do not rejoin within the rebalance time-out', async () => {
+  it('removes dynamic members that do not rejoin within the rebalance timeout', async () => {
     const [leader, follower] = await h.stablePair();
     const third = h.join();
     expect(h.heartbeat(leader)).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
@@ -303,7 +303,7 @@ describe('joining', () => {
     expect(h.heartbeat(follower)).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
   });
 
-  it('lets a follower with unchanged metadata rejoin a stable group without a rebalance, a leader not', async () => {
+  it('rebalances a stable group when its leader rejoins, but not when an unchanged follower does', async () => {
     const [leader, follower] = await h.stablePair();
     expect(h.join({ memberId: follower.memberId }).result).toMatchObject({ errorCode: 0, generation: 1 });
     expect((await h.describe()).state).toBe('Stable');
@@ -325,13 +325,13 @@ describe('syncing', () => {
     expect(h.state.group('g')).toMatchObject({ generation: 1, protocolType: 'consumer' });
   });
 
-  it('repeats the assignment of a stable generation and refuses another generation', async () => {
+  it('returns the assignment of a stable generation again, and rejects other generations', async () => {
     const [leader, follower] = await h.stablePair();
     expect(text(h.sync(follower).result?.assignment)).toBe('p1');
     expect(h.sync({ ...leader, generation: 7 }).result?.errorCode).toBe(ErrorCode.ILLEGAL_GENERATION);
   });
 
-  it('starts a rebalance when the assignment cannot be made durable, and tells all who wait', async () => {
+  it('fails the waiting members and rebalances if the assignment cannot be made durable', async () => {
     const joined = h.join();
     await h.time.runFor(200);
     h.applyAtOnce = false;
@@ -365,9 +365,9 @@ describe('sessions', () => {
     expect(h.heartbeat(leader)).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   });
 
-  it('gives everybody another session when the broker itself stood still', async () => {
+  it('extends all sessions after the broker was paused', async () => {
     const [leader] = await h.stablePair();
-    // The timer fires late: the machine's events wait while time goes on.
+    // Make the timer fire late.
     const machine = h.time;
     const realNow = machine.monotonicMs.bind(machine);
     machine.monotonicMs = () => realNow() + 60_000;
@@ -375,7 +375,7 @@ describe('sessions', () => {
     expect(h.heartbeat(leader)).toBe(ErrorCode.NONE);
   });
 
-  it('becomes empty, durably, also when the first attempt fails', async () => {
+  it('retries persisting the empty state', async () => {
     const [leader, follower] = await h.stablePair();
     h.applyAtOnce = false;
     h.shard.leave(
@@ -390,7 +390,7 @@ describe('sessions', () => {
     expect(h.state.group('g')).toMatchObject({ members: [], generation: 2 });
   });
 
-  it('becomes empty, durably, when the last member leaves', async () => {
+  it('persists the empty state when the last member leaves', async () => {
     const [leader, follower] = await h.stablePair();
     let left: readonly ErrorCode[] = [];
     h.shard.leave(
@@ -408,7 +408,7 @@ describe('sessions', () => {
 });
 
 describe('a generation that is too large to be stored', () => {
-  it('goes on without who came last, who hears that the group is too large when it joins again', async () => {
+  it('continues without the newest member, whose next join gets GROUP_MAX_SIZE_REACHED', async () => {
     const [leader, follower] = await h.stablePair();
     const last = h.join();
     const again = [leader, follower].map(({ memberId }) => h.join({ memberId }));
@@ -430,8 +430,8 @@ describe('a generation that is too large to be stored', () => {
   });
 });
 
-describe('static members', () => {
-  it('takes its place back without a rebalance and fences its predecessor', async () => {
+describe('a static member', () => {
+  it('rejoins without a rebalance and fences its predecessor', async () => {
     const first = h.join({ groupInstanceId: 'i1' });
     await h.time.runFor(200);
     const old = first.result!;
@@ -446,7 +446,7 @@ describe('static members', () => {
     expect(h.state.group('g')?.members[0]?.memberId).toBe(second.result!.memberId);
   });
 
-  it('tells a returning leader to skip the assignment when it can', async () => {
+  it('is told to skip the assignment as a returning leader, if its version allows', async () => {
     const first = h.join({ groupInstanceId: 'i1' });
     await h.time.runFor(200);
     h.sync(first.result!, {}, 'i1');
@@ -457,7 +457,7 @@ describe('static members', () => {
     expect(second.result!.members).toHaveLength(1);
   });
 
-  it('rebalances when it comes back with another subscription, not with the same in other bytes', async () => {
+  it('triggers a rebalance on rejoin only if its subscribed topics changed', async () => {
     const protocols = (topics: string[], owned: number[]) => [{ name: 'range', metadata: subscription(topics, owned) }];
     const first = h.join({ groupInstanceId: 'i1', protocols: protocols(['a', 'b'], [0, 1]) });
     await h.time.runFor(200);
@@ -471,7 +471,7 @@ describe('static members', () => {
     expect(changed.result).toMatchObject({ errorCode: 0, generation: 2 });
   });
 
-  it('joins the rebalance that begins while its return becomes durable', async () => {
+  it('joins a rebalance that begins while its rejoin is being persisted', async () => {
     const [staying, restarting] = [h.join(), h.join({ groupInstanceId: 'i1' })];
     await h.time.runFor(300);
     h.sync(staying.result!);
@@ -487,7 +487,7 @@ describe('static members', () => {
       expect(result).toMatchObject({ errorCode: 0, generation: 2 });
   });
 
-  it('is waited for without haste when nobody gives time for a rebalance', async () => {
+  it('is awaited without a busy loop if the rebalance timeout is 0', async () => {
     const [leaving, staying] = [h.join(), h.join({ groupInstanceId: 'i1', sessionTimeoutMs: 60_000 })];
     await h.time.runFor(300);
     h.sync(leaving.result!);
@@ -507,7 +507,7 @@ describe('static members', () => {
     expect(h.join(noTime).result).toMatchObject({ errorCode: 0, generation: 2 });
   });
 
-  it('is removed by an admin that names its instance', async () => {
+  it('can be removed by an admin by its instance id', async () => {
     const first = h.join({ groupInstanceId: 'i1' });
     await h.time.runFor(200);
     h.sync(first.result!, {}, 'i1');
@@ -523,7 +523,7 @@ describe('static members', () => {
 });
 
 describe('offsets', () => {
-  it('commits of members count in their generation only', async () => {
+  it('accepts commits from members only in their generation', async () => {
     const [leader] = await h.stablePair();
     expect(await h.commit(5, leader)).toBe(ErrorCode.NONE);
     expect(await h.commit(6, { ...leader, generation: 0 })).toBe(ErrorCode.ILLEGAL_GENERATION);
@@ -532,7 +532,7 @@ describe('offsets', () => {
     expect(await h.committed()).toBe(5);
   });
 
-  it('refuses a small commit whose records would be huge, because each repeats the id of the group', () => {
+  it('rejects a small commit whose records would be huge because each repeats the group id', () => {
     const offset = { topic: 't', topicId: TOPIC_ID, partition: 0, offset: 1, leaderEpoch: 3, metadata: '' };
     const member = { generation: -1, memberId: '', groupInstanceId: null, retentionMs: undefined };
     const request = { ...member, groupId: 'g'.repeat(32_000), unknownGroupError: ErrorCode.ILLEGAL_GENERATION };
@@ -541,17 +541,17 @@ describe('offsets', () => {
     expect(codes).toEqual([ErrorCode.INVALID_COMMIT_OFFSET_SIZE]);
   });
 
-  it('lets nobody commit between a join and its assignment', async () => {
+  it('rejects commits between a join and its assignment', async () => {
     const joined = h.join();
     await h.time.runFor(200);
     expect(await h.commit(1, joined.result)).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
-    // Nor when the next rebalance overtakes the assignment; the member is still one, and is told so.
+    // The same if the next rebalance starts before the assignment: the member is still in the group.
     h.join();
     expect((await h.describe()).state).toBe('PreparingRebalance');
     expect(await h.commit(1, joined.result)).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   });
 
-  it('takes commits of the last generation while the next one gathers', async () => {
+  it('accepts commits of the last generation while a rebalance is being prepared', async () => {
     const [leader] = await h.stablePair();
     h.join();
     expect((await h.describe()).state).toBe('PreparingRebalance');
@@ -559,7 +559,7 @@ describe('offsets', () => {
     expect(await h.committed()).toBe(5);
   });
 
-  it('takes a commit without a generation from a named consumer that assigns partitions itself', async () => {
+  it('accepts a commit with a member id but no generation from a consumer with manual assignment', async () => {
     const alone = { generation: -1, memberId: 'named' } as JoinResult;
     expect(await h.commit(5, alone)).toBe(ErrorCode.NONE);
     expect(await h.commit(6, alone)).toBe(ErrorCode.NONE);
@@ -568,7 +568,7 @@ describe('offsets', () => {
     expect(await h.committed()).toBe(6);
   });
 
-  it('of topics that nobody in a living group subscribes to expire, the others do not', async () => {
+  it('expires only the offsets of unsubscribed topics in an active group', async () => {
     h.clusterTimeMs = 1_000;
     const joined = h.join({ protocols: [{ name: 'range', metadata: subscription(['t']) }] });
     await h.time.runFor(200);
@@ -589,7 +589,7 @@ describe('offsets', () => {
     expect([...h.state.offsets('g').keys()]).toEqual(['t']);
   });
 
-  it('says which offsets an open transaction is about to replace, and does not expire their group', async () => {
+  it('marks offsets with a pending transactional commit as unstable, and does not expire their group', async () => {
     await h.commit(9);
     const producer = { transactionalId: 'x', producerId: 5, producerEpoch: 0, isJoining: false };
     const offsets = [{ topic: 't', topicId: TOPIC_ID, partition: 0, offset: 10, leaderEpoch: 3, metadata: 'm' }];
@@ -610,7 +610,7 @@ describe('offsets', () => {
     expect(await h.committed()).toBe(9);
   });
 
-  it('stores offsets of a group that has no members, and tells a stranger with a generation what its version knows', async () => {
+  it('stores offsets without members, and returns the version-specific error for an unknown group', async () => {
     expect(await h.commit(9)).toBe(ErrorCode.NONE);
     expect(await h.committed()).toBe(9);
     expect(h.shard.list()).toMatchObject([{ groupId: 'g', state: 'Empty' }]);
@@ -623,7 +623,7 @@ describe('offsets', () => {
     );
   });
 
-  it('checks a commit again when it is applied: one that was overtaken by a removal is refused', async () => {
+  it('rejects a commit at apply if its member was removed meanwhile', async () => {
     const [leader, follower] = await h.stablePair();
     h.applyAtOnce = false;
     h.shard.leave('g', [{ memberId: leader.memberId, groupInstanceId: null }], () => {});
@@ -643,7 +643,7 @@ describe('offsets', () => {
       },
     );
     const [removal, commit] = h.queue;
-    // A deposed coordinator's view: its commit of the removed leader lands behind the removal.
+    // As from a deposed coordinator: the removed leader's commit is applied after the removal.
     const late = decodeGroupCommand(commit!.command) as Extract<GroupCommand, { kind: 'commitOffsets' }>;
     h.applyNext();
     expect(h.state.apply({ ...late, memberId: leader.memberId }, AT).errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
@@ -652,7 +652,7 @@ describe('offsets', () => {
     expect(code).toBe(ErrorCode.NONE);
   });
 
-  it('are not denied because this broker has not heard of their topic yet', async () => {
+  it('does not report offsets as absent because this broker does not know their topic yet', async () => {
     await h.commit(9);
     h.topicId = undefined;
     h.refreshes = false;
@@ -671,7 +671,7 @@ describe('offsets', () => {
     expect(await h.committed()).toBeUndefined();
   });
 
-  it('of before the brokers agreed on a time outlive the agreement, although the clock of their coordinator is behind', async () => {
+  it('keeps offsets committed before the cluster agreed on a time, even if the coordinator clock is slow', async () => {
     h.latestWallMs = h.time.wallMs() + 2 * CONFIG.offsetsRetentionMs;
     await h.commit(9);
     h.clusterTimeMs = h.latestWallMs + 1;
@@ -712,7 +712,7 @@ describe('offsets', () => {
     },
   );
 
-  it('deletes a group only when nobody is in it', async () => {
+  it('deletes a group only when it is empty', async () => {
     const [leader, follower] = await h.stablePair();
     const remove = (): Promise<ErrorCode> => h.time.settle(new Promise((resolve) => h.shard.deleteGroup('g', resolve)));
     expect(await remove()).toBe(ErrorCode.NON_EMPTY_GROUP);
@@ -728,8 +728,8 @@ describe('offsets', () => {
   });
 });
 
-describe('moving the coordinator', () => {
-  it('goes on with the durable generation: members keep it, commits survive', async () => {
+describe('coordinator failover', () => {
+  it('keeps the durable generation, its members and its offsets', async () => {
     const [leader, follower] = await h.stablePair();
     await h.commit(5, leader);
     await h.takeOver();
@@ -741,13 +741,13 @@ describe('moving the coordinator', () => {
     expect(h.heartbeat(leader)).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
   });
 
-  it('answers everything parked with NOT_COORDINATOR', async () => {
+  it('fails all parked requests with NOT_COORDINATOR', async () => {
     const parked = h.join();
     await h.takeOver();
     expect(parked.result?.errorCode).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
-  it('rebalances a generation that a member left: its share belongs to nobody', async () => {
+  it('rebalances a generation that a member has left', async () => {
     const [leader, follower] = await h.stablePair();
     h.shard.leave('g', [{ memberId: leader.memberId, groupInstanceId: null }], () => {});
     await h.time.runFor(0);
@@ -755,7 +755,7 @@ describe('moving the coordinator', () => {
     expect(h.heartbeat(follower)).toBe(ErrorCode.REBALANCE_IN_PROGRESS);
   });
 
-  it('answers LOAD_IN_PROGRESS before it is ready and NOT_COORDINATOR when it does not lead', async () => {
+  it('returns LOAD_IN_PROGRESS before it is ready, and NOT_COORDINATOR on a follower', async () => {
     h.isReady = false;
     h.shard.leadershipChanged();
     expect(h.join().result?.errorCode).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
@@ -763,7 +763,7 @@ describe('moving the coordinator', () => {
     expect(h.join().result?.errorCode).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
-  it('lets members go on while it loads, unless a later generation is durable', async () => {
+  it('accepts heartbeats while loading, unless a later generation is durable', async () => {
     const [leader, follower] = await h.stablePair();
     h.isReady = false;
     h.shard = h.newShard();
@@ -879,7 +879,7 @@ describe('GroupState', () => {
     expect(restarted.apply(deletion, AT)).toEqual(straight.apply(deletion, AT));
   });
 
-  it('stops at a command that it does not know', () => {
+  it('throws on an unknown command', () => {
     expect(() => decodeGroupCommand(new Uint8Array([0, 99]))).toThrow('Unknown kind 99');
     expect(() => decodeGroupCommand(new Uint8Array([1, 1]))).toThrow('Unknown version 1');
   });

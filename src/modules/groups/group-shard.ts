@@ -1,8 +1,9 @@
 /**
- * All groups of one `__consumer_offsets` partition: the durable state that every replica applies, and on the leader the running groups on top of it.
+ * All groups of one `__consumer_offsets` partition: the durable state that every replica applies, and the running
+ * groups on the leader.
  *
- * Promises: nothing is answered before this broker is a leader whose own-term entry is applied; what becomes durable is answered after apply; when leadership goes, all that is
- * parked is answered with NOT_COORDINATOR and the running groups are dropped.
+ * Requests are served only once the leader has applied an entry of its own term, and durable changes are acknowledged
+ * after apply. On loss of leadership, parked requests fail with NOT_COORDINATOR and the running groups are dropped.
  */
 
 import { CoordinatorLog, type ReplicatedLog } from '../../broker/coordinator/coordinator-log.ts';
@@ -34,13 +35,12 @@ export interface ShardOptions {
   readonly state: GroupState;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly config: GroupConfig;
-  /** Asked once a round of expiry; undefined: then nothing expires. */
+  /** Called once per expiry round. If it returns undefined, nothing expires. */
   readonly deletionTimeMs: () => number | undefined;
-  /** What commits and members are stamped with. An integer. */
+  /** An integer timestamp for commits and group states. */
   readonly stampMs: () => number;
-  /** Id of a topic now, undefined if it does not exist. */
   readonly topicIdOf: (topic: string) => string | undefined;
-  /** Brings what {@link topicIdOf} answers up to date with the metadata leader; false if that could not be done in time. */
+  /** Brings {@link topicIdOf} up to date with the controller. Returns false on timeout. */
   readonly refreshTopics: () => Promise<boolean>;
 }
 
@@ -53,7 +53,7 @@ export interface OffsetAnswer {
 }
 
 const FORGET_IDLE_AT_SIZE_MIN = 64;
-/** Of the client's name in a member id: a client id may be as long as a string can be, a member id is longer. */
+/** A client id may have the protocol's maximum string length, so it is truncated to fit in a member id. */
 const MEMBER_ID_PREFIX_MAX = 249;
 const NO_TOPICS: ReadonlySet<string> = new Set();
 
@@ -84,7 +84,7 @@ export class GroupShard {
   leadershipChanged(): void {
     this.#log.leadershipChanged(
       () => {
-        // Their sessions count from now on.
+        // Start the members' sessions now.
         for (const { groupId, members } of this.#state.groups()) if (members.length > 0) this.#run(groupId);
       },
       () => {
@@ -95,7 +95,7 @@ export class GroupShard {
     );
   }
 
-  /** NONE if this broker may answer for the shard's groups. */
+  /** NONE if this broker may serve the shard's groups. */
   availability(): ErrorCode {
     return this.#log.availability();
   }
@@ -111,7 +111,8 @@ export class GroupShard {
 
   sync(request: SyncRequest, done: (result: SyncResult) => void): void {
     const unavailable = this.availability();
-    // The joins that this belongs to went with the coordinator before: the member joins again. Java's client takes LOAD_IN_PROGRESS for a bug here and throws.
+    // The join was lost with the previous coordinator, so the member must rejoin. The Java client throws on
+    // LOAD_IN_PROGRESS here.
     if (unavailable === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
       return done(syncError(ErrorCode.REBALANCE_IN_PROGRESS));
     }
@@ -124,8 +125,8 @@ export class GroupShard {
   heartbeat(groupId: string, identity: MemberIdentity, generation: number): ErrorCode {
     const unavailable = this.availability();
     if (unavailable === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
-      // Some clients stop for good at this code, so the member goes on as it is: its session begins again once the state is complete. What is applied already is committed, though: a later
-      // generation in it has given the member's partitions to others.
+      // Some clients treat this code as fatal, so accept the heartbeat; the session restarts after loading. But the
+      // applied state is committed: a later generation in it has reassigned the member's partitions.
       const known = this.#state.group(groupId)?.generation ?? generation;
       return known > generation ? ErrorCode.ILLEGAL_GENERATION : ErrorCode.NONE;
     }
@@ -133,7 +134,7 @@ export class GroupShard {
     return this.#find(groupId)?.heartbeat(identity, generation) ?? ErrorCode.UNKNOWN_MEMBER_ID;
   }
 
-  /** Answers one code per identity once the departures are durable; a request-level code if they could not be made so. */
+  /** Returns one code per identity once the removals are durable, or a request-level error. */
   leave(
     groupId: string,
     identities: readonly MemberIdentity[],
@@ -177,18 +178,18 @@ export class GroupShard {
     );
   }
 
-  /** Stores offsets that count when the transaction is committed. They have no other effect until then. */
+  /** Stores offsets that take effect when the transaction commits. */
   commitInTransaction(request: TransactionalCommitRequest, done: (errorCode: ErrorCode) => void): void {
     const unavailable = this.availability();
     if (unavailable !== ErrorCode.NONE) return done(unavailable);
     if (isTooLarge(request)) return done(ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
     const { groupId, generation, memberId, groupInstanceId, offsets } = request;
-    // Without them nobody asks which member it is: the epoch of the producer is enough.
+    // Without these fields, only the producer epoch fences the commit.
     const isMember = generation >= 0 || memberId !== '' || groupInstanceId !== null;
     const group = isMember ? this.#find(groupId) : undefined;
     if (isMember) {
       const refusal = group?.checkCommit(request, generation) ?? ErrorCode.ILLEGAL_GENERATION;
-      // Java's producer takes a rebalance for the end of it.
+      // The Java producer treats REBALANCE_IN_PROGRESS as fatal.
       if (refusal === ErrorCode.REBALANCE_IN_PROGRESS) return done(ErrorCode.ILLEGAL_GENERATION);
       if (refusal !== ErrorCode.NONE) return done(refusal);
     }
@@ -197,13 +198,13 @@ export class GroupShard {
     this.#options.transactions.write(request, encodeGroupCommand({ kind: 'commitPending', ...commit }), done);
   }
 
-  /** The replicated form has no time of expiry: what is to be kept for longer or shorter than others is stamped as much later or earlier. */
+  /** The replicated state has no expiry time, so a custom retention shifts the commit timestamp instead. */
   #commitStampMs(retentionMs = this.#options.config.offsetsRetentionMs): number {
     const stampMs = this.#options.stampMs() + retentionMs - this.#options.config.offsetsRetentionMs;
     return Math.min(Math.max(0, stampMs), Number.MAX_SAFE_INTEGER);
   }
 
-  /** Committed offsets as of now, confirmed by a quorum. `wanted` undefined: all. An offset of a deleted topic's predecessor is none. */
+  /** A linearizable read of the `wanted` offsets, or of all. Offsets of deleted topics count as absent. */
   fetchOffsets(
     groupId: string,
     wanted: readonly { topic: string; partition: number }[] | undefined,
@@ -230,7 +231,7 @@ export class GroupShard {
         done(ErrorCode.NONE, wanted === undefined ? answers.filter(({ value }) => value !== undefined) : answers);
       };
       if (found.every(isCurrent)) return answer();
-      // The topic was deleted since, or this broker has not heard yet of one that a predecessor took the commit for: "none" would make the consumer start over.
+      // The topic was deleted, or this broker does not know it yet. A wrong "no offset" would reset the consumer.
       void this.#options.refreshTopics().then((isFresh) => {
         if (isFresh) answer();
         else done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, []);
@@ -243,13 +244,13 @@ export class GroupShard {
     this.#log.confirmed((unavailable) => {
       if (unavailable !== ErrorCode.NONE) return done(unavailable, undefined);
       const group = this.#find(groupId);
-      // A group that nobody joined in the end, or that expired, still runs here for a while.
+      // An expired or never joined group can stay in memory for a while.
       const exists = group?.isIdle === false || this.#state.group(groupId) !== undefined;
       done(ErrorCode.NONE, exists ? group?.describe() : undefined);
     });
   }
 
-  /** Everything committed here, whatever became of the topics. */
+  /** Includes offsets of deleted topics. */
   *committedOffsets(): Generator<{ groupId: string; topic: string; partition: number; value: CommittedOffset }> {
     for (const { groupId } of this.#state.groups()) {
       for (const [topic, partitions] of this.#state.offsets(groupId)) {
@@ -258,7 +259,7 @@ export class GroupShard {
     }
   }
 
-  /** Groups that exist: running, or durable. */
+  /** Both running and durable groups. */
   list(): GroupDescription[] {
     const groups = [...this.#groups.values()].filter((group) => !group.isIdle).map((group) => group.describe());
     const running = new Set(groups.map(({ groupId }) => groupId));
@@ -280,7 +281,7 @@ export class GroupShard {
     });
   }
 
-  /** Topics that the group's members subscribe to; `unknown` if a member's metadata cannot be read: then any may be. */
+  /** Returns `unknown` if a member's metadata cannot be parsed, in which case any topic may be subscribed. */
   subscribedTopics(groupId: string): ReadonlySet<string> | 'unknown' {
     const group = this.#groups.get(groupId);
     const topics = new Set<string>();
@@ -306,8 +307,9 @@ export class GroupShard {
   }
 
   /**
-   * Proposes the removal of what offsets.retention.minutes has outlived: of groups without members, counted from when they became empty or from the commit, whichever is later; of stable
-   * consumer groups, for topics that no member subscribes to any more (deleted ones, for one), counted from the commit.
+   * Proposes the removal of offsets older than offsets.retention.minutes. In an empty group, age counts from the commit
+   * or from when the group became empty, whichever is later. In a stable consumer group, only offsets of unsubscribed
+   * topics expire, counted from the commit.
    */
   expireOffsets(): void {
     const nowMs = this.#options.deletionTimeMs();
@@ -338,7 +340,7 @@ export class GroupShard {
           dropGroupIfEmpty: !hasMembers,
         },
         () => {
-          // Not durable: the next round proposes it again.
+          // After a failure, the next round proposes it again.
         },
       );
     }
@@ -351,14 +353,14 @@ export class GroupShard {
   }
 
   #run(groupId: string): ClassicGroup {
-    assert(!this.#groups.has(groupId), `Group ${groupId} runs already`);
+    assert(!this.#groups.has(groupId), `Group ${groupId} is already running`);
     if (this.#groups.size >= this.#forgetIdleAtSize) this.#forgetIdle();
     const group = new ClassicGroup(groupId, this.#host, this.#state.group(groupId));
     this.#groups.set(groupId, group);
     return group;
   }
 
-  /** Running groups that say no more than their durable state cost nothing once forgotten; without this, JoinGroups of ever new names would fill the memory. */
+  /** Evicts groups that equal their durable state, so that joins with ever new group ids cannot fill the memory. */
   #forgetIdle(): void {
     for (const [groupId, group] of this.#groups) {
       if (!group.isIdle) continue;
@@ -386,7 +388,7 @@ function isTooLarge({ groupId, offsets }: Pick<CommitRequest, 'groupId' | 'offse
 }
 
 function prefixOf(name: string): string {
-  // The cut must not leave half of a character: the client would send back another id.
+  // Do not split a surrogate pair, or the client would send back a different id.
   return name.slice(0, MEMBER_ID_PREFIX_MAX).replace(/[\ud800-\udbff]$/, '');
 }
 

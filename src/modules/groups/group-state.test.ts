@@ -29,7 +29,7 @@ const commitIn = (producerId: number, offset: number, member?: Partial<OffsetCom
 const committed = () => state.offsets('g').get('t')?.get(0)?.offset;
 
 describe('GroupState', () => {
-  it('lets the offsets of a transaction count when it is committed, and tells tools then', () => {
+  it('applies and logs the offsets of a transaction when it commits', () => {
     commit(1);
     expect(commitIn(7, 2)).toBe(ErrorCode.NONE);
     expect(committed()).toBe(1);
@@ -39,7 +39,7 @@ describe('GroupState', () => {
     expect(state.pending('g')).toEqual([]);
   });
 
-  it('drops those of an aborted one', () => {
+  it('drops the offsets of an aborted transaction', () => {
     commit(1);
     commitIn(7, 2);
     commitIn(8, 3);
@@ -48,7 +48,7 @@ describe('GroupState', () => {
     expect(state.pending('g')).toMatchObject([{ producerId: 8 }]);
   });
 
-  it('lets the later word count, whichever transaction ends first', () => {
+  it('keeps the later offset commit, whichever transaction ends first', () => {
     commitIn(7, 2);
     commit(3);
     state.endTransaction(7, true);
@@ -68,7 +68,7 @@ describe('GroupState', () => {
     expect(committed()).toBe(7);
   });
 
-  it('asks a producer that says which member it is for its generation, and no other', () => {
+  it('checks the generation only if the producer identifies a member', () => {
     expect(commitIn(7, 1, { generation: 3, memberId: 'm' })).toBe(ErrorCode.ILLEGAL_GENERATION);
     const member = { memberId: 'm', groupInstanceId: null, clientId: '', clientHost: '' };
     const bytes = new Uint8Array(0);
@@ -83,7 +83,7 @@ describe('GroupState', () => {
     expect(state.pending('g')).toMatchObject([{ value: { offset: 2 } }]);
   });
 
-  it('drops what is pending where somebody deletes the group or its offsets, and not for its age', () => {
+  it('drops pending offsets when the group or its offsets are deleted, but not on expiry', () => {
     commitIn(7, 1);
     const partitions = [{ topic: 't', partition: 0 }];
     const expiry = {

@@ -1,9 +1,9 @@
 /**
- * The durable part of consumer groups: one `__consumer_offsets` partition's applied state.
+ * The applied state of one `__consumer_offsets` partition: generations, assignments and committed offsets. Joins in
+ * progress and session timers exist only on the leader (classic-group.ts).
  *
- * Owns generations with their assignments and committed offsets; joins in progress and session timers are the leader's (classic-group.ts). `apply` is pure (P1): times and topic ids are
- * resolved by the leader and travel in the command. A commit is checked here again, against the generation and members that are durable at its place in the log.
- * Offsets that belong to a transaction are pending until it ends.
+ * `apply` is deterministic: the leader puts times and topic ids into the command. A commit is checked again here,
+ * against the generation and members at its position in the log. A transaction's offsets are pending until it ends.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import { assert } from '../../std/assert.ts';
@@ -11,7 +11,7 @@ import type { CommittedOffset, DurableGroup, DurableMember, GroupCommand, GroupS
 import { COMMITTED_ANY_TIME, type PendingOffset } from './group-command.ts';
 import { PENDING_OFFSETS_MAX, PendingOffsets } from './pending-offsets.ts';
 
-/** A change as it goes into the partition's log, in the layout that Kafka's own tools read (group-records.ts). */
+/** A change to append to the partition's log for Kafka's tools (group-records.ts). */
 export type GroupRecord =
   | { kind: 'offset'; groupId: string; topic: string; partition: number; value: CommittedOffset | null }
   | { kind: 'group'; groupId: string; value: DurableGroup | null };
@@ -22,7 +22,7 @@ export interface GroupApplyResult {
   readonly records: readonly GroupRecord[];
 }
 
-/** Where a command is in the log, and in whose transaction; undefined: in none. */
+/** A command's log index, and its producer if it is part of a transaction. */
 export interface GroupCommandPlace {
   readonly index: number;
   readonly producerId: number | undefined;
@@ -46,12 +46,12 @@ export class GroupState {
     return this.#groups.get(groupId);
   }
 
-  /** Committed offsets of a group: topic → partition → offset; empty for a group that is unknown. */
+  /** By topic and partition. Empty for an unknown group. */
   offsets(groupId: string): ReadonlyMap<string, ReadonlyMap<number, CommittedOffset>> {
     return this.#groups.get(groupId)?.offsets ?? new Map();
   }
 
-  /** Offsets of a group that open transactions are about to replace. */
+  /** The group's offsets in open transactions. */
   pending(groupId: string): readonly PendingOffset[] {
     return this.#pending.ofGroup(groupId);
   }
@@ -73,7 +73,7 @@ export class GroupState {
     }
   }
 
-  /** A producer's transaction ended: what it committed counts now, or never did. */
+  /** Applies or discards the producer's pending offsets. */
   endTransaction(producerId: number, isCommitted: boolean): GroupApplyResult {
     const records: GroupRecord[] = [];
     for (const [groupId, pending] of this.#pending.take(producerId)) {
@@ -88,7 +88,7 @@ export class GroupState {
     return { errorCode: ErrorCode.NONE, records };
   }
 
-  /** Everything, for a checkpoint; sorted, so that replicas with equal state give equal bytes. */
+  /** Sorted, so that replicas with equal state write identical checkpoints. */
   snapshot(): GroupSnapshot[] {
     return [...this.#groups.values()]
       .sort(byKey((group) => group.groupId))
@@ -120,7 +120,7 @@ export class GroupState {
     return this.#writeGroup({
       ...group,
       members,
-      // No leader: the assignment is no longer whole, so whoever takes the group over starts a rebalance.
+      // The assignment is now incomplete. A null leader makes the next coordinator rebalance.
       leader: null,
       protocol: becameEmpty ? null : group.protocol,
       stateTimestampMs: becameEmpty ? timestampMs : group.stateTimestampMs,
@@ -146,7 +146,7 @@ export class GroupState {
     command: Extract<GroupCommand, { kind: 'commitPending' }>,
     { index, producerId }: GroupCommandPlace,
   ): GroupApplyResult {
-    assert(producerId !== undefined, 'Pending offsets belong to a transaction');
+    assert(producerId !== undefined, 'Pending offsets must belong to a transaction');
     const known = this.#groups.get(command.groupId);
     const refusal = checkPendingCommit(known, command);
     if (refusal !== ErrorCode.NONE) return REFUSED(refusal);
@@ -192,12 +192,12 @@ export class GroupState {
     if (group === undefined) return REFUSED(ErrorCode.GROUP_ID_NOT_FOUND);
     const records: GroupRecord[] = [];
     for (const { topic, partition } of command.partitions) {
-      // Asked for by somebody, and not for its age.
+      // An explicit deletion, unlike expiry, also drops pending offsets.
       if (command.committedBeforeMs === COMMITTED_ANY_TIME) {
         this.#pending.overtake(group.groupId, { topic, partition }, Number.POSITIVE_INFINITY);
       }
       const committed = group.offsets.get(topic)?.get(partition);
-      // A commit that overtook the decision to expire keeps its offset.
+      // Keep an offset that was committed again after the expiry was proposed.
       if (committed === undefined || committed.commitTimestampMs > command.committedBeforeMs) continue;
       removeOffset(group, topic, partition);
       records.push({ kind: 'offset', groupId: group.groupId, topic, partition, value: null });
@@ -211,7 +211,7 @@ export class GroupState {
   }
 }
 
-/** The rule of a commit against what is durable: by a member in the current generation, or without a generation while the group has no members. */
+/** A commit must come from a member of the current generation, or have no generation while the group is empty. */
 function checkCommit(
   group: DurableGroup | undefined,
   commit: { generation: number; memberId: string; groupInstanceId: string | null },
@@ -224,7 +224,7 @@ function checkCommit(
   return commit.generation === group.generation ? ErrorCode.NONE : ErrorCode.ILLEGAL_GENERATION;
 }
 
-/** As {@link checkCommit}, but a producer that does not say which member it is counts whatever the group does: only its epoch fences it. */
+/** Like {@link checkCommit}, but a producer that identifies no member is fenced only by its epoch. */
 function checkPendingCommit(
   group: DurableGroup | undefined,
   commit: { generation: number; memberId: string; groupInstanceId: string | null },
@@ -255,7 +255,7 @@ function tombstones(group: MutableGroup): GroupRecord[] {
   return records;
 }
 
-/** In an order of its own: that of the maps depends on whether this replica restarted from a checkpoint, and what is derived from the state has to be the same on all. */
+/** Map order depends on whether the replica restarted from a checkpoint, but all replicas must give the same output. */
 function sortedOffsets(group: MutableGroup): { topic: string; partition: number; value: CommittedOffset }[] {
   const sorted: { topic: string; partition: number; value: CommittedOffset }[] = [];
   for (const topic of [...group.offsets.keys()].sort()) {

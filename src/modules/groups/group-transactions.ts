@@ -1,4 +1,4 @@
-/** Commands of the group coordinator that belong to the transaction of a producer. */
+/** Writes group commands as part of a producer's transaction. */
 
 import type { Partition } from '../../broker/partition/partition.ts';
 import type { TransactionalResult } from '../../broker/partition/partition-state-machine.ts';
@@ -12,7 +12,7 @@ export class GroupTransactions {
     this.#log = log;
   }
 
-  /** Calls back once the command is applied, with what applying it answers, or with why it was not written. */
+  /** Calls `done` with the result of applying the command, or with the reason why it was not written. */
   write(producer: ProducerTransaction, command: Uint8Array, done: (errorCode: ErrorCode) => void): void {
     this.#log.findTransaction({ ...producer, sizeBytes: command.length }, (found) => {
       if (found.kind === 'refused') return done(coordinatorCode(found.errorCode));
@@ -29,7 +29,7 @@ export class GroupTransactions {
   }
 }
 
-/** A partition speaks to producers; a coordinator's clients know other codes for the same. */
+/** Maps Produce error codes to those that a coordinator's clients expect. */
 function coordinatorCode(errorCode: ErrorCode): ErrorCode {
   switch (errorCode) {
     case ErrorCode.NOT_LEADER_OR_FOLLOWER:

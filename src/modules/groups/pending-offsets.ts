@@ -1,7 +1,10 @@
-/** Offsets that were committed in transactions which are still open, in the order of the log. They count when the transaction is committed, unless a later commit of the same partition counts already. */
+/**
+ * The offsets of open transactions, in log order. They take effect when the transaction commits, unless a later commit
+ * for the same partition has already taken effect.
+ */
 import type { PendingOffset } from './group-command.ts';
 
-/** Of one `__consumer_offsets` partition. */
+/** Per `__consumer_offsets` partition. */
 export const PENDING_OFFSETS_MAX = 100_000;
 
 export class PendingOffsets {
@@ -16,14 +19,14 @@ export class PendingOffsets {
     return this.#byGroup.get(groupId) ?? [];
   }
 
-  /** In place of what the same producer had for the same partitions. */
+  /** Replaces the same producer's pending offsets for the same partitions. */
   add(groupId: string, added: readonly PendingOffset[]): void {
     const replaced = new Set(added.map(keyOf));
     this.#keep(groupId, (known) => !replaced.has(keyOf(known)));
     this.#set(groupId, [...this.ofGroup(groupId), ...added]);
   }
 
-  /** Removes and gives what a producer has pending, by group. */
+  /** Removes and returns a producer's pending offsets, by group. */
   take(producerId: number): Map<string, readonly PendingOffset[]> {
     const taken = new Map<string, readonly PendingOffset[]>();
     for (const [groupId, pending] of [...this.#byGroup].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -35,7 +38,7 @@ export class PendingOffsets {
     return taken;
   }
 
-  /** A commit counts that came at `index`: what came before it never will. */
+  /** Drops the pending offsets that a commit at `index` supersedes. */
   overtake(groupId: string, { topic, partition }: Pick<PendingOffset, 'topic' | 'partition'>, index: number): void {
     this.#keep(groupId, (each) => each.topic !== topic || each.partition !== partition || each.index > index);
   }

@@ -2,8 +2,8 @@ import type { RestoredLogs } from '../../broker/partition/partition-extension.ts
 import type { GroupSnapshot } from './group-command.ts';
 
 /**
- * Groups of a backup in another cluster. Their members know nothing of it and have to join again; offsets would expire at once if the groups were empty since the backup. An offset behind what the
- * backup has of a partition would make its consumer wait for records that it then skips.
+ * Adapts backed-up groups to a restored cluster. Members must rejoin. Retention restarts, or old offsets would expire
+ * at once. Offsets are capped at the restored log end, or consumers would skip new records.
  */
 export function restoredGroups(groups: readonly GroupSnapshot[], { timeMs, endOf }: RestoredLogs): GroupSnapshot[] {
   return groups.map(({ group, offsets }) => ({

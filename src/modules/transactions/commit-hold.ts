@@ -1,12 +1,12 @@
 /**
- * Keeps a shard from deciding commits while the backup takes the state of one partition after the other: a transaction
- * that is committed in between would be in some of them only. Aborts go on.
+ * Delays a shard's commits while the backup captures the partitions one by one. A transaction committed in between
+ * would be in only some of them. Aborts are not delayed.
  */
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 
 export class CommitHold {
   readonly #timers: Timers;
-  /** Of the last hold, as long as no commit was proposed since it began. */
+  /** The name of the last hold, until a commit is proposed. */
   #name: string | undefined;
   /** Set while commits wait. */
   #timer: TimerHandle | undefined;
@@ -18,7 +18,7 @@ export class CommitHold {
     this.#timers = timers;
   }
 
-  /** Calls back when the commits that are under way have their outcomes. */
+  /** Calls `began` once the commits in flight have completed. */
   begin(name: string, limitMs: number, began: () => void): void {
     this.#letGo();
     this.#name = name;
@@ -34,13 +34,13 @@ export class CommitHold {
     return true;
   }
 
-  /** Nobody can rely on the hold any more. */
+  /** Releases waiting commits and invalidates the hold. */
   drop(): void {
     this.#name = undefined;
     this.#letGo();
   }
 
-  /** Runs `propose` now, or when the hold is over. It calls back when its commit has an outcome. */
+  /** Runs `propose` now or after the hold. It must call `decided` when its commit completes. */
   pass(propose: (decided: () => void) => void): void {
     if (this.#timer !== undefined) {
       this.#waiting.push(() => this.pass(propose));

@@ -1,9 +1,9 @@
 /**
- * Recognizes requests that arrive over a connection which their client has given up. Clients before Kafka 4.0 use one
- * identity for many transactions, so a delayed EndTxn looks like the end of the next one, and a delayed commit of
- * offsets like a newer one. But the client has been heard over a younger connection by then.
+ * Detects requests on a connection that their client has abandoned. Clients before Kafka 4.0 use one producer id and
+ * epoch for many transactions, so a delayed EndTxn or offset commit looks like part of the next one. But by then the
+ * client has used a newer connection.
  *
- * Memory of this broker, which outlasts its leaderships.
+ * This state is in the broker's memory, and survives leadership changes.
  */
 import type { ProducerIdentity } from './transaction-command.ts';
 import { isSameIdentity } from './transactional-id.ts';
@@ -12,7 +12,7 @@ const REMEMBERED_MAX = 100_000;
 const DOUBTED_MAX = 16;
 
 export interface OrderedConnection {
-  /** Larger for younger ones. */
+  /** Higher for newer connections. */
   readonly connectionId: number;
   closeConnection(reason: string): void;
 }
@@ -20,20 +20,20 @@ export interface OrderedConnection {
 interface Accepted {
   readonly identity: ProducerIdentity;
   readonly connectionId: number;
-  /** Older connections whose clients were told to ask again. */
+  /** Older connections whose clients were told to retry. */
   readonly doubted: number[];
 }
 
 export class ConnectionOrder {
   readonly #isEnabled: boolean;
-  /** By transactional id, the longest unused first. */
+  /** By transactional id, least recently used first. */
   readonly #accepted = new Map<string, Accepted>();
 
   constructor(isEnabled: boolean) {
     this.#isEnabled = isEnabled;
   }
 
-  /** A request succeeded. Refused ones do not count, or a zombie could make its successor's connection an old one. */
+  /** Records a successful request. Counting failed ones would let a zombie outdate its successor's connection. */
   accept(transactionalId: string, identity: ProducerIdentity, connection: OrderedConnection): void {
     if (!this.#isEnabled || this.#isOlder(transactionalId, identity, connection)) return;
     const doubted = this.#accepted.get(transactionalId)?.doubted ?? [];
@@ -42,18 +42,18 @@ export class ConnectionOrder {
     if (this.#accepted.size > REMEMBERED_MAX) this.#accepted.delete(this.#accepted.keys().next().value!);
   }
 
-  /** True if the request must not be executed; its connection is closed then. */
+  /** Closes the connection and returns true if the request must not be executed. */
   closeIfLate(transactionalId: string, identity: ProducerIdentity, connection: OrderedConnection): boolean {
     if (!this.#isOlder(transactionalId, identity, connection)) return false;
     connection.closeConnection(
-      'A transactional producer has gone on over a younger connection. If a proxy spreads clients over connections, set transaction.connection.order.enable=false',
+      'The transactional producer has moved to a newer connection. If a proxy spreads a client over several connections, set transaction.connection.order.enable=false',
     );
     return true;
   }
 
   /**
-   * True if a producer without an identity has to ask again. Its request may be a leftover, which would fence the one
-   * that repeated it, or that of a successor which connected early: only that one hears the answer.
+   * Whether a new producer on an older connection must retry once. Its request may be a stale one, which would fence
+   * the client's own retry, or come from a successor that connected early. Only a real successor retries.
    */
   doubtNewcomer(transactionalId: string, { connectionId }: OrderedConnection): boolean {
     const accepted = this.#accepted.get(transactionalId);

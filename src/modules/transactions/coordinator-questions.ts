@@ -1,4 +1,4 @@
-/** Asks coordinators for the partitions of this broker. Questions of one loop turn to one broker are one request. */
+/** Sends partition leaders' queries to transaction coordinators, batched per broker and event loop turn. */
 
 import type { AskTransaction, TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
 import type { RaftGroups } from '../../raft/raft-group.ts';
@@ -14,7 +14,6 @@ const BUSY: TransactionAnswer = { kind: 'busy' };
 export interface CoordinatorQuestionsOptions {
   readonly raft: Pick<RaftGroups, 'request'>;
   readonly timers: Timers;
-  /** The broker that coordinates a transactional id now. */
   coordinatorOf(transactionalId: string): BrokerId | undefined;
 }
 
@@ -53,7 +52,7 @@ export class CoordinatorQuestions {
     const questions = encodeQuestions(asked.map(({ question }) => question));
     const answers = await this.#options.raft.request(broker, JOIN_SERVICE, questions, REQUEST_TIMEOUT_MS).then(
       decodeAnswers,
-      // It is away, or went away with the answer.
+      // The coordinator is unreachable, or the response was lost.
       () => [],
     );
     asked.forEach(({ done }, at) => {

@@ -1,4 +1,4 @@
-/** Ends transactions in the partitions that this broker leads, when their coordinator says so. */
+/** Writes the coordinators' transaction markers to the partitions that this broker leads. */
 
 import type { TransactionEnd } from '../../broker/partition/transaction.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -8,7 +8,7 @@ import { groupBy } from '../../std/group-by.ts';
 import type { TransactionPartition } from './transaction-command.ts';
 import { decodeMarkers, END_SERVICE, encodeOutcomes, type Marker } from './transaction-messages.ts';
 
-/** A partition without a quorum must not hold up the others of the request. */
+/** A partition without a quorum must not delay the others in the request. */
 const ANSWER_AFTER_MS = 200;
 
 export interface MarkedPartition {
@@ -19,7 +19,7 @@ export interface MarkedPartition {
 export interface MarkerReceiverOptions {
   readonly raft: Pick<RaftGroups, 'serve'>;
   readonly timers: Timers;
-  /** The replica here, whether it leads or not. */
+  /** The local replica, whether or not it is the leader. */
   partitionOf(place: TransactionPartition): MarkedPartition | undefined;
 }
 
@@ -31,7 +31,7 @@ async function apply(markers: readonly Marker[], { timers, partitionOf }: Marker
   const outcomes = new Map<Marker, ErrorCode>();
   const applyToPartition = async (own: readonly Marker[]): Promise<void> => {
     const partition = partitionOf(own[0]!);
-    // Else a partition that takes longer for an entry than this request waits would never confirm anything.
+    // Confirm markers from earlier attempts, or a partition slower than the deadline would never confirm any.
     for (const marker of own) if (partition?.hasEnded(marker.end)) outcomes.set(marker, ErrorCode.NONE);
     const fresh = own.filter((marker) => !outcomes.has(marker));
     if (fresh.length === 0) return;

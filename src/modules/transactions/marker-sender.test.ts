@@ -13,18 +13,18 @@ const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 const PLACES = [0, 1].map((partition) => ({ topicId: TOPIC_ID, partition }));
 const END: TransactionEnd = { producerId: 1, producerEpoch: 0, number: 5, isCommitted: true, coordinatorTerm: 1 };
 
-/** A topic of two partitions, each led by a broker of its own, 1 and 2, or by nobody. */
+/** A topic with two partitions, initially led by brokers 1 and 2. */
 class Harness {
   readonly time = new SimulatedTime();
   readonly leaders = new Map<GroupId, BrokerId>([
     [groupId(0), brokerId(1)],
     [groupId(1), brokerId(2)],
   ]);
-  /** Ends as they were applied, by partition. */
+  /** The partitions that applied a marker, in order. */
   readonly applied: number[] = [];
   readonly away = new Set<BrokerId>();
   requests = 0;
-  /** What a partition answers; undefined: nothing. */
+  /** Each partition's response. Undefined means that it never responds. */
   outcomes: (ErrorCode | undefined)[] = [ErrorCode.NONE, ErrorCode.NONE];
   isTopicKnown = true;
   isTopicKnownAfterRefresh = true;
@@ -102,14 +102,14 @@ beforeEach(() => {
 });
 
 describe('MarkerSender', () => {
-  it('tells every partition once, and then that all have it', async () => {
+  it('sends one marker to each partition, and then confirms', async () => {
     harness.send();
     await harness.time.runFor(0);
     expect(harness.applied).toEqual([0, 1]);
     expect(harness.isConfirmed).toBe(true);
   });
 
-  it('sends what is due at one time to one broker as one request', async () => {
+  it('batches the markers for one broker into one request', async () => {
     harness.lead(1, 1);
     harness.send();
     await harness.time.runFor(0);
@@ -141,7 +141,7 @@ describe('MarkerSender', () => {
     expect(harness.isConfirmed).toBe(true);
   });
 
-  it('gives up partitions only of a topic that the leader of the metadata does not know', async () => {
+  it('skips a partition only if the controller confirms that its topic is deleted', async () => {
     harness.isTopicKnown = false;
     harness.send();
     await harness.time.runFor(60);
@@ -160,7 +160,7 @@ describe('MarkerSender', () => {
     expect(harness.applied).toEqual([]);
   });
 
-  it('says when a partition contradicts the coordinator, and asks again', async () => {
+  it('logs an error and retries if a partition contradicts the coordinator', async () => {
     harness.outcomes = [ErrorCode.INVALID_TXN_STATE, ErrorCode.NONE];
     harness.send();
     await harness.time.runFor(0);
@@ -170,7 +170,7 @@ describe('MarkerSender', () => {
     expect(harness.isConfirmed).toBe(true);
   });
 
-  it('stops when another broker coordinates', async () => {
+  it('stops when the coordinator moves', async () => {
     harness.outcomes = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE];
     harness.send();
     await harness.time.runFor(0);

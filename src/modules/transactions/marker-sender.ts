@@ -1,8 +1,8 @@
 /**
- * Brings the decisions of this broker's coordinators to the partitions, until each has confirmed that it applied them. What is due in one loop turn goes out as one request per broker.
+ * Sends transaction markers until each partition confirms them, batched per broker and event loop turn.
  *
- * Who leads a partition is looked up for each attempt, so that a marker follows a partition that moves. A partition is given up only if the leader of the metadata, asked then, does not know its
- * topic any more: what this broker has may be old.
+ * The leader is looked up for each attempt. A partition is skipped only if its topic is still unknown after a refresh
+ * from the controller, because the local metadata may be stale.
  */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
@@ -16,7 +16,7 @@ import type { TransactionPartition } from './transaction-command.ts';
 import { decodeOutcomes, END_SERVICE, encodeMarkers, type Marker } from './transaction-messages.ts';
 
 const MARKERS_MAX = 1_000;
-/** Load then makes the next ones larger. */
+/** Requests in flight per broker. Beyond this, load makes the batches larger. */
 const REQUESTS_MAX = 8;
 const REQUEST_TIMEOUT_MS = 2_000;
 const RETRY_FIRST_MS = 50;
@@ -26,9 +26,9 @@ const REFRESH_TIMEOUT_MS = 2_000;
 export interface DecidedTransaction {
   readonly partitions: readonly TransactionPartition[];
   readonly end: TransactionEnd;
-  /** Another broker coordinates now. */
+  /** Whether the coordinator has moved. */
   isDropped(): boolean;
-  /** All partitions have it. */
+  /** Called when all partitions have the marker. */
   confirmed(): void;
 }
 
@@ -107,7 +107,7 @@ export class MarkerSender {
           if (errorCodes[at] === ErrorCode.INVALID_TXN_STATE) {
             this.#options.log.error(
               delivery.marker,
-              'A partition has an older transaction of this producer open, which must not happen',
+              'Invariant violated: a partition still has an older transaction of this producer open',
             );
           }
           if (errorCodes[at] === ErrorCode.NONE) this.#delivered(delivery);
@@ -118,7 +118,7 @@ export class MarkerSender {
     }
   }
 
-  /** No codes: the broker did not answer. */
+  /** Returns an empty list if the broker does not respond. */
   async #request(broker: BrokerId, markers: readonly Marker[]): Promise<readonly ErrorCode[]> {
     try {
       const answer = await this.#options.raft.request(broker, END_SERVICE, encodeMarkers(markers), REQUEST_TIMEOUT_MS);

@@ -9,7 +9,7 @@ import { TransactionCoordinator } from './transaction-coordinator.ts';
 import { transactionFindings } from './transaction-findings.ts';
 import { TRANSACTION_METRICS } from './transaction-metrics.ts';
 
-/** Producer ids and transactions. What a partition knows of them is replicated, and so is part of the core. */
+/** Producer ids and transactions. A partition's own state for them is replicated, and so is part of the core. */
 export function transactionsModule(core: BrokerCore, groups: GroupCoordinator): BrokerModule {
   const { cluster, raft } = core;
   const transactions = new TransactionCoordinator(core);

@@ -1,9 +1,9 @@
 /**
- * Ends transactions that are open in a partition although no coordinator will ever end them, because a recovery lost
- * the marker or the coordinator's entries. Until then they hold up every `read_committed` consumer.
+ * Ends transactions that stay open in a partition because a recovery lost their marker or the coordinator's entries.
+ * They would block `read_committed` consumers forever.
  *
- * Partitions are asked first and coordinators after them. A transaction that ended in between is no longer open, and
- * ending it again changes nothing, so this is safe beside running producers.
+ * Partitions are queried before coordinators. Ending a transaction again that finished in between has no effect, so
+ * this is safe while producers are running.
  */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
@@ -61,7 +61,7 @@ export class OrphanedTransactions {
     });
   }
 
-  /** How many it ended. Undefined: a leader changed or did not answer, and the caller has to try again. */
+  /** Returns how many it ended. Undefined if a leader changed or did not respond, and the caller must retry. */
   async end(): Promise<number | undefined> {
     const { cluster, raft } = this.#options;
     const brokers = cluster.liveBrokers();
@@ -101,7 +101,7 @@ export class OrphanedTransactions {
   async #known(wanted: ReadonlySet<string>): Promise<KnownAnswer> {
     const answer = { shards: [] as number[], unfinished: [] as string[], committed: [] as string[] };
     const note = (known: TransactionalId): void => {
-      // The producer id changes when the epochs run out, and the transaction may belong to the one before.
+      // The producer id changes when its epochs run out, and the transaction may have used the previous id.
       for (const identity of [known.current, known.marker, known.ended?.identity]) {
         const key = identity && keyOf({ producerId: identity.producerId, number: known.number });
         if (key === undefined || !wanted.has(key)) continue;

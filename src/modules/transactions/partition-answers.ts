@@ -1,9 +1,8 @@
 /**
- * Tells the leaders of partitions which transaction a producer writes in, and adds them to it where the client relies
- * on that.
+ * Tells partition leaders a producer's transaction number, and adds partitions implicitly for KIP-890 clients.
  *
- * A yes may come from a broker that coordinates no more: its number is old then, which the partition sees if it knows
- * the producer. A no is confirmed by a quorum.
+ * A deposed coordinator may return an old number, which the partition detects if it knows the producer. A rejection is
+ * confirmed by a quorum first.
  */
 
 import type { TransactionAnswer, TransactionQuestion } from '../../broker/partition/transaction.ts';
@@ -13,7 +12,7 @@ import { identityRefusal, isIn, type TransactionState } from './transaction-stat
 import { isEnding } from './transactional-id.ts';
 
 const BUSY: TransactionAnswer = { kind: 'busy' };
-/** Producers do not know these codes from Produce. */
+/** Producers do not expect these codes in a Produce response. */
 const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE]);
 
 export class PartitionAnswers {
@@ -27,7 +26,7 @@ export class PartitionAnswers {
     this.#stampMs = stampMs;
   }
 
-  /** `questions`: of one transactional id and identity, so that one entry adds all of their partitions. */
+  /** All `questions` must be from one producer, so that one entry can add all of their partitions. */
   answer(questions: readonly TransactionQuestion[]): Promise<TransactionAnswer>[] {
     if (this.#log.availability() !== ErrorCode.NONE) return questions.map(() => Promise.resolve(BUSY));
     const judged = questions.map((question) => this.#judge(question));
@@ -43,14 +42,14 @@ export class PartitionAnswers {
     });
   }
 
-  /** `absent`: the client relies on the partition being added now. */
+  /** `absent` means that the partition must be added now. */
   #judge(question: TransactionQuestion): TransactionAnswer | 'absent' {
     const known = this.#state.get(question.transactionalId);
     if (known === undefined) return { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_ID_MAPPING };
     const errorCode = identityRefusal(known, question);
     if (errorCode !== ErrorCode.NONE) return { kind: 'refused', errorCode };
     if (isIn(known, question, [question])) return { kind: 'open', number: known.number };
-    // Also while the last transaction is ending: as a rule the entry that settles it is in the log already.
+    // Even while the last transaction is ending, because its `settled` entry is usually in the log already.
     if (question.isJoining) return 'absent';
     return isEnding(known) ? BUSY : { kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE };
   }

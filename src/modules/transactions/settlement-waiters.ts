@@ -1,8 +1,8 @@
-/** Requests that wait until a transaction is settled. Each goes on exactly once: then, when its time is up, or when the leadership changes. */
+/** Requests waiting for a transaction to settle. Each resumes once: then, on timeout, or on a leadership change. */
 import type { Timers } from '../../std/environment.ts';
 
 interface Waiter {
-  /** Undefined: it waits for a change of leadership only. */
+  /** If undefined, it waits only for a leadership change. */
   readonly number: number | undefined;
   readonly goOn: () => void;
 }

@@ -1,5 +1,5 @@
 /**
- * Commands of the transaction coordinator's state and their bytes. An unknown kind or version stops the replica, it is never skipped.
+ * The transaction coordinator's replicated commands and their encoding.
  *
  *     command = version int8 (0) | kind int8 | body of the kind
  */
@@ -9,7 +9,7 @@ import { Message } from '../../kafka-protocol/codec.ts';
 import { array, bool, type Fields, int16, int32, int64, string, uuid } from '../../kafka-protocol/schema.ts';
 import { assert } from '../../std/assert.ts';
 
-/** What a producer writes with. A higher epoch of the same id fences the lower ones. */
+/** A higher epoch of the same id fences the lower ones. */
 export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -23,13 +23,13 @@ export interface TransactionPartition {
 
 export type TransactionCommand =
   | {
-      /** Gives a transactional id to whoever asks, and fences whoever had it. */
+      /** Assigns a transactional id to a producer, and fences the previous one. */
       readonly kind: 'init';
       readonly transactionalId: string;
-      /** The one that the client has; undefined: it has none, so it is a newcomer. */
+      /** The client's current identity. Undefined for a new producer. */
       readonly identity: ProducerIdentity | undefined;
       readonly timeoutMs: number;
-      /** A producer id never given before; undefined: the leader saw no need for one. */
+      /** An unused producer id, if the leader expects the command to need one. */
       readonly freshId: number | undefined;
       readonly timeMs: number;
     }
@@ -46,7 +46,7 @@ export type TransactionCommand =
       readonly transactionalId: string;
       readonly identity: ProducerIdentity;
       readonly isCommitted: boolean;
-      /** The client takes a new identity with the answer (EndTxn 5 on). */
+      /** The response gives the client a new identity (EndTxn 5+). */
       readonly isRenewing: boolean;
       readonly freshId: number | undefined;
       readonly timeMs: number;
@@ -59,14 +59,14 @@ export type TransactionCommand =
       readonly timeMs: number;
     }
   | {
-      /** All partitions have the end of the transaction. */
+      /** All partitions have the transaction's marker. */
       readonly kind: 'settled';
       readonly transactionalId: string;
       readonly number: number;
       readonly timeMs: number;
     }
   | {
-      /** Transactional ids that nobody used since. */
+      /** Removes transactional ids that have been idle since `touchedMaxMs`. */
       readonly kind: 'forget';
       readonly unused: readonly { readonly transactionalId: string; readonly number: number }[];
       readonly touchedMaxMs: number;
@@ -120,7 +120,7 @@ const forget = define('ForgetTransactionalIds', {
   touchedMaxMs: int64('0+'),
 });
 
-/** Numbers on disk: never reused. */
+/** Stored on disk. Never reuse a number. */
 const KIND = { init: 1, join: 2, end: 3, timeOut: 4, settled: 5, forget: 6, fenceAll: 7 } as const;
 
 export function encodeTransactionCommand(command: TransactionCommand): Uint8Array {
@@ -154,7 +154,7 @@ export function encodeTransactionCommand(command: TransactionCommand): Uint8Arra
   return Buffer.concat(writer.finish());
 }
 
-/** Throws on a version or kind that this broker does not know: it must stop rather than skip a committed command. */
+/** Throws on an unknown version or kind: a replica must stop rather than skip a committed command. */
 export function decodeTransactionCommand(command: Uint8Array): TransactionCommand {
   const reader = new ByteReader(command, 0, command.length, Number.POSITIVE_INFINITY);
   const version = reader.int8();

@@ -1,4 +1,7 @@
-/** The transaction coordinator of one broker: the shard of each transactional id that it coordinates, by partition of `__transaction_state`, and its word with the partitions of all brokers. */
+/**
+ * A broker's transaction coordinator: one shard for each partition of `__transaction_state`, and the requests between
+ * coordinators and partition leaders.
+ */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import { DeletionTime } from '../../broker/cluster/deletion-time.ts';
@@ -29,7 +32,7 @@ const PRODUCER_ID_TIMEOUT_MS = 1_000;
 
 export interface UnfinishedTransaction extends TransactionalId {
   readonly ageMs: number;
-  /** Of one that is ending: since its decision. */
+  /** For an ending transaction, the time since its decision. */
   readonly unchangedMs: number;
 }
 
@@ -37,7 +40,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
   readonly outcomes: TransactionOutcomes = { committed: 0, aborted: 0, timed_out: 0 };
   readonly config: TransactionConfig;
   readonly markers: MarkerSender;
-  /** Of requests to the coordinators of transactions, and to those of groups: clients keep connections for each. */
+  /** Tracked separately, because clients have different connections to transaction and group coordinators. */
   readonly connections: ConnectionOrder;
   readonly groupConnections: ConnectionOrder;
   /** For the partitions that this broker leads. */
@@ -54,7 +57,7 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
       keyType: 1,
       right: TRANSACTIONAL_ID.describe,
       expiryIntervalMs: config['transaction.remove.expired.transaction.cleanup.interval.ms'],
-      // Without its last entries, a coordinator would take a producer's next commit for the retry of an earlier one.
+      // Without its last entries, a coordinator would mistake a producer's next commit for a retry.
       afterLoss: encodeTransactionCommand({ kind: 'fenceAll' }),
     });
     this.config = {
@@ -72,7 +75,6 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
     receiveMarkers({ raft, timers, partitionOf: (place) => replicaOf(cluster, place) });
   }
 
-  /** Whether all brokers know transactions. */
   get isEnabled(): boolean {
     return this.core.cluster.image.featureLevel >= LEVEL.transactions;
   }
@@ -133,6 +135,6 @@ export class TransactionCoordinator extends Coordinator<TransactionExtension, Tr
 function replicaOf(cluster: Cluster, { topicId, partition }: TransactionPartition): Partition | undefined {
   const topic = cluster.image.topicById(topicId);
   const log = topic && cluster.partition(topic.name, partition);
-  // A replica of an earlier topic of that name may still be on its way out.
+  // The replica may belong to a deleted topic with the same name.
   return log instanceof Partition && log.topicId === topicId ? log : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Sees to it that every transaction of a shard ends: in time, and then in all of its partitions. Only the leader does; it follows the applied state, so it tells nobody what is not decided, and a new
- * leader begins again with all that is open or ending.
+ * Drives a shard's transactions to completion: times them out, sends their markers, and settles them. It runs on the
+ * leader and follows the applied state, so only final decisions are sent. A new leader resumes all unfinished ones.
  */
 import type { Timers } from '../../std/environment.ts';
 import type { MarkerSender } from './marker-sender.ts';
@@ -8,11 +8,11 @@ import type { SettlementWaiters } from './settlement-waiters.ts';
 import type { TransactionLog } from './transaction-log.ts';
 import { isCommit, isEnding, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
-/** After a takeover its producers first have to find the new coordinator. */
+/** After a failover, producers need time to find the new coordinator. */
 const TIME_LEFT_MIN_MS = 10_000;
 const RETRY_MS = 50;
 
-/** How many were decided so. */
+/** Counters. */
 export type TransactionOutcomes = Record<'committed' | 'aborted' | 'timed_out', number>;
 
 export interface TransactionEndingsOptions {
@@ -22,11 +22,11 @@ export interface TransactionEndingsOptions {
   readonly markers: Pick<MarkerSender, 'send'>;
   readonly waiters: SettlementWaiters;
   readonly stampMs: () => number;
-  /** The time on which the brokers agree; undefined: they do not. */
+  /** The cluster time. Undefined while the brokers' clocks disagree. */
   readonly agreedMs: () => number | undefined;
 }
 
-/** Of one transaction, while this broker coordinates it. */
+/** The leader's state for one unfinished transaction. */
 interface Ending {
   readonly number: number;
   isSending: boolean;
@@ -42,7 +42,7 @@ export class TransactionEndings {
     this.#options = options;
   }
 
-  /** A transactional id as it is now. `isTakenOver`: another broker coordinated it until now. */
+  /** Reacts to a transactional id's current state. `isTakenOver` is true right after a failover. */
   follow(known: TransactionalId, isTakenOver = false): void {
     const { transactionalId, number, status } = known;
     let ending = this.#endings.get(transactionalId);
@@ -65,12 +65,12 @@ export class TransactionEndings {
     }
   }
 
-  /** Those whose transactions are open or ending. */
+  /** The ids with an open or ending transaction. */
   transactionalIds(): Iterable<string> {
     return this.#endings.keys();
   }
 
-  /** Another broker coordinates from now on. */
+  /** Called on loss of leadership. */
   drop(): void {
     for (const ending of this.#endings.values()) ending.cancelTimer();
     this.#endings.clear();
@@ -80,7 +80,7 @@ export class TransactionEndings {
     return this.#endings.get(transactionalId) === ending;
   }
 
-  /** A takeover, or a clock that jumped, must not abort everything that is open. */
+  /** A failover or a clock jump must not abort all open transactions. */
   #timeLeft({ startedMs, timeoutMs }: TransactionalId): number {
     const nowMs = this.#options.agreedMs();
     if (nowMs === undefined) return timeoutMs;
@@ -94,7 +94,7 @@ export class TransactionEndings {
       log.write(
         (freshId) => ({ kind: 'timeOut', transactionalId, number, freshId, timeMs: stampMs() }),
         () => {
-          // It could not be written: what is applied has another ending.
+          // Applying the timeout replaces `ending`, so if it is still current the write failed.
           if (this.#isCurrent(transactionalId, ending)) this.#timeOutAfter(RETRY_MS, transactionalId, ending);
         },
       );
@@ -112,7 +112,7 @@ export class TransactionEndings {
     });
   }
 
-  /** Who waits proposes behind this, and so finds the transaction settled. */
+  /** Waiters are released at once: their commands follow this entry in the log. */
   #settle(transactionalId: string, ending: Ending): void {
     const { log, timers, waiters, stampMs } = this.#options;
     if (!this.#isCurrent(transactionalId, ending)) return;
@@ -124,7 +124,7 @@ export class TransactionEndings {
           const timer = timers.after(RETRY_MS, () => this.#settle(transactionalId, ending));
           ending.cancelTimer = () => timer.cancel();
         } else {
-          // Those whose commands were ahead of this one in the log began to wait after it was proposed.
+          // Commands that preceded this entry in the log began to wait only after it was proposed.
           waiters.release(number);
         }
       },

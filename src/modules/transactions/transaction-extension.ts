@@ -1,4 +1,7 @@
-/** The transaction coordinator's state on a `__transaction_state` partition. It writes no records: all that matters is in the partition's checkpoints and catch-ups. */
+/**
+ * The transaction coordinator's state on a `__transaction_state` partition. It writes no records: the state is in the
+ * partition's checkpoints and snapshot transfers.
+ */
 import type {
   ExtensionContext,
   ExtensionEffects,
@@ -10,7 +13,7 @@ import { decodeTransactionalIds, encodeTransactionalIds, transactionalIdPieces }
 
 export class TransactionExtension implements PartitionExtension {
   readonly state = new TransactionState();
-  /** Told after every command; must not propose anything before it returns. */
+  /** Called after each command for a transactional id. Must not propose synchronously. */
   onApplied: (transactionalId: string) => void = () => undefined;
 
   apply(bytes: Uint8Array, { index }: ExtensionContext): ExtensionEffects {
@@ -33,8 +36,8 @@ export class TransactionExtension implements PartitionExtension {
   }
 
   /**
-   * Nothing: restored partitions end what was open in them by themselves, and no producer of the lost cluster may go
-   * on, whichever epoch it had got to. Its next InitProducerId gives it another producer id.
+   * A restore starts empty. Partitions end their open transactions themselves, and no producer of the lost cluster may
+   * continue, whatever its epoch. Its next InitProducerId gives it a new producer id.
    */
   restoredState(): Uint8Array {
     return new Uint8Array(0);

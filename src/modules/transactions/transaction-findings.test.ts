@@ -21,14 +21,14 @@ test('a transaction hangs when it has been open for minutes', () => {
   ]);
 });
 
-test('one that is decided counts from its decision on', () => {
+test('a decided transaction is timed from its decision', () => {
   expect(findingsOf({ status: 'committing', ageMs: 300_000, unchangedMs: 10 })).toEqual([]);
   expect(findingsOf({ status: 'committing', ageMs: 40_000, unchangedMs: 40_000 })).toMatchObject([
     { code: 'transaction-not-ending' },
   ]);
 });
 
-test('the suggested commands have the id as one word', () => {
+test('the suggested commands quote the id', () => {
   const transactionalId = '--execute; echo x';
   const remedyOf = (status: 'ongoing' | 'committing') =>
     findingsOf({ transactionalId, status, ageMs: 300_000, unchangedMs: 300_000 })[0]?.remedy;

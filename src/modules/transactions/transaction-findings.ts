@@ -1,4 +1,4 @@
-/** Transactions that keep readers of committed records waiting, of those that this broker coordinates. */
+/** Reports transactions coordinated here that block `read_committed` consumers. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { named } from '../../broker/findings/named.ts';
@@ -6,7 +6,7 @@ import { flotillaCommand } from '../../std/command-text.ts';
 import type { UnfinishedTransaction } from './transaction-coordinator.ts';
 import type { TransactionSources } from './transaction-metrics.ts';
 
-/** Twice the time-out that clients ask for unless told otherwise. */
+/** Twice the clients' default transaction timeout. */
 const OPEN_MAX_MS = 120_000;
 const ENDING_MAX_MS = 30_000;
 
@@ -23,9 +23,9 @@ export function* transactionFindings({ transactions, cluster }: TransactionSourc
       code: 'transaction-hanging',
       severity: 'warning',
       problem: `${subjectOf(open)} open, ${open.length === 1 ? '' : 'the oldest '}for ${Math.floor(ageMs / 60_000)} minutes`,
-      cause: 'A producer died or hangs in the middle of a transaction, or commits rarely',
-      consequence: `Readers of committed records, retention, compaction and the export wait in ${topicsOf(open)}. The time-out of ${transactionalId} is in ${Math.max(0, Math.ceil((timeoutMs - ageMs) / 1000))} s`,
-      remedy: `Start the producer again. If it is gone for good: ${flotillaCommand('transactions', 'abort', { operand: transactionalId })}`,
+      cause: 'A producer has crashed or is stuck in a transaction, or commits rarely',
+      consequence: `Consumers with read_committed, retention, compaction and the export are waiting in ${topicsOf(open)}. The transaction of ${transactionalId} times out in ${Math.max(0, Math.ceil((timeoutMs - ageMs) / 1000))} s`,
+      remedy: `Restart the producer. If it is gone for good: ${flotillaCommand('transactions', 'abort', { operand: transactionalId })}`,
     };
   }
   const ending = all.filter(({ status, unchangedMs }) => status !== 'ongoing' && unchangedMs > ENDING_MAX_MS);
@@ -33,11 +33,11 @@ export function* transactionFindings({ transactions, cluster }: TransactionSourc
     yield {
       code: 'transaction-not-ending',
       severity: 'warning',
-      problem: `${subjectOf(ending)} decided, but not all partitions know it`,
-      cause: `A partition of ${topicsOf(ending)} has no quorum, or broker ${cluster.brokerId} does not reach its leader`,
+      problem: `${subjectOf(ending)} decided, but some partitions have no marker yet`,
+      cause: `A partition of ${topicsOf(ending)} has no quorum, or broker ${cluster.brokerId} cannot reach its leader`,
       consequence:
-        'The producer can begin no other transaction. The decision is safe, and is delivered when that is possible',
-      remedy: `Bring the brokers of these partitions back: ${flotillaCommand('transactions', 'describe', { operand: ending[0].transactionalId })}`,
+        'The producer cannot begin another transaction. The decision is durable, and the markers are being retried',
+      remedy: `Bring these partitions' brokers back online. To list the partitions: ${flotillaCommand('transactions', 'describe', { operand: ending[0].transactionalId })}`,
     };
   }
 }

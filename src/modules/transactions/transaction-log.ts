@@ -1,4 +1,4 @@
-/** The replicated log of a shard, as its commands go in: with a fresh producer id where applying one asks for it. */
+/** Proposes a shard's commands, and allocates a new producer id for those that need one. */
 
 import { CoordinatorLog, type ReplicatedLog } from '../../broker/coordinator/coordinator-log.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -10,9 +10,9 @@ export interface TransactionReplicatedLog extends ReplicatedLog {
 }
 
 export type NewProducerId = () => Promise<{ readonly errorCode: ErrorCode; readonly producerId: number }>;
-/** An outcome of apply, or why there is none. */
+/** The result of applying a command, or why it was not applied. */
 export type Proposed = Exclude<TransactionOutcome, { kind: 'needsFreshId' }>;
-/** Asked right before each proposal. Undefined: after a wait it would come too late. */
+/** Called right before each proposal. Returns undefined if the request has become stale while waiting. */
 export type NextCommand = (freshId: number | undefined) => TransactionCommand | undefined;
 
 export class TransactionLog extends CoordinatorLog {
@@ -29,16 +29,16 @@ export class TransactionLog extends CoordinatorLog {
     return this.#log.term;
   }
 
-  /** `command` is asked again with an id if the first one needed it. */
+  /** Calls `command` again with a new producer id if applying it needs one. */
   write(command: NextCommand, done: (outcome: Proposed) => void): void {
     this.#write(command, undefined, done);
   }
 
-  /** For a command that needs an id in most cases. */
+  /** Allocates the id first, for a command that usually needs one. */
   writeWithId(command: NextCommand, done: (outcome: Proposed) => void): void {
     void this.#newProducerId().then(({ errorCode, producerId }) => {
       if (errorCode !== ErrorCode.NONE) done({ kind: 'refused', errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
-      // Some clients send 0 where they have none.
+      // Some clients send 0 for "no producer id".
       else if (producerId === 0) this.writeWithId(command, done);
       else this.#write(command, producerId, done);
     });

@@ -1,8 +1,8 @@
 /**
- * What the brokers of a transaction tell each other:
+ * Transaction messages between brokers:
  *
- *     transactions.join: questions of partition leaders → the coordinator's answer to each
- *     transactions.end: ends of transactions, by the coordinator → what became of each; NONE once it is applied
+ *     transactions.join  partition leader → coordinator: returns each producer's transaction number
+ *     transactions.end   coordinator → partition leader: markers; returns NONE for each that is applied
  */
 
 import type { TransactionAnswer, TransactionEnd, TransactionQuestion } from '../../broker/partition/transaction.ts';

@@ -1,4 +1,4 @@
-/** Transactions that this broker coordinates, and what they hold back in the partitions that it leads. */
+/** Metrics of the transactions coordinated here, and of the records they hold back in partitions led here. */
 import type { Registry } from 'prom-client';
 import type { Cluster } from '../../broker/cluster/cluster.ts';
 import type { MetricTable } from '../../broker/metrics/collected-metric.ts';

@@ -13,11 +13,11 @@ const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 const PLACE = { topicId: TOPIC_ID, partition: 0 };
 const isGone = () => false;
 
-/** One shard on virtual time; what is proposed is applied one turn later, to the state that a successor takes over. */
+/** One shard on virtual time. Proposals are applied one turn later. */
 class Harness {
   readonly time = new SimulatedTime();
   readonly state = new TransactionState();
-  /** Decided transactions whose partitions have not answered. */
+  /** Decided transactions whose markers are not confirmed yet. */
   markers: DecidedTransaction[] = [];
   readonly outcomes = { committed: 0, aborted: 0, timed_out: 0 };
   isReady = true;
@@ -27,7 +27,7 @@ class Harness {
   refusesProposals = false;
   confirmsReads = true;
   index = 0;
-  /** No transactional id gets the first one. */
+  /** Starts at 0, which the shard must skip. */
   #nextId = 0;
   shard = this.newShard();
 
@@ -69,7 +69,7 @@ class Harness {
     return { kind: 'applied', index: logIndex(this.index), term: term(this.term), result };
   }
 
-  /** What a request was answered so far. */
+  /** Captures a request's response once it arrives. */
   #asked<T>(ask: (done: (answer: T) => void) => void): { answer: T | undefined } {
     const asked: { answer: T | undefined } = { answer: undefined };
     ask((answer) => {
@@ -116,7 +116,7 @@ class Harness {
     for (const transaction of markers) if (!transaction.isDropped()) transaction.confirmed();
   }
 
-  /** Another broker coordinates, with what was applied. */
+  /** Loses the leadership. */
   async moveAway(): Promise<void> {
     this.isReady = false;
     this.isLeader = false;
@@ -142,7 +142,7 @@ beforeEach(() => {
 });
 
 describe('TransactionShard', () => {
-  it('answers the end of a transaction when its partitions have it, and begins the next one behind it', async () => {
+  it('responds to EndTxn once all markers are written, and then opens the next transaction', async () => {
     await harness.open();
     const ended = harness.end(FIRST, true);
     await harness.time.runFor(100);
@@ -158,7 +158,7 @@ describe('TransactionShard', () => {
     expect(harness.state.get('t')).toMatchObject({ status: 'ongoing', number: harness.index });
   });
 
-  it('does not wait for ever for a partition', async () => {
+  it('does not wait forever for a partition', async () => {
     await harness.open();
     const ended = harness.end(FIRST, true);
     await harness.time.runFor(999);
@@ -171,7 +171,7 @@ describe('TransactionShard', () => {
     expect(harness.state.get('t')?.status).toBe('committing');
   });
 
-  it('tells all partitions again after a takeover', async () => {
+  it('resends all markers after a failover', async () => {
     await harness.open();
     const ended = harness.end(FIRST, true);
     await harness.time.runFor(10);
@@ -188,7 +188,7 @@ describe('TransactionShard', () => {
     expect(harness.state.get('t')?.status).toBe('committed');
   });
 
-  it('settles a transaction also if that could not be written at first', async () => {
+  it('retries a settled entry that could not be written', async () => {
     await harness.open();
     const ended = harness.end(FIRST, false);
     await harness.time.runFor(0);
@@ -217,7 +217,7 @@ describe('TransactionShard', () => {
     expect(joined.answer).toBe(ErrorCode.PRODUCER_FENCED);
   });
 
-  it('gives the producers of a coordinator that is gone time to come back', async () => {
+  it('gives producers time to reconnect after a failover', async () => {
     await harness.open();
     harness.agreedMs = 9_000_000;
     await harness.moveAway();
@@ -228,7 +228,7 @@ describe('TransactionShard', () => {
     expect(harness.markers).toHaveLength(1);
   });
 
-  it('lets only the last of several newcomers go on', async () => {
+  it('initializes only the last of several concurrent new producers', async () => {
     await harness.open();
     const first = harness.init();
     await harness.time.runFor(0);
@@ -240,7 +240,7 @@ describe('TransactionShard', () => {
     expect(second.answer).toEqual({ errorCode: ErrorCode.NONE, identity: { producerId: 1, producerEpoch: 2 } });
   });
 
-  it('tells a partition whether it is in the transaction, and adds it where the client relies on that', async () => {
+  it('tells a partition whether it is in the transaction, and adds it implicitly on request', async () => {
     harness.init();
     await harness.time.runFor(0);
     expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'refused', errorCode: ErrorCode.TRANSACTION_ABORTABLE });
@@ -255,14 +255,14 @@ describe('TransactionShard', () => {
     expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'busy' });
   });
 
-  it('confirms by a quorum that a no is not old', async () => {
+  it('confirms a rejection with a quorum', async () => {
     harness.init();
     await harness.time.runFor(0);
     harness.confirmsReads = false;
     expect(await harness.ask(FIRST, 0)).toEqual({ kind: 'busy' });
   });
 
-  it('waits for its own state, and sends clients away when another broker coordinates', async () => {
+  it('waits while loading, and returns NOT_COORDINATOR after losing leadership', async () => {
     harness.isReady = false;
     harness.shard = harness.newShard();
     const waiting = harness.init();
@@ -276,14 +276,14 @@ describe('TransactionShard', () => {
     expect(harness.join(FIRST).answer).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
-  it('does not propose a newcomer that was repeated while it waited for a producer id', async () => {
+  it('does not propose an init that was retried while it waited for a producer id', async () => {
     const [, second] = [harness.init(), harness.init()];
     await harness.time.runFor(0);
     expect(second.answer?.identity).toEqual(harness.state.get('t')?.current);
     expect(harness.index).toBe(1);
   });
 
-  it('lets a request go on whose command was just ahead of the one that settles', async () => {
+  it('resumes a request whose command came just before the settled entry', async () => {
     await harness.open();
     harness.end(FIRST, true);
     await harness.time.runFor(0);
@@ -293,7 +293,7 @@ describe('TransactionShard', () => {
     expect(joined.answer).toBe(ErrorCode.NONE);
   });
 
-  it('adds the partitions that ask together with one entry, and has them ask again if that fails', async () => {
+  it('adds partitions of one request with one entry, and has them retry if that fails', async () => {
     harness.init();
     await harness.time.runFor(0);
     const questions = [0, 1].map((partition) => ({
@@ -317,7 +317,7 @@ describe('TransactionShard', () => {
     { waitMs: 300, confirmsReads: true, status: 'committing', wasHeld: false },
     { waitMs: 100, confirmsReads: false, status: 'ongoing', wasHeld: false },
   ])(
-    'holds a commit back for a backup, and says if that is not certain: %o',
+    'delays a commit for a backup, and reports if the hold is uncertain: %o',
     async ({ waitMs, confirmsReads, status, wasHeld }) => {
       await harness.open();
       await new Promise((resolve) => harness.shard.holdCommits('round', 250, resolve));
@@ -332,7 +332,7 @@ describe('TransactionShard', () => {
     },
   );
 
-  it('takes no more than 20,000 ids until some were idle for an hour, and expires any number in one round', async () => {
+  it('limits ids to 20,000 until some have been idle for an hour, and expires any number in one round', async () => {
     for (let freshId = 1; freshId <= 20_000; freshId++) {
       const init = { transactionalId: `${freshId}`, identity: undefined, timeoutMs: 1, freshId, timeMs: 1_000_000 };
       harness.state.apply({ kind: 'init', ...init }, ++harness.index);
@@ -351,7 +351,7 @@ describe('TransactionShard', () => {
     expect(harness.state.size).toBe(0);
   });
 
-  it('forgets transactional ids that nobody used for long', async () => {
+  it('expires idle transactional ids', async () => {
     harness.init();
     await harness.time.runFor(0);
     harness.shard.expire(1_099_000);

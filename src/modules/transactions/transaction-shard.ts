@@ -1,7 +1,7 @@
 /**
- * The transactional ids of one `__transaction_state` partition, on the broker that leads it: makes each request durable before it is answered.
- *
- * What is decided follows from the applied state alone (transaction-state.ts). A command that finds the last transaction still ending waits and is proposed again, for transaction.settle.wait.ms.
+ * Serves the transactional ids of one `__transaction_state` partition on its leader. Each change is durable before its
+ * response, and is decided by the applied state alone (transaction-state.ts). A command that finds the previous
+ * transaction still ending is retried for up to transaction.settle.wait.ms.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { Clock, Timers } from '../../std/environment.ts';
@@ -21,7 +21,7 @@ import {
 import { isIn, type TransactionState } from './transaction-state.ts';
 import { isEnding, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
-/** Above, those that nobody used for an hour make room. */
+/** At this limit, ids that have been idle for an hour are evicted. */
 const TRANSACTIONAL_IDS_MAX = 20_000;
 const UNUSED_FOR_ROOM_MS = 60 * 60_000;
 const FORGOTTEN_AT_A_TIME_MAX = 1_000;
@@ -43,20 +43,20 @@ export interface TransactionShardOptions {
   readonly markers: Pick<MarkerSender, 'send'>;
   readonly outcomes: TransactionOutcomes;
   readonly newProducerId: NewProducerId;
-  /** What changes are stamped with. An integer. */
+  /** An integer timestamp for commands. */
   readonly stampMs: () => number;
-  /** The time on which the brokers agree; undefined: they do not. */
+  /** The cluster time. Undefined while the brokers' clocks disagree. */
   readonly agreedMs: () => number | undefined;
 }
 
 interface TransactionRequest {
   readonly transactionalId: string;
-  /** Nobody waits for the answer any more. Asked before each proposal, so that no wait makes a request a late one. */
+  /** Whether the client has given up. Checked before each proposal, because a request can go stale while waiting. */
   isGone(): boolean;
 }
 
 export interface InitRequest extends TransactionRequest {
-  /** Undefined: the client has none. */
+  /** Undefined for a new producer. */
   readonly identity: ProducerIdentity | undefined;
   readonly timeoutMs: number;
 }
@@ -69,13 +69,13 @@ export interface JoinRequest extends TransactionRequest {
 export interface EndRequest extends TransactionRequest {
   readonly identity: ProducerIdentity;
   readonly isCommitted: boolean;
-  /** The client takes the new identity from the answer. */
+  /** The response gives the client a new identity. */
   readonly isRenewing: boolean;
 }
 
 export interface TransactionResult {
   readonly errorCode: ErrorCode;
-  /** With NONE: what the client must use from now on. */
+  /** On success, the identity that the client must use from now on. */
   readonly identity: ProducerIdentity;
 }
 
@@ -89,7 +89,7 @@ export class TransactionShard {
   readonly #waiters: SettlementWaiters;
   readonly #hold: CommitHold;
   readonly #endings: TransactionEndings;
-  /** Refuses the last newcomer that has no answer yet, by transactional id. */
+  /** By transactional id, a callback that fails the pending init of a new producer. */
   readonly #newcomers = new Map<string, () => void>();
   #isForgetting = false;
 
@@ -115,7 +115,6 @@ export class TransactionShard {
     );
   }
 
-  /** This broker coordinates no more. */
   resign(): void {
     this.#endings.drop();
     this.#hold.drop();
@@ -128,12 +127,12 @@ export class TransactionShard {
     if (known !== undefined && this.availability() === ErrorCode.NONE) this.#endings.follow(known);
   }
 
-  /** NONE if this broker may answer for the shard's transactional ids. */
+  /** NONE if this broker may serve the shard's transactional ids. */
   availability(): ErrorCode {
     return this.#log.availability();
   }
 
-  /** Gives a producer its identity, once what its predecessor left open has ended. */
+  /** Assigns a producer's identity, after its predecessor's open transaction has ended. */
   init(request: InitRequest, done: (result: TransactionResult) => void): void {
     const { transactionalId, identity, timeoutMs } = request;
     let isOver = false;
@@ -145,7 +144,7 @@ export class TransactionShard {
     };
     const supersede = (): void => finish(refusedWith(ErrorCode.CONCURRENT_TRANSACTIONS));
     if (identity === undefined) {
-      // A client that repeats its request would else be fenced by its own first one.
+      // Otherwise a client's first request could fence its own retry.
       this.#newcomers.get(transactionalId)?.();
       this.#newcomers.set(transactionalId, supersede);
     }
@@ -165,7 +164,7 @@ export class TransactionShard {
     );
   }
 
-  /** Adds partitions to the transaction of a producer, which begins with the first. */
+  /** Adds partitions to a producer's transaction, and opens one if needed. */
   join({ isGone, ...join }: JoinRequest, done: (errorCode: ErrorCode) => void): void {
     const { transactionalId, identity, partitions } = join;
     const known = this.#state.get(transactionalId);
@@ -181,7 +180,7 @@ export class TransactionShard {
     );
   }
 
-  /** Decides a transaction. Answered when all partitions have the decision, or after transaction.settle.wait.ms. */
+  /** Decides a transaction. Responds when all partitions have the marker, or after transaction.settle.wait.ms. */
   end({ isGone, ...end }: EndRequest, done: (result: TransactionResult) => void): void {
     const { stampMs, config } = this.#options;
     const command: NextCommand = (freshId) =>
@@ -198,29 +197,29 @@ export class TransactionShard {
     );
   }
 
-  /** See {@link CommitHold}. False: this broker does not coordinate. */
+  /** See {@link CommitHold}. Reports false if this broker is not the coordinator. */
   holdCommits(name: string, limitMs: number, done: (isHeld: boolean) => void): void {
     if (this.availability() === ErrorCode.NONE) this.#hold.begin(name, limitMs, () => done(true));
     else done(false);
   }
 
-  /** True if nobody decided a commit since {@link holdCommits} answered, neither this broker nor a successor. */
+  /** Reports true if neither this broker nor a successor has decided a commit since {@link holdCommits}. */
   releaseCommits(name: string, done: (wasHeld: boolean) => void): void {
     if (this.#hold.end(name)) this.#log.confirmed((unavailable) => done(unavailable === ErrorCode.NONE));
     else done(false);
   }
 
-  /** Transactions that are open or ending; none unless this broker coordinates. */
+  /** Open and ending transactions. Empty unless this broker is the coordinator. */
   unfinished(): TransactionalId[] {
     return [...this.#endings.transactionalIds()].flatMap((transactionalId) => this.#state.get(transactionalId) ?? []);
   }
 
-  /** The applied state, confirmed by a quorum not to be old. */
+  /** A linearizable read of the applied state. */
   read(done: (errorCode: ErrorCode, state: TransactionState) => void): void {
     this.#log.confirmed((unavailable) => done(unavailable, this.#state));
   }
 
-  /** Proposes the removal of transactional ids that nobody used for transactional.id.expiration.ms. `nowMs`: a time on which the brokers agree. */
+  /** Proposes the removal of ids idle for transactional.id.expiration.ms. `nowMs` must be the cluster time. */
   expire(nowMs: number): void {
     this.#forget(nowMs - this.#options.config.idExpirationMs, this.#state.size);
   }
@@ -230,7 +229,7 @@ export class TransactionShard {
     if (nowMs !== undefined) this.#forget(nowMs - UNUSED_FOR_ROOM_MS, FORGOTTEN_AT_A_TIME_MAX);
   }
 
-  /** The `count` longest unused ones at most. */
+  /** Removes up to `count` ids, least recently used first. */
   #forget(touchedMaxMs: number, count: number): void {
     if (this.#isForgetting || this.availability() !== ErrorCode.NONE) return;
     const unused = [...this.#state.all()]
@@ -258,7 +257,7 @@ export class TransactionShard {
     });
   }
 
-  /** Writes a command, again after the end of the transaction that is in its way. */
+  /** Writes a command, and retries once the previous transaction has settled. */
   #untilSettled(
     transactionalId: string,
     write: (written: (outcome: Proposed) => void) => void,
@@ -269,7 +268,7 @@ export class TransactionShard {
     const attempt = (): void => {
       const leftMs = endMs - clock.monotonicMs();
       const unavailable = this.availability();
-      // It takes over just now.
+      // This broker has just become the leader.
       if (unavailable === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && leftMs > 0) {
         return this.#waiters.wait(undefined, leftMs, attempt);
       }

@@ -18,7 +18,7 @@ import { decodeTransactionalIds, encodeTransactionalIds, type TransactionStatus 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 const PARTITIONS = [{ topicId: TOPIC_ID, partition: 0 }];
 
-/** The state behind one transactional id, with a log that counts. */
+/** Applies commands for one transactional id at increasing log indexes. */
 class Log {
   readonly state = new TransactionState();
   index = 0;
@@ -67,7 +67,7 @@ class Log {
 const OWNER = { producerId: 1, producerEpoch: 3 };
 const NEXT = { producerId: 1, producerEpoch: 4 };
 
-/** The owner has replaced (1, 2) by (1, 3) and brought its transaction, if any, to the status. */
+/** The producer has moved from (1, 2) to (1, 3), and its transaction has the given status. */
 function logAt(status: TransactionStatus): Log {
   const log = new Log();
   log.init();
@@ -89,7 +89,7 @@ const brief = (outcome: TransactionOutcome): Expected | 'needsFreshId' => {
   return outcome.kind === 'done' ? 'ok' : outcome.kind;
 };
 
-/** The answer at each status, in the order of {@link STATUSES}, and the status and identity afterwards where they change. */
+/** The expected result for each status, in the order of {@link STATUSES}. */
 const TABLE: readonly { name: string; run: (log: Log) => TransactionOutcome; answers: readonly Expected[] }[] = [
   { name: 'a newcomer', run: (log) => log.init(), answers: ['ok', 'unsettled', 'unsettled', 'unsettled', 'ok', 'ok'] },
   {
@@ -134,12 +134,12 @@ const TABLE: readonly { name: string; run: (log: Log) => TransactionOutcome; ans
 
 describe('TransactionState', () => {
   for (const { name, run, answers } of TABLE) {
-    it(`answers by the status: ${name}`, () => {
+    it(`responds according to the status: ${name}`, () => {
       expect(STATUSES.map((status) => brief(run(logAt(status))))).toEqual(answers);
     });
   }
 
-  it('gives a new identity to each newcomer, and aborts what its predecessor left open', () => {
+  it("gives each new producer a new identity, and aborts its predecessor's open transaction", () => {
     const log = logAt('ongoing');
     const { number } = log.id;
     log.init();
@@ -150,7 +150,7 @@ describe('TransactionState', () => {
     expect([log.join(OWNER), log.end(false, false, OWNER), log.init(OWNER)].map(brief)).toEqual([90, 90, 90]);
   });
 
-  it('gives the same answer again to an owner that did not hear it', () => {
+  it('returns the same result to a retry', () => {
     const log = logAt('ongoing');
     expect(log.end(true, true)).toMatchObject({ kind: 'done', identity: NEXT });
     expect(log.end(true, true, OWNER)).toMatchObject({ kind: 'done', identity: NEXT });
@@ -160,7 +160,7 @@ describe('TransactionState', () => {
     expect(log.init(OWNER)).toMatchObject({ kind: 'done', identity: NEXT });
   });
 
-  it('aborts a transaction that takes too long, fences its producer, and lets it go on', () => {
+  it('aborts a timed-out transaction, fences its epoch, and lets its producer recover', () => {
     const log = logAt('ongoing');
     log.timeOut();
     expect(log.id).toMatchObject({ status: 'aborting', marker: NEXT, current: NEXT });
@@ -171,7 +171,7 @@ describe('TransactionState', () => {
     expect(log.init(OWNER)).toMatchObject({ kind: 'done', identity: NEXT });
   });
 
-  it('ignores what comes too late for its transaction', () => {
+  it('ignores commands for an earlier transaction', () => {
     const log = logAt('committed');
     const { number } = log.id;
     log.join();
@@ -198,7 +198,7 @@ describe('TransactionState', () => {
     });
   });
 
-  it('takes no more partitions than it may have', () => {
+  it('limits the partitions of a transaction', () => {
     const log = logAt('ongoing');
     const partitions = Array.from({ length: TRANSACTION_PARTITIONS_MAX }, (_, partition) => ({
       topicId: TOPIC_ID,
@@ -210,7 +210,7 @@ describe('TransactionState', () => {
     );
   });
 
-  it('forgets what nobody used since, and never an open transaction', () => {
+  it('expires idle ids, but never an open transaction', () => {
     for (const status of STATUSES) {
       const log = logAt(status);
       const unused = [{ transactionalId: 't', number: log.id.number }];
@@ -221,7 +221,7 @@ describe('TransactionState', () => {
     }
   });
 
-  it('keeps its promises whatever comes', () => {
+  it('keeps its invariants under random commands', () => {
     const identity = fc.constantFrom('current', 'before', 'ended', 'first', 'none');
     const step = fc.record({
       what: fc.constantFrom('init', 'join', 'join', 'end', 'end', 'timeOut', 'settled', 'settled', 'restart'),
@@ -275,7 +275,7 @@ describe('TransactionState', () => {
   });
 });
 
-it('lets nobody begin a transaction with the epoch that fences all producers, as its marker would need a higher one', () => {
+it('rejects a new transaction in the epoch that fences all producers, because its marker would need a higher one', () => {
   const log = new Log();
   log.init();
   log.apply({ kind: 'fenceAll' });

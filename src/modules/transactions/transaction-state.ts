@@ -1,23 +1,24 @@
 /**
- * All transactional ids of one `__transaction_state` partition, as every replica applies them. `apply` is pure: times and fresh producer ids come with the command.
+ * The applied state of one `__transaction_state` partition. `apply` is deterministic: times and new producer ids come
+ * with the command.
  *
- * A producer's identity is (id, epoch), and only the newest one of a transactional id may act. The others are known for what they may still ask: how their last transaction ended, and for their
- * successor if its answer was lost.
+ * A producer's identity is its id and epoch, and only the newest one of a transactional id may act. Recent older ones
+ * are remembered to serve retries of EndTxn and InitProducerId whose responses were lost.
  */
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
 import type { ProducerIdentity, TransactionCommand, TransactionPartition } from './transaction-command.ts';
 import { isCommit, isEnding, isSameIdentity, isUnfinished, type TransactionalId } from './transactional-id.ts';
 
-/** Markers may have one more, so that they fence whoever had the last. */
+/** One epoch is reserved for the marker that fences this one. */
 export const LAST_EPOCH = 32_766;
 export const TRANSACTION_PARTITIONS_MAX = 10_000;
 
 export type TransactionOutcome =
-  /** With the identity that the client must use from now on, and the number of the transaction that it began, joined or ended. */
+  /** With the client's identity from now on, and the number of the transaction. */
   | { readonly kind: 'done'; readonly identity: ProducerIdentity; readonly number: number }
-  /** The last transaction is still ending: to be proposed again when it is settled. */
+  /** The previous transaction is still ending. Retry when it has settled. */
   | { readonly kind: 'unsettled' }
-  /** To be proposed again with a fresh producer id. */
+  /** Retry with a new producer id. */
   | { readonly kind: 'needsFreshId' }
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode };
 
@@ -52,7 +53,7 @@ export class TransactionState {
     return this.#ids.values();
   }
 
-  /** Sorted, so that replicas with equal state give equal bytes. */
+  /** Sorted, so that replicas with equal state write identical checkpoints. */
   snapshot(): TransactionalId[] {
     return [...this.#ids.values()].sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
   }
@@ -62,7 +63,7 @@ export class TransactionState {
     for (const each of transactionalIds) this.#ids.set(each.transactionalId, each);
   }
 
-  /** `index` is that of the command in the log. */
+  /** `index` is the command's log index. */
   apply(command: TransactionCommand, index: number): TransactionOutcome {
     if (command.kind === 'forget') return this.#forget(command);
     if (command.kind === 'fenceAll') return this.#fenceAll();
@@ -159,7 +160,7 @@ export class TransactionState {
       return isSameDecision ? done(known) : refused(ErrorCode.INVALID_TXN_STATE);
     }
     if (isEnding(known)) return UNSETTLED;
-    // Nothing was written, so there is nothing to commit. An abort succeeds all the same: clients send one to be sure.
+    // There is nothing to commit. An abort still succeeds, because clients send one as a precaution.
     if (status !== 'ongoing' && isCommitted) return refused(ErrorCode.INVALID_TXN_STATE);
     const next = isRenewing ? successor(current, freshId) : current;
     if (next === undefined) return NEEDS_FRESH_ID;
@@ -197,7 +198,7 @@ export class TransactionState {
     return DONE_FOR_NOBODY;
   }
 
-  /** Aborts what is open, and leaves no epoch to any producer id: each producer has to start again with a new one. */
+  /** Aborts open transactions and exhausts all epochs, so that every producer must get a new id. */
   #fenceAll(): TransactionOutcome {
     for (const known of this.#ids.values()) {
       const current = { producerId: known.current.producerId, producerEpoch: LAST_EPOCH + 1 };
@@ -208,7 +209,7 @@ export class TransactionState {
     return DONE_FOR_NOBODY;
   }
 
-  /** For whoever did not ask for it: the marker fences the producer in every partition, too. */
+  /** An abort that the producer did not request. The marker's higher epoch also fences it in every partition. */
   #abort(known: TransactionalId, next: ProducerIdentity, timeMs: number): TransactionOutcome {
     const marker = following(known.current);
     return this.#set({ ...known, status: 'aborting', marker, current: next, touchedMs: timeMs });
@@ -237,13 +238,13 @@ export function isIn(
   return isOpen && missingOf(wanted, known.partitions).length === 0;
 }
 
-/** Each of them once. */
+/** The distinct partitions of `wanted` that are not in `joined`. */
 function missingOf(
   wanted: readonly TransactionPartition[],
   joined: readonly TransactionPartition[],
 ): TransactionPartition[] {
   const missing = new Map(wanted.map((each) => [nameOf(each), each]));
-  // Thousands of partitions may ask one by one: no name is made for those that can not be meant.
+  // Thousands of partitions may join one by one, so avoid building keys for those that cannot match.
   const numbers = new Set(wanted.map(({ partition }) => partition));
   for (const each of joined) if (numbers.has(each.partition)) missing.delete(nameOf(each));
   return [...missing.values()];

@@ -1,4 +1,4 @@
-/** What the coordinator remembers of one transactional id, and the bytes of all of them in a checkpoint. */
+/** The coordinator's state for one transactional id, and its encoding in checkpoints. */
 
 import { snapshotPieces } from '../../broker/coordinator/snapshot-pieces.ts';
 import { Message } from '../../kafka-protocol/codec.ts';
@@ -11,10 +11,10 @@ import {
   type TransactionPartition,
 } from './transaction-command.ts';
 
-/** From "committing" and "aborting" on the decision is for ever; "committed" and "aborted": all partitions have it. */
+/** The decision is final from `committing` or `aborting` on. `committed` and `aborted` follow the last marker. */
 export type TransactionStatus = 'empty' | 'ongoing' | 'committing' | 'aborting' | 'committed' | 'aborted';
 
-/** How the last transaction of an identity ended, for a client that did not hear it. */
+/** How an identity's last transaction ended, for a client that retries EndTxn. */
 export interface EndedTransaction {
   readonly identity: ProducerIdentity;
   readonly isCommitted: boolean;
@@ -23,19 +23,19 @@ export interface EndedTransaction {
 
 export interface TransactionalId {
   readonly transactionalId: string;
-  /** The one that the client must use now. */
+  /** The identity that the client must use now. */
   readonly current: ProducerIdentity;
   readonly status: TransactionStatus;
-  /** Of the last transaction: the log index of the entry that opened it. 0 before there was one. */
+  /** The log index of the entry that opened the last transaction, or 0. */
   readonly number: number;
   readonly partitions: readonly TransactionPartition[];
   readonly startedMs: number;
   readonly timeoutMs: number;
-  /** What the partitions are told while the transaction ends. */
+  /** The identity in the markers, while the transaction is ending. */
   readonly marker: ProducerIdentity | undefined;
-  /** Undefined once a newcomer fenced it. */
+  /** Cleared when a new producer takes the id. */
   readonly ended: EndedTransaction | undefined;
-  /** The one that its owner replaced with its last InitProducerId. */
+  /** The identity that the same producer had before its last InitProducerId. */
   readonly before: ProducerIdentity | undefined;
   /** Cluster time of the last change. */
   readonly touchedMs: number;
@@ -45,7 +45,6 @@ export function isEnding({ status }: Pick<TransactionalId, 'status'>): boolean {
   return status === 'committing' || status === 'aborting';
 }
 
-/** Its transaction is open, or some partition may not know yet that it ended. */
 export function isUnfinished(known: Pick<TransactionalId, 'status'>): boolean {
   return known.status === 'ongoing' || isEnding(known);
 }
@@ -58,7 +57,7 @@ export function isSameIdentity(one: ProducerIdentity, other: ProducerIdentity | 
   return one.producerId === other?.producerId && one.producerEpoch === other.producerEpoch;
 }
 
-/** Numbers on disk: never reused. */
+/** The positions are stored on disk. Never reorder or reuse them. */
 const STATUS: readonly TransactionStatus[] = ['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'];
 const FORMAT = 0;
 const VERSIONS = { min: 0, max: 0 };

@@ -1,7 +1,7 @@
 /**
- * How the keeper of the backup has all coordinators hold their commits back (commit-hold.ts):
+ * Lets the backup leader delay commits on all coordinators (commit-hold.ts):
  *
- *     transactions.hold, transactions.release: name, limit → the partitions of `__transaction_state` that it worked for
+ *     transactions.hold, transactions.release: name, limit → the `__transaction_state` partitions that succeeded
  */
 import { Message } from '../../kafka-protocol/codec.ts';
 import { array, int32, string } from '../../kafka-protocol/schema.ts';
@@ -19,12 +19,12 @@ const question = new Message('CommitHold', VERSIONS, VERSIONS, { name: string('0
 const answer = new Message('CommitsHeld', VERSIONS, VERSIONS, { partitions: array('0+', 'int32') });
 
 export interface Hold {
-  /** No other hold has it. */
+  /** Must be unique. */
   readonly name: string;
   readonly limitMs: number;
 }
 
-/** Runs `work`, and gives the partitions of `__transaction_state` that certainly decided no commit meanwhile. */
+/** Runs `work`, and returns the `__transaction_state` partitions that certainly decided no commit meanwhile. */
 export async function withoutCommits(
   raft: Pick<RaftGroups, 'request'>,
   { brokers, ...hold }: Hold & { readonly brokers: readonly BrokerId[] },
@@ -42,7 +42,6 @@ export async function withoutCommits(
   return new Set(held.flatMap((partitions, at) => partitions.filter((partition) => released[at]!.includes(partition))));
 }
 
-/** `shards`: by partition. */
 export function serveCommitHolds(raft: Pick<RaftGroups, 'serve'>, shards: ReadonlyMap<number, TransactionShard>): void {
   const serve = (
     service: string,

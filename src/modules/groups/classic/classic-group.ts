@@ -1,14 +1,15 @@
 /**
- * A consumer group of the classic protocol on the broker that leads its `__consumer_offsets` partition: joins, syncs, heartbeats, sessions.
+ * A consumer group of the classic protocol, on the leader of its `__consumer_offsets` partition.
  *
  *     Empty ──join──► PreparingRebalance ──all joined──► CompletingRebalance ──assignment durable──► Stable
- *       ▲                  ▲    │ nobody left                  │ join, leave, expiry                   │ join, leave, expiry
- *       └──────────────────┼────┘                              │                                       │
- *                          └──────────────────────────────────┴───────────────────────────────────────┘
+ *       ▲                  ▲    │ no members                  │ join, leave, expiry   join, leave, expiry │
+ *       └──────────────────┼────┘                             │                                           │
+ *                          └──────────────────────────────────┴───────────────────────────────────────────┘
  *     any ──coordinator moved or group deleted──► Dead
  *
- * Promises: requests are taken synchronously and answered exactly once, through their callback; a generation is handed to members as assigned only after it is durable together with
- * its assignment; a parked member never expires. All of it is the leader's own and starts afresh on takeover from what is durable.
+ * Requests are handled synchronously, and each callback is called exactly once. Members get an assignment only after it
+ * is durable with its generation. A member with a parked request never expires. This state exists only on the leader; a
+ * new leader starts from the durable state.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import { assert } from '../../../std/assert.ts';
@@ -33,16 +34,16 @@ import { commonProtocols, sameProtocols, selectProtocol } from './select-protoco
 /** What a group needs from its coordinator. */
 export interface GroupHost extends RosterHost {
   readonly config: GroupConfig;
-  /** A member id never given before; Kafka's form `prefix-uuid`. */
+  /** A unique member id, in Kafka's form `prefix-uuid`. */
   newMemberId(prefix: string): string;
-  /** Leader-resolved time for what becomes durable. */
+  /** The leader's time, for durable state. */
   timestampMs(): number;
-  /** Makes a generation durable; `done` with NONE after it was applied, never before this returns. */
+  /** Makes a generation durable. `done` gets NONE after apply, and is never called synchronously. */
   persist(group: DurableGroup, done: (errorCode: ErrorCode) => void): void;
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** A client may give a rebalance time-out of 0: absent static members are not asked after more often than this. */
+/** The shortest interval between checks for absent static members, since a rebalance timeout may be 0. */
 const ABSENCE_CHECK_MIN_MS = 1000;
 const PERSIST_EMPTY_RETRY_MS = 1000;
 
@@ -55,17 +56,16 @@ export class ClassicGroup {
   #protocolType: string;
   #protocolName: string | undefined;
   #leader: string | undefined;
-  /** Ends the running phase: waiting for joins, or for syncs. */
+  /** Ends the current wait for joins or syncs. */
   #phaseTimer: TimerHandle | undefined;
-  /** Initial rebalance of an empty group: the wait is extended while members arrive, up to here. */
+  /** The deadline up to which new members extend the initial rebalance of an empty group. */
   #initialJoinUntilMs: number | undefined;
   #assignmentInFlight = false;
-  /** With it the group can not be stored. It hears so when it joins again, where clients expect it. */
+  /** The member that made the group too large to store. Its next JoinGroup fails, where clients expect the error. */
   #surplus: string | undefined;
-  /** Latest generation that is durable with its assignment: commits are checked against it when they are applied. */
+  /** The latest generation that is durable with its assignment. Commits are checked against it at apply. */
   #assignedGeneration = -1;
 
-  /** `durable`: the generation that a predecessor made durable, if any. */
   constructor(groupId: string, host: GroupHost, durable: DurableGroup | undefined) {
     this.groupId = groupId;
     this.#host = host;
@@ -79,7 +79,7 @@ export class ClassicGroup {
     this.#state = 'Stable';
     this.#assignedGeneration = this.#generation;
     for (const member of this.#roster.members()) this.#roster.renewSession(member);
-    // Without a leader a member left after the assignment was made: its share belongs to nobody until the group rebalances.
+    // No leader means that a member left after the assignment, so its partitions are unassigned.
     if (this.#leader === undefined) this.#prepareRebalance();
   }
 
@@ -92,7 +92,7 @@ export class ClassicGroup {
   get protocolType(): string {
     return this.#protocolType;
   }
-  /** No member, none expected, nothing in the making: may be forgotten, as what is durable says the same. */
+  /** No current or pending members, so the durable state describes the group fully. */
   get isIdle(): boolean {
     return this.#state === 'Empty' && this.#roster.pendingCount === 0;
   }
@@ -152,7 +152,7 @@ export class ClassicGroup {
   }
 
   #joinKnown(request: JoinRequest, done: (result: JoinResult) => void): void {
-    // Ids are promised to dynamic members only: with somebody's instance id two members would hold one instance.
+    // Pending ids are for dynamic members only. Otherwise two members could share one instance id.
     if (request.groupInstanceId === null && this.#roster.stopExpecting(request.memberId)) {
       return this.#joinNew(request.memberId, request, done);
     }
@@ -179,7 +179,7 @@ export class ClassicGroup {
     this.#completeJoinIfAllJoined();
   }
 
-  /** A static member came back without its id (KIP-345): it takes the place of its predecessor, which is fenced. */
+  /** A static member that rejoins without a member id replaces and fences its predecessor (KIP-345). */
   #replaceStatic(old: GroupMember, request: JoinRequest, done: (result: JoinResult) => void): void {
     assert(old.groupInstanceId !== null, 'Replaced member is not static');
     this.#roster.remove(old, ErrorCode.FENCED_INSTANCE_ID);
@@ -194,19 +194,19 @@ export class ClassicGroup {
     const changesNothing =
       selectProtocol(this.#roster.members()) === this.#protocolName && !this.#isResubscribed(old, member);
     if (this.#state !== 'Stable' || !changesNothing) return this.#parkForRebalance(member, done);
-    // No rebalance: the same generation goes on with the new id, once that is durable.
+    // No rebalance: the generation continues with the new member id, once that is durable.
     this.#host.persist(
       this.#durable((present) => present.assignment),
       (errorCode) => {
         if (this.#roster.get(memberId) !== member) return done(joinError(ErrorCode.UNKNOWN_MEMBER_ID, memberId));
         if (errorCode !== ErrorCode.NONE) return done(joinError(errorCode, memberId));
         if (this.#state === 'Dead') return done(joinError(ErrorCode.NOT_COORDINATOR, memberId));
-        // A rebalance began meanwhile: it joins that one, as older clients stop at REBALANCE_IN_PROGRESS here.
+        // Join a rebalance that began meanwhile, because older clients treat REBALANCE_IN_PROGRESS here as fatal.
         if (this.#state !== 'Stable') return this.#parkForRebalance(member, done);
         const skipAssignment = wasLeader && request.supportsSkippingAssignment;
         done({
           ...this.#joinResult(member),
-          // Below JoinGroup 9 the old leader's id keeps a returning leader from assigning anew.
+          // Before JoinGroup 9, reporting the old leader id keeps a returning leader from assigning again.
           leader: skipAssignment || !wasLeader ? (this.#leader ?? '') : old.memberId,
           skipAssignment,
           members: skipAssignment ? this.#memberMetadata() : [],
@@ -215,13 +215,13 @@ export class ClassicGroup {
     );
   }
 
-  /** Kafka leaves a static member's new subscription unnoticed until the next rebalance; here it starts one. */
+  /** A static member's changed subscription triggers a rebalance here. Kafka ignores it until the next one. */
   #isResubscribed(old: GroupMember, member: GroupMember): boolean {
     if (this.#protocolType !== CONSUMER_PROTOCOL_TYPE) return false;
     return !isSameSubscription(old.metadataFor(this.#protocolName), member.metadataFor(this.#protocolName));
   }
 
-  /** Joins the rebalance that is under way, or begins one. */
+  /** Joins the rebalance in progress, or starts one. */
   #parkForRebalance(member: GroupMember, done: (result: JoinResult) => void): void {
     this.#park(member, done);
     if (this.#state === 'PreparingRebalance') this.#completeJoinIfAllJoined();
@@ -229,7 +229,7 @@ export class ClassicGroup {
   }
 
   #park(member: GroupMember, done: (result: JoinResult) => void): void {
-    // A client that repeats a parked JoinGroup on a new connection has given up on the first.
+    // A client that retries a parked JoinGroup on a new connection has abandoned the first request.
     member.answerJoin(joinError(ErrorCode.REBALANCE_IN_PROGRESS, member.memberId));
     member.awaitingJoin = done;
   }
@@ -256,7 +256,7 @@ export class ClassicGroup {
     this.#extendInitialJoin();
   }
 
-  /** An empty group waits for company before its first generation (group.initial.rebalance.delay.ms), again for each arrival, never beyond the rebalance time-out. */
+  /** Restarts group.initial.rebalance.delay.ms for each new member, up to the rebalance timeout. */
   #extendInitialJoin(): void {
     if (this.#initialJoinUntilMs === undefined) return;
     const remainingMs = Math.max(0, this.#initialJoinUntilMs - this.#host.nowMs());
@@ -283,7 +283,7 @@ export class ClassicGroup {
     }
     const joined = this.#roster.members().filter(({ awaitingJoin }) => awaitingJoin !== undefined);
     if (this.#roster.size > 0 && joined.length === 0) {
-      // Only static members are left and none came back in time: their sessions decide how long they are waited for.
+      // Only static members remain and none has rejoined. Wait until their sessions expire.
       const delayMs = Math.max(ABSENCE_CHECK_MIN_MS, this.#rebalanceTimeoutMs());
       this.#phaseTimer = this.#host.after(delayMs, () => this.#completeJoin());
       return;
@@ -311,7 +311,10 @@ export class ClassicGroup {
     this.#persistEmpty(this.#generation);
   }
 
-  /** Until it is durable, the group's offsets never expire and it can not be deleted; a successor finds members that are gone, and lets them expire. */
+  /**
+   * Retries until durable, because until then the group cannot be deleted and its offsets never expire. After a
+   * failover, the new coordinator expires the departed members instead.
+   */
   #persistEmpty(generation: number): void {
     if (this.#state !== 'Empty' || this.#generation !== generation) return;
     this.#host.persist(
@@ -358,11 +361,11 @@ export class ClassicGroup {
     const assignmentOf = (member: GroupMember) => assignments.get(member.memberId) ?? NO_BYTES;
     this.#host.persist(this.#durable(assignmentOf), (errorCode) => {
       if (errorCode === ErrorCode.NONE) this.#assignedGeneration = generation;
-      // A rebalance began meanwhile: those who waited were told so, and the next generation is another one.
+      // A rebalance began meanwhile, and has already responded to the waiting members.
       if (this.#state !== 'CompletingRebalance' || this.#generation !== generation) return;
       this.#assignmentInFlight = false;
       if (errorCode !== ErrorCode.NONE) {
-        // Who came last is one too many; the others go on without it.
+        // If the group is too large, it continues without its newest member.
         const isTooLarge = errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED;
         if (isTooLarge) this.#surplus = this.#roster.members().at(-1)!.memberId;
         const told = isTooLarge ? ErrorCode.REBALANCE_IN_PROGRESS : errorCode;
@@ -379,7 +382,7 @@ export class ClassicGroup {
     });
   }
 
-  /** Members that joined a generation but never asked for their assignment hold up nobody beyond the rebalance time-out. */
+  /** Removes members that joined but sent no SyncGroup within the rebalance timeout. */
   #expelUnsynced(): void {
     this.#phaseTimer = undefined;
     const silent = this.#roster.members().filter(({ hasSynced }) => !hasSynced);
@@ -398,7 +401,10 @@ export class ClassicGroup {
     return this.#state === 'PreparingRebalance' ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
   }
 
-  /** Ends memberships at once; the caller makes that durable and answers afterwards. An empty member id with an instance id is an admin removing a static member. */
+  /**
+   * Removes members at once. The caller makes that durable before it responds. An instance id with an empty member id
+   * is an admin's request to remove a static member.
+   */
   leave(identities: readonly MemberIdentity[]): { errorCode: ErrorCode; removedMemberId: string | undefined }[] {
     const results = identities.map((identity) => this.#leaveOne(identity));
     if (results.some(({ removedMemberId }) => removedMemberId !== undefined)) this.#afterRemoval();
@@ -420,9 +426,8 @@ export class ClassicGroup {
   }
 
   /**
-   * Whether a commit may be proposed; it is checked again when it is applied (group-state.ts). Counts as a sign of life.
-   *
-   * Without a generation it is an admin's or that of a consumer which assigns partitions itself, also if that one has an instance id.
+   * Checks whether a commit may be proposed, and renews the member's session. Apply checks again (group-state.ts). A
+   * commit without a generation comes from an admin or a consumer with manual assignment, even with an instance id.
    */
   checkCommit(identity: MemberIdentity, generation: number): ErrorCode {
     if (generation < 0 && this.#state === 'Empty') return ErrorCode.NONE;
@@ -433,7 +438,8 @@ export class ClassicGroup {
     if (!(member instanceof GroupMember)) return member;
     if (generation !== this.#generation) return ErrorCode.ILLEGAL_GENERATION;
     this.#roster.renewSession(member);
-    // Also when the next rebalance began before this generation had its assignment: it never becomes durable then, and the member must not take that for having been thrown out.
+    // If the next rebalance began before this generation's assignment, the generation never becomes durable. The member
+    // must not conclude that it was removed.
     return generation === this.#assignedGeneration ? ErrorCode.NONE : ErrorCode.REBALANCE_IN_PROGRESS;
   }
 
@@ -455,12 +461,12 @@ export class ClassicGroup {
     };
   }
 
-  /** What each member says about itself under the chosen protocol, or its first one. */
+  /** Each member's metadata for the selected protocol, or for its first one if none is selected. */
   memberMetadata(): Uint8Array[] {
     return this.#roster.members().map((member) => member.metadataFor(this.#protocolName ?? member.protocols[0]?.name));
   }
 
-  /** Ends the group on this broker: everything parked is answered with `errorCode`, timers stop. */
+  /** Fails all parked requests with `errorCode` and stops the timers. */
   close(errorCode: ErrorCode): void {
     this.#state = 'Dead';
     this.#phaseTimer?.cancel();
@@ -493,7 +499,7 @@ export class ClassicGroup {
     return this.#state === 'Dead' ? ErrorCode.COORDINATOR_NOT_AVAILABLE : this.#roster.identify(identity);
   }
 
-  // ------------------------------------------------------------------ answers
+  // ------------------------------------------------------------------ responses
 
   #joinResult(member: GroupMember): JoinResult {
     return {

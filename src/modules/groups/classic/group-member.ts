@@ -1,4 +1,4 @@
-/** One member of a classic group, as the coordinator's leader keeps it. */
+/** A member of a classic group, in the coordinator's memory. */
 import type { DurableMember } from '../group-command.ts';
 import type { JoinRequest, JoinResult, SyncResult } from '../group-requests.ts';
 import { type Protocol, sameProtocols } from './select-protocol.ts';
@@ -12,12 +12,12 @@ export class GroupMember {
   rebalanceTimeoutMs: number;
   protocols: readonly Protocol[];
   assignment: Uint8Array = new Uint8Array(0);
-  /** Parked JoinGroup and SyncGroup: at most one of each; answered exactly once. */
+  /** The parked JoinGroup and SyncGroup. Each gets exactly one response. */
   awaitingJoin: ((result: JoinResult) => void) | undefined;
   awaitingSync: ((result: SyncResult) => void) | undefined;
-  /** Monotonic; silence until then ends the membership. A parked member is alive whatever this says. */
+  /** On the monotonic clock. It does not apply while the member has a parked request. */
   sessionDeadlineMs = 0;
-  /** Sent its SyncGroup of the generation that is being completed. */
+  /** Whether it has sent SyncGroup in the current generation. */
   hasSynced = false;
 
   constructor(
@@ -33,7 +33,7 @@ export class GroupMember {
     this.protocols = facts.protocols;
   }
 
-  /** A member of a generation that was durable before this broker became coordinator. It is known with the one protocol that was chosen. */
+  /** Restores a member after a failover. Only the selected protocol is known. */
   static fromDurable(member: DurableMember, protocol: string): GroupMember {
     const restored = new GroupMember(member, {
       ...member,
@@ -48,7 +48,7 @@ export class GroupMember {
     return this.awaitingJoin !== undefined || this.awaitingSync !== undefined;
   }
 
-  /** Takes over what a rejoin says; true if it differs in what an assignment depends on. */
+  /** Applies a rejoin. Returns whether the protocols changed. */
   update(request: JoinRequest): boolean {
     const changed = !sameProtocols(this.protocols, request.protocols);
     this.protocols = request.protocols;

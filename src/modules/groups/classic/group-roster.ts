@@ -1,7 +1,8 @@
 /**
- * Who is in a classic group, and whether they live: members by id and by instance, ids that were promised, sessions.
+ * The members of a classic group, their sessions, and pending member ids.
  *
- * Promise: a member expires only after its session time-out in silence, never while one of its requests is parked, and never because the broker itself stood still.
+ * A member expires only after a full session timeout of silence: never while it has a parked request, and never because
+ * the broker itself was paused.
  */
 import { ErrorCode } from '../../../kafka-protocol/error-codes.ts';
 import type { TimerHandle } from '../../../std/environment.ts';
@@ -9,7 +10,7 @@ import { joinError, syncError } from '../group-answers.ts';
 import type { MemberIdentity } from '../group-requests.ts';
 import type { GroupMember } from './group-member.ts';
 
-/** A session timer that fires this late says that the broker stood still, not that members are gone. */
+/** A session timer that fires this late means that the broker was paused. */
 const LATE_TIMER_MS = 1000;
 
 export interface RosterHost {
@@ -19,12 +20,12 @@ export interface RosterHost {
 
 export class GroupRoster {
   readonly #host: RosterHost;
-  /** Sessions ended, or a promised id was not used in time: the roster is smaller than before. */
+  /** Called when sessions or pending ids have expired. */
   readonly #shrunk: (membersLeft: boolean) => void;
   readonly #members = new Map<string, GroupMember>();
   /** group.instance.id → member id. */
   readonly #staticMembers = new Map<string, string>();
-  /** Ids given out by MEMBER_ID_REQUIRED whose owners have not come back. */
+  /** Ids returned with MEMBER_ID_REQUIRED that have not joined yet. */
   readonly #pending = new Map<string, TimerHandle>();
   #sessionTimer: TimerHandle | undefined;
   #sessionTimerAtMs = Number.POSITIVE_INFINITY;
@@ -38,7 +39,6 @@ export class GroupRoster {
     return this.#members.size;
   }
 
-  /** Ids that were promised and not used yet. */
   get pendingCount(): number {
     return this.#pending.size;
   }
@@ -56,12 +56,12 @@ export class GroupRoster {
     return this.#members.get(this.#staticMembers.get(groupInstanceId) ?? '');
   }
 
-  /** The oldest member: leader in the absence of one. */
+  /** The oldest member, which replaces a lost leader. */
   get first(): string | undefined {
     return this.#members.keys().next().value;
   }
 
-  /** The member that an identity names, or why it names none. A static identity with another member id was replaced: fenced. */
+  /** Returns the member or an error. An instance id with a different member id has been fenced. */
   identify({ memberId, groupInstanceId }: MemberIdentity): GroupMember | ErrorCode {
     if (groupInstanceId !== null) {
       const holder = this.#staticMembers.get(groupInstanceId);
@@ -76,7 +76,7 @@ export class GroupRoster {
     if (member.groupInstanceId !== null) this.#staticMembers.set(member.groupInstanceId, member.memberId);
   }
 
-  /** Ends a membership; what the member has parked is answered with `errorCode`. */
+  /** Also fails the member's parked requests with `errorCode`. */
   remove(member: GroupMember, errorCode: ErrorCode): void {
     this.#members.delete(member.memberId);
     if (member.groupInstanceId !== null && this.#staticMembers.get(member.groupInstanceId) === member.memberId) {
@@ -86,7 +86,7 @@ export class GroupRoster {
     member.answerSync(syncError(errorCode));
   }
 
-  /** Promises an id to whoever comes back with it within `timeoutMs`. */
+  /** Reserves a member id for a join within `timeoutMs`. */
   expect(memberId: string, timeoutMs: number): void {
     this.#pending.set(
       memberId,
@@ -101,7 +101,7 @@ export class GroupRoster {
     return this.#pending.has(memberId);
   }
 
-  /** Takes a promise back; false if there was none. */
+  /** Returns false if the id was not pending. */
   stopExpecting(memberId: string): boolean {
     this.#pending.get(memberId)?.cancel();
     return this.#pending.delete(memberId);
@@ -112,7 +112,7 @@ export class GroupRoster {
     this.#armSessionTimer(member.sessionDeadlineMs);
   }
 
-  /** Everything parked is answered with `errorCode`; timers stop. */
+  /** Fails all parked requests with `errorCode` and stops the timers. */
   close(errorCode: ErrorCode): void {
     this.#sessionTimer?.cancel();
     for (const timer of this.#pending.values()) timer.cancel();
@@ -123,7 +123,7 @@ export class GroupRoster {
     }
   }
 
-  /** One timer a group, for the earliest deadline it knew when it was set; deadlines that moved on are found when it fires. */
+  /** A group has one timer, for its earliest deadline. Extended deadlines are noticed when it fires. */
   #armSessionTimer(atMs: number): void {
     if (atMs >= this.#sessionTimerAtMs) return;
     this.#sessionTimer?.cancel();
@@ -133,7 +133,7 @@ export class GroupRoster {
 
   #expireSessions(): void {
     const nowMs = this.#host.nowMs();
-    // The broker itself was paused or stalled: heartbeats may wait unread, so silence proves nothing yet.
+    // After a pause of the broker, heartbeats may be waiting unread.
     const stalled = nowMs - this.#sessionTimerAtMs > LATE_TIMER_MS;
     this.#sessionTimer = undefined;
     this.#sessionTimerAtMs = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** How a group agrees on an assignor: a pure vote over what its members support. */
+/** Selects a group's assignor by a vote among its members. */
 
 export interface Protocol {
   readonly name: string;
@@ -15,8 +15,8 @@ export function commonProtocols(members: readonly { readonly protocols: readonly
 }
 
 /**
- * The protocol of the next generation: each member votes for the first of its protocols that all support; most votes win, ties go to the name that was voted for first.
- * Undefined if the members have none in common.
+ * Each member votes for its first protocol that all members support. A tie goes to the protocol that was voted for
+ * first. Undefined if the members have none in common.
  */
 export function selectProtocol(members: readonly { readonly protocols: readonly Protocol[] }[]): string | undefined {
   const candidates = new Set(commonProtocols(members));
@@ -32,7 +32,7 @@ export function selectProtocol(members: readonly { readonly protocols: readonly 
   return winner;
 }
 
-/** Same names with the same metadata in the same order: a member that rejoins so changes nothing. */
+/** Compares names, metadata and order. */
 export function sameProtocols(a: readonly Protocol[], b: readonly Protocol[]): boolean {
   return (
     a.length === b.length &&

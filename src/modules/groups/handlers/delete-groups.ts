@@ -1,4 +1,4 @@
-/** DeleteGroups (42): removes groups without members, with their offsets; answered when that is durable. */
+/** DeleteGroups (42): deletes empty groups with their offsets, and responds when that is durable. */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
 import type { AuditLog } from '../../../broker/security/audit-log.ts';

@@ -1,7 +1,7 @@
 /**
- * DescribeGroups (15): state and members of groups.
+ * DescribeGroups (15): the state and members of groups.
  *
- * Version notes: an unknown group is `Dead` without an error below version 6, GROUP_ID_NOT_FOUND from there on; 3+ what the client may do with a group, if it asks.
+ * Version notes: 3+ authorized operations; 6+ an unknown group gets GROUP_ID_NOT_FOUND instead of just `Dead`.
  */
 
 import { operationsOnGroup } from '../../../broker/handlers/authorized-operations.ts';

@@ -29,7 +29,7 @@ async function commit(groupId: string, committedMetadata: string | null = null, 
   return answer.topics[0].partitions[0].errorCode;
 }
 
-/** A member whose metadata is what the client made of it. */
+/** Joins with arbitrary member metadata. */
 async function join(groupId: string, metadata: Uint8Array): Promise<void> {
   const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 };
   const identity = { groupId, memberId: '', groupInstanceId: null };
@@ -50,7 +50,7 @@ describe('OffsetCommit', () => {
 });
 
 describe('FindCoordinator', () => {
-  test('names one for the empty group id, which may store offsets', async () => {
+  test('finds a coordinator for the empty group id, which may store offsets', async () => {
     expect(await ask(10, 2, { key: '', keyType: 0 })).toMatchObject({ errorCode: ErrorCode.NONE, nodeId: 1 });
     expect(await commit('')).toBe(ErrorCode.NONE);
   });
@@ -60,7 +60,7 @@ describe('DescribeGroups', () => {
   const describeGroup = async (apiVersion: number, includeAuthorizedOperations = false) =>
     (await ask(15, apiVersion, { groups: ['g'], includeAuthorizedOperations })).groups[0];
 
-  test('says in version 6 that a group is unknown, and that it is dead before', async () => {
+  test('reports an unknown group as not found from version 6, and as Dead before', async () => {
     expect(await describeGroup(6)).toMatchObject({
       errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
       errorMessage: 'Group g does not exist',
@@ -71,7 +71,7 @@ describe('DescribeGroups', () => {
     expect(await describeGroup(6)).toMatchObject({ errorCode: ErrorCode.NONE, groupState: 'Empty' });
   });
 
-  test('does not know a group of which only the id of a member was given out', async () => {
+  test('does not find a group that has only a pending member id', async () => {
     const request = { groupId: 'g', memberId: '', groupInstanceId: null, sessionTimeoutMs: 10, rebalanceTimeoutMs: 10 };
     const protocols = [{ name: 'range', metadata: new Uint8Array(0) }];
     const { errorCode } = await ask(11, 4, { ...request, protocolType: 'consumer', protocols });
@@ -80,7 +80,7 @@ describe('DescribeGroups', () => {
     expect(await describeGroup(6)).toMatchObject({ errorCode: ErrorCode.GROUP_ID_NOT_FOUND });
   });
 
-  test('names the operations that are allowed, if it is asked', async () => {
+  test('returns the authorized operations on request', async () => {
     await commit('g');
     expect(await describeGroup(5, true)).toMatchObject({ authorizedOperations: 328 });
     expect(await describeGroup(5)).not.toHaveProperty('authorizedOperations');
@@ -99,7 +99,7 @@ describe('OffsetDelete', () => {
     return answer.topics[0].partitions[0].committedOffset;
   };
 
-  test('refuses what does not exist, after a second look', async () => {
+  test('rejects unknown topics after refreshing the metadata', async () => {
     await commit('g');
     broker.onRefresh = () => broker.addTopic('new', [1]);
     expect(await remove('t', 'missing', 'new')).toEqual([0, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0]);
@@ -107,7 +107,7 @@ describe('OffsetDelete', () => {
     expect(await committed('t')).toBe(-1);
   });
 
-  test('understands a subscription that ends after its topics, whatever version it names', async () => {
+  test('parses a subscription that ends after its topics, whatever its version', async () => {
     await commit('g', null, 'u');
     await commit('g');
     const whole = encodeVersioned(consumerProtocolSubscription, { topics: ['t'] }, 0);

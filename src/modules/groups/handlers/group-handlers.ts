@@ -1,5 +1,3 @@
-/** The group APIs, for the table of served APIs. */
-
 import type { AnyHandler } from '../../../broker/network/dispatch.ts';
 import type { AuditLog } from '../../../broker/security/audit-log.ts';
 import type { GroupCoordinator } from '../group-coordinator.ts';

@@ -1,4 +1,4 @@
-/** Heartbeat (12): a member lives; REBALANCE_IN_PROGRESS tells it to join again. */
+/** Heartbeat (12): renews a member's session. REBALANCE_IN_PROGRESS tells it to rejoin. */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
 import { GROUP } from '../../../broker/security/rights.ts';

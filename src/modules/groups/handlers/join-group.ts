@@ -1,8 +1,9 @@
 /**
- * JoinGroup (11): a member joins its group, or comes back for a rebalance. Parked until the generation is complete.
+ * JoinGroup (11): parked until the members of the next generation have joined.
  *
- * Version notes: 0 has no rebalance time-out (the session's is taken); 4+ a dynamic member comes back with the id it was given (KIP-394); 5+ static members; 7+ protocol type in the answer and a null
- * protocol name; 9+ a returning static leader may skip the assignment.
+ * Version notes: 0 uses the session timeout as the rebalance timeout; 4+ a dynamic member rejoins with its assigned id
+ * (KIP-394); 5+ static members; 7+ protocol type in the response and a nullable protocol name; 9+ a returning static
+ * leader may skip the assignment.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
@@ -36,7 +37,7 @@ export function joinGroupHandler(coordinator: GroupCoordinator): AnyHandler {
             sessionTimeoutMs: request.sessionTimeoutMs,
             rebalanceTimeoutMs: apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
             protocolType: request.protocolType,
-            // Kept as long as the member: the decoded bytes are views on the request.
+            // Copy the metadata: it is a view of the request, and the member retains it.
             protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Uint8Array.from(metadata) })),
             requiresKnownMemberId: apiVersion >= 4,
             supportsSkippingAssignment: apiVersion >= 9,

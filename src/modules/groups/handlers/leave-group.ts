@@ -1,7 +1,7 @@
 /**
- * LeaveGroup (13): members leave; answered when that is durable.
+ * LeaveGroup (13): removes members, and responds when that is durable.
  *
- * Version notes: 3+ several members, and an admin may name a static member by its instance id alone.
+ * Version notes: 3+ several members, and an admin may identify a static member by its instance id alone.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';

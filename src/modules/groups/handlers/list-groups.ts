@@ -1,7 +1,7 @@
 /**
- * ListGroups (16): the groups that this broker coordinates; a tool asks every broker and joins the answers.
+ * ListGroups (16): the groups that this broker coordinates. Clients merge the responses of all brokers.
  *
- * Version notes: 4+ states, and a filter by them; 5+ types (all are classic), and a filter by them. Filters do not care about case, as Kafka's do not.
+ * Version notes: 4+ states; 5+ types (always classic). Both can be filtered, ignoring case as Kafka does.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
@@ -23,7 +23,7 @@ export function listGroupsHandler(coordinator: GroupCoordinator): AnyHandler {
       let errorCode: ErrorCode = ErrorCode.NONE;
       for (const shard of coordinator.shards()) {
         const availability = shard.availability();
-        // A shard that is still loading would make the list incomplete without a sign of it.
+        // Otherwise a loading shard would make the list silently incomplete.
         if (availability === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) errorCode = availability;
         if (availability !== ErrorCode.NONE) continue;
         for (const { groupId, protocolType, state } of shard.list()) {

@@ -1,10 +1,11 @@
 /**
- * OffsetCommit (8): stores positions of a group; answered when they are durable on a quorum and applied.
+ * OffsetCommit (8): stores a group's offsets, and responds when they are committed and applied.
  *
- * Behaviour: a partition that does not exist gets UNKNOWN_TOPIC_OR_PARTITION, metadata above the limit OFFSET_METADATA_TOO_LARGE, the others are committed together. The member and
- * generation are checked here and again when the commit is applied. The limit counts UTF-16 units, whatever its name says, as Kafka does.
+ * Unknown partitions and oversized metadata fail individually, and the rest is committed atomically. The member and
+ * generation are checked here and again at apply. As in Kafka, the metadata limit counts UTF-16 units, not bytes.
  *
- * Version notes: 1 carries a time stamp that is ignored; 2–4 a retention time, −1 for the broker's; 6+ leader epochs; 7+ static members; 9 tells an unknown group by its own code.
+ * Version notes: 1 has a timestamp, which is ignored; 2–4 a retention time, −1 for the default; 6+ leader epochs; 7+
+ * static members; 9 GROUP_ID_NOT_FOUND for an unknown group.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';

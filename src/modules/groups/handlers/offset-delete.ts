@@ -1,7 +1,6 @@
 /**
- * OffsetDelete (47): removes committed positions of a group.
- *
- * Behaviour: refused for topics that its members subscribe to (GROUP_SUBSCRIBED_TO_TOPIC) and for what does not exist (UNKNOWN_TOPIC_OR_PARTITION); the others are removed together.
+ * OffsetDelete (47): deletes committed offsets. Subscribed topics and unknown partitions fail individually, and the
+ * rest is deleted atomically.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
@@ -26,7 +25,7 @@ export function offsetDeleteHandler(coordinator: GroupCoordinator, audit: AuditL
         partitions.map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
       );
       const isUnknown = (topic: string, partition: number) => coordinator.topicIdOf(topic, partition) === undefined;
-      // This broker may not have heard of it yet.
+      // This broker's metadata may be stale.
       if (asked.some(({ topic, partition }) => !forbidden.has(topic) && isUnknown(topic, partition)))
         await coordinator.refreshTopics();
       const subscribed = shard.subscribedTopics(groupId);

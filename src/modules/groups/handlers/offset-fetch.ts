@@ -1,10 +1,11 @@
 /**
- * OffsetFetch (9): the committed positions of groups, linearizable.
+ * OffsetFetch (9): a linearizable read of committed offsets.
  *
- * Behaviour: nothing committed (also an unknown group or partition) is offset −1 with error 0, as every consumer expects. A coordinator that is not ready says so per group and, below version 2,
- * per partition: never −1, which would reset a consumer.
+ * A missing offset, group or partition gives offset −1 without an error. A coordinator that is not ready must return an
+ * error instead, per partition before version 2, or consumers would reset their position.
  *
- * Version notes: 2+ null topics mean all, and a request-level error; 5+ leader epochs; 7+ requireStable: UNSTABLE_OFFSET_COMMIT for what an open transaction is about to replace; 8+ several groups.
+ * Version notes: 2+ null topics mean all, and a request-level error; 5+ leader epochs; 7+ requireStable gives
+ * UNSTABLE_OFFSET_COMMIT for offsets in an open transaction; 8+ several groups.
  */
 
 import { distinctBy, distinctPartitions } from '../../../broker/handlers/distinct.ts';
@@ -44,7 +45,7 @@ export function offsetFetchHandler(coordinator: GroupCoordinator): AnyHandler {
   });
 }
 
-/** Topics that the client may not describe are refused, or left out if it asks for all. */
+/** Topics that the client may not describe get an error, or are omitted if it requests all topics. */
 async function fetchGroup(
   coordinator: GroupCoordinator,
   wantedGroup: WantedGroup,

@@ -1,4 +1,4 @@
-/** What OffsetCommit and TxnOffsetCommit have in common: which of the offsets can be committed, and one answer for all of them. */
+/** Validation and response building shared by OffsetCommit and TxnOffsetCommit. */
 
 import type { RequestContext } from '../../../broker/network/dispatch.ts';
 import { TOPIC } from '../../../broker/security/rights.ts';
@@ -16,7 +16,6 @@ type WantedTopics = readonly {
   }[];
 }[];
 
-/** The same code for all of them. */
 export function refuseCommit(topics: WantedTopics, errorCode: ErrorCode) {
   return {
     topics: topics.map(({ name, partitions }) => ({
@@ -50,7 +49,7 @@ export function offsetsToCommit(
       return ErrorCode.NONE;
     });
   });
-  /** `errorCode` for all offsets that could be committed. */
+  /** `errorCode` applies to the offsets that passed validation. */
   const respond = (errorCode: ErrorCode) => ({
     topics: topics.map(({ name, partitions }, t) => ({
       name,

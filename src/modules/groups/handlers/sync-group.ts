@@ -1,5 +1,5 @@
 /**
- * SyncGroup (14): the leader brings the assignment, everybody gets his share. Parked until the assignment is durable.
+ * SyncGroup (14): distributes the group leader's assignment. Parked until the assignment is durable.
  *
  * Version notes: 3+ static members; 5+ protocol type and name are compared and returned.
  */

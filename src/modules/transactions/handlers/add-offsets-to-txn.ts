@@ -1,4 +1,4 @@
-/** AddOffsetsToTxn (25): a transaction is about to commit offsets of a group, which are in a partition of `__consumer_offsets` like any other. */
+/** AddOffsetsToTxn (25): adds the group's `__consumer_offsets` partition to a transaction. */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
 import { GROUP, TRANSACTIONAL_ID } from '../../../broker/security/rights.ts';

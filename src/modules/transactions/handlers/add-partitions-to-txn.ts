@@ -1,7 +1,6 @@
 /**
- * AddPartitionsToTxn (24): the partitions that a transaction is about to write to; the first ones begin it.
- *
- * Behaviour: all or nothing. If one partition is refused (it does not exist, or the client may not write to it), the others are OPERATION_NOT_ATTEMPTED.
+ * AddPartitionsToTxn (24): adds partitions to a transaction, and opens one if needed. If any partition is unknown or
+ * not authorized, the others get OPERATION_NOT_ATTEMPTED.
  */
 
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
@@ -41,7 +40,7 @@ export function addPartitionsToTxnHandler(coordinator: TransactionCoordinator, c
       const wanted = topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ name, partition })));
       const isUnknown = ({ name, partition }: (typeof wanted)[number]) =>
         cluster.image.topics.get(name)?.partitions[partition] === undefined;
-      // This broker may not have heard of it yet.
+      // This broker's metadata may be stale.
       if (wanted.some(isUnknown)) await cluster.refresh(REFRESH_TIMEOUT_MS);
       const forbidden = new Set(topics.map(({ name }) => name).filter((name) => !context.isAllowed(TOPIC.write, name)));
       const refusalOf = (name: string, partition: number): ErrorCode => {

@@ -1,4 +1,7 @@
-/** DescribeProducers (61): the producers that a replica remembers, and where their open transactions begin. A follower answers from what it has applied: tools ask one by its broker id. The epoch of a coordinator is not remembered: −1. */
+/**
+ * DescribeProducers (61): a replica's producers and the first offsets of their open transactions. A follower responds
+ * from its applied state, because tools can pick a broker. The coordinator epoch is not stored, and is always −1.
+ */
 
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import { distinctPartitions } from '../../../broker/handlers/distinct.ts';

@@ -1,4 +1,7 @@
-/** DescribeTransactions (65): what the coordinator knows of transactional ids, confirmed by a quorum. The start is −1 unless a transaction is open or ending; deleted topics are left out. */
+/**
+ * DescribeTransactions (65): a linearizable read of transactional ids. The start time is −1 unless a transaction is
+ * open or ending. Deleted topics are omitted.
+ */
 
 import type { MetadataImage } from '../../../broker/cluster/metadata-image.ts';
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';

@@ -1,10 +1,10 @@
 /**
  * EndTxn (26): commits or aborts a transaction.
  *
- * Behaviour: answered when its records can be read, or are dropped, in all partitions; after transaction.settle.wait.ms also if one of them has no quorum. The decision is durable then and reaches the rest by
- * itself. Repeated with the same decision it succeeds again.
+ * It responds when all partitions have the marker, or after transaction.settle.wait.ms. The decision is durable either
+ * way, and the remaining markers follow in the background. A retry with the same decision succeeds.
  *
- * Version notes: 5 gives the producer a new identity, so that each transaction has its own (KIP-890).
+ * Version notes: 5 bumps the producer epoch, so that each transaction has its own (KIP-890).
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';

@@ -1,10 +1,10 @@
 /**
- * InitProducerId (22): an identity for a producer.
+ * InitProducerId (22): assigns a producer id and epoch.
  *
- * Behaviour: without a transactional id a producer id that was never given before, epoch 0, whatever the request carries (KIP-360: an idempotent producer starts afresh).
- * With a transactional id the next identity of that, which fences whoever had the last one; a transaction that was left open is aborted before.
+ * An idempotent producer always gets a new id with epoch 0 (KIP-360). A transactional id gets its next epoch, which
+ * fences the previous producer. An open transaction is aborted first.
  *
- * Version notes: 3+ may carry the identity that the client has; 4+ may be told PRODUCER_FENCED.
+ * Version notes: 3+ may carry the client's current id and epoch; 4+ PRODUCER_FENCED.
  */
 
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
@@ -55,7 +55,7 @@ async function initTransactionalId(
     return failed(ErrorCode.INVALID_TRANSACTION_TIMEOUT);
   const shard = coordinator.shardOf(transactionalId);
   if (typeof shard === 'number') return failed(shard);
-  // No transactional id ever gets producer id 0: @platformatic/kafka sends it where it has none.
+  // @platformatic/kafka sends 0 for "no producer id", so 0 is never assigned to a transactional id.
   const isNewcomer = producerId <= 0;
   const { connections } = coordinator;
   const isGone = () => context.isClosed || (isNewcomer && connections.doubtNewcomer(transactionalId, context));

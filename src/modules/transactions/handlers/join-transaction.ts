@@ -6,7 +6,7 @@ import { fencedCode } from './fenced-code.ts';
 
 const FENCED_SINCE_VERSION = 2;
 
-/** What AddPartitionsToTxn and AddOffsetsToTxn do once they know the partitions. */
+/** Shared by AddPartitionsToTxn and AddOffsetsToTxn. */
 export async function joinTransaction(
   coordinator: TransactionCoordinator,
   join: Omit<JoinRequest, 'isGone'>,

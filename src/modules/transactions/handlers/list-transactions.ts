@@ -1,7 +1,7 @@
 /**
- * ListTransactions (66): the transactional ids that this broker coordinates; a tool asks every broker and joins the answers.
+ * ListTransactions (66): the transactional ids that this broker coordinates. Clients merge all brokers' responses.
  *
- * Version notes: 1 leaves out what is not open for longer than a duration.
+ * Version notes: 1 can filter by how long a transaction has been open.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
@@ -31,7 +31,7 @@ export function listTransactionsHandler(coordinator: TransactionCoordinator): An
       let errorCode: ErrorCode = ErrorCode.NONE;
       const transactionStates = [];
       for (const answer of await Promise.all([...coordinator.shards()].map(readShard))) {
-        // It would be missing without a sign of it.
+        // Otherwise a loading shard would make the list silently incomplete.
         if (answer === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) errorCode = answer;
         if (typeof answer === 'number') continue;
         for (const { transactionalId, current, status } of answer.filter(isWanted)) {

@@ -1,4 +1,3 @@
-/** The APIs of transactions alone, for the table of served APIs. */
 import type { Cluster } from '../../../broker/cluster/cluster.ts';
 import type { AnyHandler } from '../../../broker/network/dispatch.ts';
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts';

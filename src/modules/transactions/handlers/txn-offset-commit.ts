@@ -1,10 +1,8 @@
 /**
- * TxnOffsetCommit (28): positions of a group that become its own when the transaction of a producer is committed.
+ * TxnOffsetCommit (28): like OffsetCommit, but the offsets take effect when the transaction commits. Membership is
+ * checked only if the request identifies a member; otherwise the producer epoch is enough.
  *
- * Behaviour: as OffsetCommit for each partition. Which member of the group commits is asked only from those that say it; of the others the producer's epoch is enough.
- *
- * Version notes: 3+ say which member of which generation commits; 4+ may be told TRANSACTION_ABORTABLE; 5 adds
- * the group to the transaction.
+ * Version notes: 3+ member and generation; 4+ TRANSACTION_ABORTABLE; 5 adds the group to the transaction.
  */
 
 import { type AnyHandler, defineHandler } from '../../../broker/network/dispatch.ts';
