@@ -1,4 +1,4 @@
-/** Trying again until a deadline, with growing pauses that differ between those who wait for the same thing. */
+/** Retries until a deadline, with exponential backoff and jitter. */
 import type { Environment } from '../std/environment.ts';
 import { sleep } from '../std/sleep.ts';
 
@@ -15,7 +15,7 @@ export class Attempts {
     this.#endMs = environment.clock.monotonicMs() + timeoutMs;
   }
 
-  /** False: there is no time for another one. */
+  /** Waits for the next attempt. Returns false if there is no time for one. */
   async next(): Promise<boolean> {
     const { clock, timers, random } = this.#environment;
     const pauseMs = Math.min(PAUSE_MIN_MS * 2 ** this.#count++, PAUSE_MAX_MS) * (0.5 + random.next() / 2);
@@ -25,7 +25,7 @@ export class Attempts {
   }
 }
 
-/** Lets others work. */
+/** Yields to the event loop. */
 export function breathe({ timers }: Pick<Environment, 'timers'>): Promise<void> {
   return new Promise((resolve) => timers.soon(resolve));
 }

@@ -1,6 +1,6 @@
 /**
- * Values of an Avro schema to bytes and back. Reading goes by field id: each engine names the fields of its manifests a little
- * differently, adds some and changes their order.
+ * Encodes and decodes Avro values. Decoding matches fields by id, because engines name and order manifest fields
+ * differently and add their own.
  */
 import type { AvroField, AvroRecord, AvroSchema, AvroUnion } from './avro-schema.ts';
 import type { ByteSink, ByteSource } from './byte-sink.ts';
@@ -9,7 +9,7 @@ import type { Long } from './exact-json.ts';
 export type Encode = (value: unknown, sink: ByteSink) => void;
 export type Decode = (source: ByteSource) => unknown;
 
-/** Records are objects by the names of their fields; an array with `logicalType` map is a Map. */
+/** A record is an object keyed by field name. An array with the `logicalType` map is a Map. */
 export function compileEncoder(schema: AvroSchema): Encode {
   if (isUnion(schema)) return unionEncoder(schema);
   const type = typeof schema === 'string' ? schema : schema.type;
@@ -44,13 +44,13 @@ export function compileEncoder(schema: AvroSchema): Encode {
       sink.long(0);
     };
   }
-  throw new TypeError(`Avro type ${complex.type} is read and never written`);
+  throw new TypeError(`Writing Avro type ${complex.type} is not supported`);
 }
 
-/** Null or something. */
 function unionEncoder(schema: AvroUnion): Encode {
   const [none, some] = schema;
-  if (schema.length !== 2 || none !== 'null') throw new TypeError('Only unions of null and a type are written');
+  if (schema.length !== 2 || none !== 'null')
+    throw new TypeError('Only Avro unions of null and one type can be written');
   const encode = compileEncoder(some!);
   return (value, sink) => {
     if (value === undefined || value === null) return sink.long(0);
@@ -72,8 +72,8 @@ function entriesOf(value: unknown): unknown[] {
 }
 
 /**
- * Reads what was written with `written` as what `wanted` says: fields with the same id get the name that `wanted` has for them,
- * others are skipped, and null is undefined. Without `wanted` everything is kept under the writer's names.
+ * Projects data from the `written` schema onto `wanted`, by field id. Other fields are skipped, and null becomes
+ * undefined. Without `wanted`, all fields are kept under the writer's names.
  */
 export function compileDecoder(
   written: AvroSchema,
@@ -166,7 +166,7 @@ function recordDecoder(written: AvroRecord, wanted: AvroRecord | undefined, name
 function readBlocks(source: ByteSource, item: Decode): unknown[] {
   const items: unknown[] = [];
   for (let count = source.count(); count !== 0; count = source.count()) {
-    // a negative count is followed by the size of the block, for those who skip it
+    // A negative count is followed by the block's size in bytes.
     if (count < 0) source.long();
     for (let i = Math.abs(count); i > 0; i--) items.push(item(source));
   }
@@ -175,7 +175,8 @@ function readBlocks(source: ByteSource, item: Decode): unknown[] {
 
 function branchOf(branches: readonly Decode[], index: number): Decode {
   const branch = branches[index];
-  if (branch === undefined) throw new RangeError(`An Avro file chooses type ${index} of ${branches.length}`);
+  if (branch === undefined)
+    throw new RangeError(`An Avro file selects branch ${index} of a union with ${branches.length} branches`);
   return branch;
 }
 

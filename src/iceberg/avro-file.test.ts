@@ -20,7 +20,7 @@ function write(schema: typeof SCHEMA, values: readonly unknown[]): Uint8Array {
 }
 
 describe('AvroFileWriter and openAvroFile()', () => {
-  it('give back what was written, 64-bit numbers included', () => {
+  it('round-trip values, including 64-bit numbers', () => {
     const long = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(toLong);
     const thing = fc.record(
       {
@@ -42,7 +42,7 @@ describe('AvroFileWriter and openAvroFile()', () => {
     );
   });
 
-  it('read by field id: other names, another order, fields more and fewer', () => {
+  it('match fields by id when they are renamed, reordered, added or missing', () => {
     const bytes = write(SCHEMA, [{ id: 5, name: 'a', inner: { ratio: 0.5 }, sizes: new Map([[1, 2]]) }]);
     const wanted = record('other', [
       optional(99, 'unheard', 'string'),
@@ -52,11 +52,11 @@ describe('AvroFileWriter and openAvroFile()', () => {
     expect([...openAvroFile(bytes).blocks(wanted)]).toEqual([[{ key: 5, nested: { share: 0.5 } }]]);
   });
 
-  it('say what is wrong with other bytes', () => {
+  it('report invalid input', () => {
     const bytes = write(SCHEMA, [{ id: 5, inner: {} }]);
     expect(() => openAvroFile(Buffer.from('PAR1'))).toThrow('Not an Avro file');
     expect(() => [...openAvroFile(bytes.subarray(0, -20)).blocks(SCHEMA)]).toThrow();
     bytes[bytes.length - 1]! ^= 1;
-    expect(() => [...openAvroFile(bytes).blocks(SCHEMA)]).toThrow('A block of an Avro file is damaged');
+    expect(() => [...openAvroFile(bytes).blocks(SCHEMA)]).toThrow('A block of an Avro file is corrupt');
   });
 });

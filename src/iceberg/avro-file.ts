@@ -3,7 +3,7 @@
  *
  *     'Obj' 1 | metadata: map of bytes | sync marker: 16 bytes | blocks: records, size, data (deflated), sync marker
  *
- * They are worked on block by block, because a manifest may have 100,000 entries and an event loop has other things to do.
+ * They are processed block by block, so that a manifest with 100,000 entries does not stall the event loop.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { Random } from '../std/environment.ts';
@@ -16,7 +16,6 @@ const MAGIC = Uint8Array.of(0x4f, 0x62, 0x6a, 1);
 const SYNC_BYTES = 16;
 /** Before compression. */
 const BLOCK_BYTES = 32 * 1024;
-/** Of which so many are read at once. */
 const RECORDS_AT_ONCE = 100;
 const INFLATED_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -41,7 +40,7 @@ export class AvroFileWriter {
     this.#file.raw(this.#marker);
   }
 
-  /** True when a block has just been finished: a good moment to let others work. */
+  /** Returns true at the end of a block, when the caller should yield to the event loop. */
   add(value: unknown): boolean {
     this.#encode(value, this.#block);
     this.#blockCount++;
@@ -67,11 +66,10 @@ export class AvroFileWriter {
 
 export interface AvroFile {
   readonly metadata: ReadonlyMap<string, string>;
-  /** The records, a few at a time, in the shape that `wanted` has. */
+  /** Yields the records in small groups, projected onto `wanted`. */
   blocks(wanted: AvroSchema): Generator<unknown[]>;
 }
 
-/** Throws an Error that says what is wrong when `bytes` are no such file. */
 export function openAvroFile(bytes: Uint8Array): AvroFile {
   const source = new ByteSource(bytes);
   if (bytes.length < MAGIC.length || !bytesEqual(source.raw(MAGIC.length), MAGIC)) throw new Error('Not an Avro file');
@@ -83,7 +81,7 @@ export function openAvroFile(bytes: Uint8Array): AvroFile {
   const marker = source.raw(SYNC_BYTES);
   const schema = JSON.parse(metadata.get('avro.schema') ?? 'null') as AvroSchema;
   const codec = metadata.get('avro.codec') ?? 'null';
-  if (codec !== 'null' && codec !== 'deflate') throw new Error(`Avro files with codec ${codec} can not be read`);
+  if (codec !== 'null' && codec !== 'deflate') throw new Error(`Avro codec ${codec} is not supported`);
   return {
     metadata,
     *blocks(wanted) {
@@ -93,7 +91,7 @@ export function openAvroFile(bytes: Uint8Array): AvroFile {
         const data = source.bytes();
         const plain = codec === 'deflate' ? inflateRawSync(data, { maxOutputLength: INFLATED_BYTES_MAX }) : data;
         const block = new ByteSource(plain);
-        if (!bytesEqual(source.raw(SYNC_BYTES), marker)) throw new Error('A block of an Avro file is damaged');
+        if (!bytesEqual(source.raw(SYNC_BYTES), marker)) throw new Error('A block of an Avro file is corrupt');
         for (let left = count; left > 0; left -= RECORDS_AT_ONCE) {
           yield Array.from({ length: Math.min(left, RECORDS_AT_ONCE) }, () => decode(block));
         }

@@ -1,4 +1,4 @@
-/** Avro schemas as far as Iceberg's files need them. Attributes such as `field-id` are part of the schema and stay in it. */
+/** The subset of Avro schemas that Iceberg needs, including attributes such as `field-id`. */
 export type AvroSchema =
   | AvroPrimitive
   | AvroRecord

@@ -1,4 +1,4 @@
-/** Bytes that grow: what Avro's values are written into. */
+/** A growable buffer for Avro values. */
 import { type Long, toLong } from './exact-json.ts';
 
 export class ByteSink {
@@ -23,7 +23,7 @@ export class ByteSink {
     this.#buffer[this.#length++] = value;
   }
 
-  /** Avro's zigzag number of variable length. */
+  /** A zigzag varint. */
   long(value: Long): void {
     this.#reserve(10);
     if (typeof value === 'number' && value >= -0x40000000 && value < 0x40000000) {
@@ -54,7 +54,7 @@ export class ByteSink {
     this.#length += bytes.length;
   }
 
-  /** With its length in front. */
+  /** Length-prefixed. */
   bytes(bytes: Uint8Array): void {
     this.long(bytes.length);
     this.raw(bytes);
@@ -75,7 +75,7 @@ export class ByteSink {
   }
 }
 
-/** Reads what {@link ByteSink} writes; throws a RangeError behind the end. */
+/** Reads what {@link ByteSink} writes. Throws a RangeError past the end. */
 export class ByteSource {
   readonly #buffer: Buffer;
   #position = 0;
@@ -105,13 +105,13 @@ export class ByteSource {
       big |= BigInt(byte & 127) << shift;
       if (byte < 128) return toLong(BigInt.asIntN(64, (big >> 1n) ^ -(big & 1n)));
     }
-    throw new RangeError('A number of an Avro file has more than 64 bits');
+    throw new RangeError('A number in an Avro file has more than 64 bits');
   }
 
-  /** A number that counts something in memory. */
+  /** A long that must be a safe integer. */
   count(): number {
     const value = this.long();
-    if (typeof value !== 'number') throw new RangeError(`An Avro file counts ${value} items`);
+    if (typeof value !== 'number') throw new RangeError(`An Avro file has the invalid count ${value}`);
     return value;
   }
 
@@ -138,7 +138,7 @@ export class ByteSource {
 
   #view(length: number): Buffer {
     const end = this.#position + length;
-    if (length < 0 || end > this.#buffer.length) throw new RangeError('An Avro file ends too early');
+    if (length < 0 || end > this.#buffer.length) throw new RangeError('An Avro file is truncated');
     const view = this.#buffer.subarray(this.#position, end);
     this.#position = end;
     return view;

@@ -23,7 +23,7 @@ const PLACE = {
 };
 const REWRITES = { targetBytes: 100_000, filesMin: 3, isReadable: () => true };
 
-/** A table in memory, whose files have one row for each number that is in their names. */
+/** An in-memory table. Each file has one row for each number in its name. */
 class Lake {
   nowMs = 1_700_000_000_000;
   readonly random: SeededRandom;
@@ -31,7 +31,7 @@ class Lake {
   readonly catalog: FolderCatalog;
   readonly maintenance: CatalogMaintenance;
   table!: CatalogTable;
-  /** Of live files, by manifest. */
+  /** Paths of live files, by manifest. */
   readonly #paths = new Map<string, string[]>();
   #rows = 0;
 
@@ -59,7 +59,6 @@ class Lake {
     return lake;
   }
 
-  /** Of somebody else. */
   get engine(): OtherEngine {
     return new OtherEngine(this.catalog, PLACE, this.#machine());
   }
@@ -109,7 +108,7 @@ class Lake {
     return { rewrite, file: await this.file(rows, rewrite.partition[0] as number) };
   }
 
-  /** The rows of a snapshot, for which all of its files must be there. */
+  /** Fails if a file of the snapshot is missing. */
   async rowsOf(snapshot: Snapshot): Promise<number[]> {
     const rows: number[] = [];
     for (const manifest of (await manifestsOfSnapshot(snapshot, this.table.files))!) {
@@ -143,7 +142,7 @@ function upTo(last: number): number[] {
 }
 
 describe('CatalogMaintenance', () => {
-  it('keeps every snapshot whole that is still in the table, and leaves nothing behind', async () => {
+  it('keeps every remaining snapshot readable, and leaves no orphan files', async () => {
     for (let seed = 1; seed <= 2; seed++) {
       const lake = await Lake.open(seed);
       const { random } = lake;
@@ -186,7 +185,7 @@ describe('CatalogMaintenance', () => {
     }
   });
 
-  it('deletes what expired snapshots needed, after a while', async () => {
+  it('deletes the files of expired snapshots after the grace period', async () => {
     const lake = await Lake.open();
     for (let i = 0; i < 20; i++) await lake.append();
     const plan = await lake.maintenance.planRewrites(REWRITES);
@@ -204,11 +203,11 @@ describe('CatalogMaintenance', () => {
     await lake.maintenance.maintain();
     expect(lake.keys('data')).toHaveLength(3);
     expect(await lake.rowsOf(metadata.snapshots![0]!)).toEqual(upTo(22));
-    // a list, manifests for the old and the new rows, and the note of what has been deleted
+    // A manifest list, manifests for the old and the new rows, and the list of expired files.
     expect(lake.keys('metadata').filter((key) => !/v\d+\.metadata|hint/.test(key))).toHaveLength(5);
   });
 
-  it('merges manifests, and the exporter goes on with its watermark', async () => {
+  it('merges manifests without losing the watermark', async () => {
     const lake = await Lake.open();
     for (let i = 0; i < 250; i++) {
       await lake.append(i % 3);
@@ -222,7 +221,7 @@ describe('CatalogMaintenance', () => {
     expect(lake.table.watermark).toEqual(new Map([['next', '250']]));
   });
 
-  it('gives up a rewrite that would bring deleted rows back, and goes on with newer files', async () => {
+  it('abandons a rewrite that would bring deleted rows back, and still merges newer files', async () => {
     const lake = await Lake.open();
     for (let i = 0; i < 4; i++) await lake.append();
     const [planned] = await lake.maintenance.planRewrites(REWRITES);
@@ -236,7 +235,7 @@ describe('CatalogMaintenance', () => {
     expect(await lake.maintenance.rewrite([await lake.merge(next!)])).toBe('replaced');
   });
 
-  it('gives up a rewrite whose files somebody else has replaced', async () => {
+  it('abandons a rewrite whose files another writer has replaced', async () => {
     const lake = await Lake.open();
     for (let i = 0; i < 4; i++) await lake.append();
     const [first] = await lake.maintenance.planRewrites(REWRITES);
@@ -248,7 +247,7 @@ describe('CatalogMaintenance', () => {
     );
   });
 
-  it('does as the properties of the table and of its branches say', async () => {
+  it('follows the retention settings of the table and its branches', async () => {
     const lake = await Lake.open();
     await lake.append();
     const first = refIdOf((await lake.load()).metadata, 'main')!;
@@ -264,7 +263,7 @@ describe('CatalogMaintenance', () => {
     expect(metadata['snapshot-log']).toHaveLength(3);
   });
 
-  it('keeps half an hour of metadata files, and a hundred', async () => {
+  it('keeps at least half an hour and 100 versions of metadata files', async () => {
     const lake = await Lake.open();
     for (let i = 0; i < 150; i++) await lake.append();
     lake.nowMs += DAY_MS;
@@ -274,7 +273,7 @@ describe('CatalogMaintenance', () => {
   });
 });
 
-it('does not call a merge outdated that may be in the table although its snapshot has expired', async () => {
+it('does not report a merge as outdated if it may have committed in a snapshot that has expired', async () => {
   const lake = await Lake.open();
   for (let i = 0; i < 4; i++) await lake.append();
   const [rewrite] = await lake.maintenance.planRewrites(REWRITES);
@@ -290,5 +289,7 @@ it('does not call a merge outdated that may be in the table although its snapsho
     await lake.change([{ action: 'remove-snapshots', 'snapshot-ids': older.map((each) => each['snapshot-id']) }]);
     return 'unknown';
   };
-  await expect(lake.maintenance.rewrite([merged])).rejects.toThrow('took a change is not known');
+  await expect(lake.maintenance.rewrite([merged])).rejects.toThrow(
+    'The outcome of a commit to table kafka.events is unknown',
+  );
 });

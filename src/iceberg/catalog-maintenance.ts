@@ -1,4 +1,4 @@
-/** {@link TableMaintenance} in a catalog. Each step is a commit of its own, and gives way to others that commit. */
+/** {@link TableMaintenance} on a catalog. Each step is a separate commit, and is planned again after a conflict. */
 import type { Environment } from '../std/environment.ts';
 import { Attempts } from './attempts.ts';
 import { type Catalog, type LoadedTable, type TableIdentifier, tableName } from './catalog.ts';
@@ -37,28 +37,28 @@ export interface MaintenanceOptions extends TableIdentifier {
   readonly watermark: WatermarkPlace;
   /** Snapshots expire at this age, unless the table's properties say otherwise. */
   readonly snapshotAgeMaxMs: number;
-  /** Between the end of a snapshot and that of its files: for queries that still read it. */
+  /** How long files outlive their expired snapshot, for queries that are still reading it. */
   readonly graceMs: number;
-  /** For one call that changes the table, all its attempts included. */
+  /** Per call, including retries. */
   readonly timeoutMs: number;
 }
 
 type Machine = Pick<Environment, 'clock' | 'timers' | 'random'>;
 
-/** What a commit is to do, or undefined if there is nothing left to do. */
+/** Plans a commit. Undefined if there is nothing left to do. */
 type Plan = (
   table: LoadedTable,
   manifests: ManifestFile[],
   id: Long,
 ) => Promise<Omit<SnapshotContent, 'id' | 'operation' | 'before'> | undefined>;
 
-/** About a thousand snapshots: each commit writes all of them again, and each reader reads them. */
+/** About 1,000 snapshots. Every commit rewrites all of them, and every reader parses them. */
 const HISTORY_BYTES_MAX = 512 * 1024;
 const EXPIRED_MAX = 500;
-/** Property of the table with the address of a {@link ExpiredFiles}. */
+/** The table property with the address of the latest {@link ExpiredFiles}. */
 const EXPIRED_FILES = 'flotilla-expired-files';
 
-/** A file that names files. It is named by the commit that let their snapshots expire, so they are deleted whoever does it. */
+/** A stored list of files to delete. The expiring commit refers to it, so any broker can delete them later. */
 interface ExpiredFiles {
   readonly expiredMs: number;
   readonly files: readonly string[];
@@ -68,7 +68,7 @@ export class CatalogMaintenance implements TableMaintenance {
   readonly #catalog: Catalog;
   readonly #options: MaintenanceOptions;
   readonly #machine: Machine;
-  /** The last {@link ExpiredFiles} whose files are deleted. */
+  /** The address of the last {@link ExpiredFiles} that was processed. */
   #deleted: string | undefined;
 
   constructor(catalog: Catalog, options: MaintenanceOptions, machine: Machine) {
@@ -148,7 +148,7 @@ export class CatalogMaintenance implements TableMaintenance {
     });
   }
 
-  /** False: `plan` had nothing to do, and certainly nothing was done. */
+  /** Returns false if `plan` has nothing to do and certainly nothing was committed. */
   async #replace(plan: Plan, operation: SnapshotContent['operation'] = 'replace'): Promise<boolean> {
     const attempts = new Attempts(this.#machine, this.#options.timeoutMs);
     const attempted = new Set<Long>();
@@ -160,9 +160,9 @@ export class CatalogMaintenance implements TableMaintenance {
       if (manifests === undefined) continue;
       const id = newSnapshotId(this.#machine.random);
       const content = await plan(table, manifests, id);
-      // An attempt may have succeeded although its snapshot has expired since, and then its files must stay.
+      // An attempt may have committed a snapshot that has expired since, so its files must be kept.
       if (content === undefined && isUncertain) {
-        throw new TableError('unavailable', `Whether table ${tableName(this.#options)} took a change is not known`);
+        throw new TableError('unavailable', `The outcome of a commit to table ${tableName(this.#options)} is unknown`);
       }
       if (content === undefined) return false;
       const place = this.#options.watermark;
@@ -178,7 +178,7 @@ export class CatalogMaintenance implements TableMaintenance {
     throw this.#tooLate();
   }
 
-  /** False: those of the last expiry have to stay for a while. */
+  /** Returns false while the files of the last expiry are in their grace period. */
   async #deleteExpired({ metadata, files }: LoadedTable): Promise<boolean> {
     const address = metadata.properties?.[EXPIRED_FILES];
     if (address === undefined || address === this.#deleted) return true;
@@ -210,7 +210,7 @@ export class CatalogMaintenance implements TableMaintenance {
       const note: ExpiredFiles = { expiredMs: nowMs, files: before === undefined ? dead : [...dead, before] };
       const address = metadataAddress(table, `expired-${newUuid(random)}.json`);
       await files.create(address, [Buffer.from(JSON.stringify(note))]);
-      // a branch or tag that moved meanwhile may need what is to go
+      // A branch or tag that has moved meanwhile may need these snapshots.
       const requirements: Requirement[] = Object.entries(metadata.refs ?? {}).map(([ref, { 'snapshot-id': id }]) => {
         return { type: 'assert-ref-snapshot-id', ref, 'snapshot-id': id };
       });
@@ -225,7 +225,7 @@ export class CatalogMaintenance implements TableMaintenance {
     }
   }
 
-  /** Only what is the table's own: others may have added files that belong to another table. */
+  /** Only files in the table's location: other writers may have added files that belong to another table. */
   #deletable({ metadata }: LoadedTable, addresses: readonly string[]): string[] {
     if (metadata.properties?.['gc.enabled'] === 'false') return [];
     const own = `${metadata.location.replace(/\/+$/, '')}/`;
@@ -235,14 +235,14 @@ export class CatalogMaintenance implements TableMaintenance {
   async #load(snapshots: 'all' | 'refs'): Promise<LoadedTable> {
     const table = await this.#catalog.load(this.#options, snapshots);
     if (table !== undefined) return table;
-    throw new TableError('gone', `Table ${tableName(this.#options)} does not exist any more`);
+    throw new TableError('gone', `Table ${tableName(this.#options)} no longer exists`);
   }
 
   #tooLate(): TableError {
     const { timeoutMs } = this.#options;
     return new TableError(
       'unavailable',
-      `Table ${tableName(this.#options)} could not be maintained within ${timeoutMs} ms`,
+      `Maintenance of table ${tableName(this.#options)} timed out after ${timeoutMs} ms`,
     );
   }
 }

@@ -36,7 +36,6 @@ beforeEach(() => {
   exporters = 0;
 });
 
-/** Everything that one process needs. */
 function machine() {
   return { clock: time, timers: time, random: new SeededRandom(++exporters) };
 }
@@ -49,7 +48,7 @@ function open(options: Partial<ExportTableOptions> = {}): Promise<CatalogTable> 
   return time.settle(openExportTable(catalog(), { ...OPTIONS, ...options }, machine()));
 }
 
-/** The store as one sees it whose answers get lost while the cable is cut. */
+/** Wraps a store so that its responses are lost while `cable.isCut`. */
 function through(cable: { isCut: boolean }, store: ObjectStore): ObjectStore {
   return new Proxy(store, {
     get(target, name: keyof ObjectStore) {
@@ -63,7 +62,7 @@ function through(cable: { isCut: boolean }, store: ObjectStore): ObjectStore {
   });
 }
 
-/** 10 rows, whose only property that matters is the name. */
+/** A file of 10 rows. Only its name matters. */
 function file(name: string): DataFile {
   const key = `lake/kafka/events/data/${name}.parquet`;
   const path = `${bucket.location}/${key}`;
@@ -89,7 +88,7 @@ async function load(): Promise<LoadedTable> {
   return table!;
 }
 
-/** The names of the data files that a reader would open, in the order of their names. */
+/** The sorted names of the data files that a reader would open. */
 async function rowsOf(table: LoadedTable): Promise<string[]> {
   const names: string[] = [];
   for (const manifest of (await time.settle(manifestsOf(table)))!) {
@@ -101,7 +100,7 @@ async function rowsOf(table: LoadedTable): Promise<string[]> {
   return names.sort();
 }
 
-/** What another engine does to the table. */
+/** Changes the table as another engine would. */
 async function meddle(change: (table: LoadedTable) => TableChange['updates']): Promise<void> {
   const table = await load();
   const outcome = await time.settle(catalog().commit(table, { requirements: [], updates: change(table) }));
@@ -121,7 +120,7 @@ describe('openExportTable()', () => {
     expect((await load()).metadata.properties).toMatchObject({ owner: 'data', 'flotilla.next-offsets': '10' });
   });
 
-  it('creates it once when several begin at the same time and answers get lost', async () => {
+  it('creates the table once despite concurrent attempts and lost responses', async () => {
     bucket.faults.lostAnswers = 0.5;
     const tables = await time.settle(Promise.all([1, 2, 3].map(() => openExportTable(catalog(), OPTIONS, machine()))));
     const uuids = new Set<string>();
@@ -132,16 +131,16 @@ describe('openExportTable()', () => {
     expect(uuids.size).toBe(1);
   });
 
-  it('does not commit a file that the store did not keep as it was written', async () => {
+  it('does not commit a file whose stored size is wrong', async () => {
     const table = await open();
     await expect(append(table, 10, [{ ...file('cut'), sizeBytes: 900 }])).rejects.toThrow('500 bytes, but 900 were');
     expect((await open()).watermark).toBeUndefined();
   });
 
-  it('says why a table of somebody else can not take the records', async () => {
+  it('explains why an existing table is incompatible', async () => {
     await open({ columns: [{ ...OPTIONS.columns[0]!, type: 'string' }, OPTIONS.columns[1]!] });
     await expect(open()).rejects.toThrow(
-      'Table kafka.events: Column offset has type string and would have to be long: rename or drop it',
+      'Table kafka.events: Column offset has type string but must be long: rename or drop it',
     );
   });
 
@@ -159,7 +158,7 @@ describe('openExportTable()', () => {
 });
 
 describe('CatalogTable', () => {
-  it('keeps the watermark in snapshot, tag and properties, and counts what is in the table', async () => {
+  it('stores the watermark in the snapshot, the tag and the properties, and updates the totals', async () => {
     const table = await open();
     await append(table, 10);
     await append(table, 30, [file('to-20'), file('to-30')]);
@@ -190,7 +189,7 @@ describe('CatalogTable', () => {
     expect(await rowsOf(await load())).toEqual([]);
   });
 
-  it('lets only one of two exporters go on from the same watermark', async () => {
+  it('lets only one of two exporters append from the same watermark', async () => {
     const old = await open();
     const young = await open();
     expect(await append(young, 10)).toBe('appended');
@@ -226,7 +225,7 @@ describe('CatalogTable', () => {
     await expect(append(late, 30)).rejects.toMatchObject({ kind: 'rolledBack' });
   });
 
-  it('begins again when others deleted a file that was not in the table yet', async () => {
+  it('is overtaken if an uncommitted file was deleted', async () => {
     const table = await open();
     const files = [file('to-10'), file('to-20')];
     bucket.change('lake/kafka/events/data/to-20.parquet', undefined);
@@ -235,7 +234,7 @@ describe('CatalogTable', () => {
     expect(await rowsOf(await load())).toEqual([]);
   });
 
-  it('recognizes its own append although another exporter went on behind it', async () => {
+  it('recognizes its own append even if another exporter has appended since', async () => {
     const cable = { isCut: false };
     const environment = machine();
     const own = new FolderCatalog({ store: through(cable, bucket.connect()), warehouse: 'lake', environment });
@@ -256,7 +255,7 @@ describe('CatalogTable', () => {
     expect(await append(table, 11)).toBe('overtaken');
   });
 
-  it('goes on after other engines rewrote the table, and without its tag', async () => {
+  it('resumes after other engines rewrote the table, and without its tag', async () => {
     const table = await open();
     await append(table, 10);
     await meddle(({ metadata }) => {
@@ -280,7 +279,7 @@ describe('CatalogTable', () => {
     expect((await open()).watermark).toEqual(new Map([['next-offsets', '20']]));
   });
 
-  it('refuses a table that was set back behind the last append', async () => {
+  it('rejects a table that was rolled back past the last append', async () => {
     const table = await open();
     await append(table, 10);
     const before = refIdOf((await load()).metadata, 'main')!;
@@ -290,7 +289,7 @@ describe('CatalogTable', () => {
     await expect(open()).rejects.toMatchObject({ kind: 'rolledBack' });
   });
 
-  it('tells when the table was dropped, the store is away or refuses', async () => {
+  it('reports a dropped table, an unavailable store and denied access', async () => {
     const table = await open();
     await append(table, 10);
     bucket.faults.unavailable = true;
@@ -302,7 +301,7 @@ describe('CatalogTable', () => {
     await expect(append(table, 20)).rejects.toMatchObject({ kind: 'gone' });
   });
 
-  it('goes on with columns that somebody renamed', async () => {
+  it('keeps writing to renamed columns', async () => {
     const table = await open();
     await meddle(({ metadata }) => {
       const schema = currentSchema(metadata);
@@ -318,7 +317,7 @@ describe('CatalogTable', () => {
     expect((await open()).schema.fields).toEqual(OPTIONS.columns);
   });
 
-  it('adds columns and widens types, and leaves alone what fits', async () => {
+  it('adds columns and widens types, and leaves matching columns unchanged', async () => {
     const table = await open({ columns: [...OPTIONS.columns, { id: 4, name: 'count', required: false, type: 'int' }] });
     const columns = [
       { name: 'count', type: 'long' },

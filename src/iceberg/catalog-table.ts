@@ -1,4 +1,4 @@
-/** {@link ExportTable} in a catalog: every append is one commit, tried until it is certain whether it happened. */
+/** {@link ExportTable} on a catalog. Each append is one commit, retried until its outcome is known. */
 import type { Environment } from '../std/environment.ts';
 import { Attempts } from './attempts.ts';
 import { type Catalog, type LoadedTable, type NewTable, type TableIdentifier, tableName } from './catalog.ts';
@@ -35,16 +35,16 @@ import {
 } from './watermark.ts';
 
 export interface ExportTableOptions extends TableIdentifier {
-  /** Those of a new table, and what a table that exists already must be able to hold. Their ids must be distinct. */
+  /** The columns of a new table, with distinct ids. An existing table must be compatible with them. */
   readonly columns: readonly Field[];
-  /** Undefined: all rows are in one partition. */
+  /** Undefined for an unpartitioned table. */
   readonly partitioning: TimePartitioning | undefined;
-  /** Of a new table, above the defaults. */
+  /** For a new table. They override the defaults. */
   readonly properties: Readonly<Record<string, string>>;
-  /** Of a new table; undefined: the catalog chooses. */
+  /** For a new table. By default the catalog chooses. */
   readonly location?: string;
   readonly watermark: WatermarkPlace;
-  /** For one call, all its attempts included. */
+  /** Per call, including retries. */
   readonly timeoutMs: number;
 }
 
@@ -70,7 +70,7 @@ export async function openExportTable(
       if (!(await attempts.next())) {
         throw new TableError(
           'unsupported',
-          `${tableName(options)} exists and is no table that can be loaded: a view, perhaps`,
+          `${tableName(options)} exists but cannot be loaded as a table. It may be a view`,
         );
       }
     } catch (error) {
@@ -94,11 +94,11 @@ export class CatalogTable implements ExportTable {
   readonly #catalog: Catalog;
   readonly #options: ExportTableOptions;
   readonly #machine: Machine;
-  /** The newest state that was seen. */
+  /** The latest known state. */
   #table: LoadedTable;
-  /** What the exporter was told last; an append goes on from there or not at all. */
+  /** The position last reported to the exporter. An append commits only on top of it. */
   #position: Position = { snapshotId: undefined, watermark: undefined };
-  /** A current snapshot that is known to have all appended rows behind it. */
+  /** A head of the main branch that is known to descend from the last append. */
   #soundMain: Long | undefined;
   #lastCall: Promise<unknown> = Promise.resolve();
 
@@ -150,7 +150,7 @@ export class CatalogTable implements ExportTable {
 
   append(request: AppendRequest): Promise<AppendOutcome> {
     const paths = new Set(request.files.map(({ path }) => path));
-    if (paths.size < request.files.length) throw new RangeError('A data file is named twice in one append');
+    if (paths.size < request.files.length) throw new RangeError('An append lists the same data file twice');
     return this.#inTurn((attempts) => this.#append(request, attempts));
   }
 
@@ -202,14 +202,14 @@ export class CatalogTable implements ExportTable {
     }
     await this.#checkFitness(attempts);
     if (attempted.ids.size === 0) {
-      // who removes orphaned files also takes those that waited for days because the catalog was away
+      // Orphan file cleanup may have deleted files that waited for days during a catalog outage.
       const missing = await this.#table.files.findMissing(files);
       if (missing !== undefined) return 'overtaken';
     }
 
     const table = this.#table;
     const spec = await this.#ownSpec(attempts);
-    // Reading the history or adding the spec loads a newer state. A commit must be built on one that passed all checks.
+    // Reading the history or adding the spec loads a newer state, which must pass all checks again.
     if (hasMoved() || this.#table !== table) return 'again';
     const before = await manifestsOf(table);
     if (before === undefined) {
@@ -243,12 +243,12 @@ export class CatalogTable implements ExportTable {
     this.#table = outcome;
     this.#position = { snapshotId: id, watermark };
     this.#soundMain = id;
-    // the catalog refused the others, and this one would have been refused after any of them
+    // The earlier attempts were rejected. Had one committed, this one would have conflicted.
     if (attempted.isCertain) void table.files.remove(attempted.lists).catch(() => {});
     return 'appended';
   }
 
-  /** Undefined: somebody else changed one of the files. */
+  /** Undefined if another writer has changed one of the files. */
   async #reduce(
     { reduced = [], watermark }: AppendRequest,
     { id, before }: { readonly id: Long; readonly before: ManifestFile[] },
@@ -292,8 +292,8 @@ export class CatalogTable implements ExportTable {
   }
 
   /**
-   * The snapshot of this append where somebody else may have appended since. Without certainty it rejects: files that are deleted
-   * because they seem to be in no table would destroy it.
+   * Finds this append's snapshot, even if another exporter has appended since. Rejects if the outcome is uncertain,
+   * because the caller deletes the files of a failed append, which would corrupt the table if it had committed.
    */
   async #findOurs(attempted: ReadonlySet<Long>, attempts: Attempts): Promise<Long | undefined> {
     if (attempted.size === 0) return undefined;
@@ -306,11 +306,11 @@ export class CatalogTable implements ExportTable {
     if (descends(metadata, newest ?? refIdOf(metadata, MAIN), this.#position.snapshotId) === 'yes') return undefined;
     throw new TableError(
       'unavailable',
-      `Whether an append to table ${tableName(this.#options)} happened can not be told: snapshots since then were expired`,
+      `The outcome of an append to table ${tableName(this.#options)} is unknown, because later snapshots have expired`,
     );
   }
 
-  /** The exporter goes on from what the table says now. */
+  /** Takes the table's current watermark as the position. */
   async #adopt(attempts: Attempts): Promise<void> {
     await this.#checkFitness(attempts);
     const position = positionOf(this.#table.metadata, this.#options.watermark);
@@ -325,14 +325,14 @@ export class CatalogTable implements ExportTable {
     this.#position = position;
   }
 
-  /** Rejects if rows may not be written to the table as it is now. */
+  /** Rejects if rows cannot be written to the table in its current state. */
   async #checkFitness(attempts: Attempts): Promise<void> {
     const name = tableName(this.#options);
     const { metadata } = this.#table;
     if (metadata['format-version'] !== 2) {
       throw new TableError(
         'unsupported',
-        `Table ${name} has format version ${metadata['format-version']}, and only 2 can be written. Versions do not go back: rename the table, and a new one can be made`,
+        `Table ${name} has format version ${metadata['format-version']}, but only version 2 can be written. Rename the table so that a new one can be created`,
       );
     }
     const reason = whyUnfit(this.schema, this.#options.columns);
@@ -356,14 +356,14 @@ export class CatalogTable implements ExportTable {
     if (hasAppended === 'no') {
       throw new TableError(
         'rolledBack',
-        `Table ${tableName(this.#options)} was set back to before the last export. Either set it forward again, or drop its tag ${tag} ` +
-          `and unset its properties ${prefix}*: then what is missing is exported again`,
+        `Table ${tableName(this.#options)} was rolled back past the last export. Roll it forward, or drop its tag ${tag} ` +
+          `and unset its properties ${prefix}* to export the missing records again`,
       );
     }
     this.#soundMain = refIdOf(this.#table.metadata, MAIN);
   }
 
-  /** The partition spec that files are written for; others may have made another one the default, or removed ours. */
+  /** Finds or adds the exporter's partition spec. Other writers may have changed the default or removed it. */
   async #ownSpec(attempts: Attempts): Promise<PartitionSpec> {
     for (;;) {
       const { metadata } = this.#table;
@@ -393,7 +393,7 @@ export class CatalogTable implements ExportTable {
     }
   }
 
-  /** One try of a change that may be tried again; afterwards the newest state is known. */
+  /** Makes one attempt at a retriable change, and leaves the latest state in `#table`. */
   async #change(attempts: Attempts, assertions: readonly Requirement[], updates: readonly Update[]): Promise<void> {
     const uuid = { type: 'assert-table-uuid', uuid: this.#table.metadata['table-uuid'] } as const;
     let isKnown = false;
@@ -406,7 +406,7 @@ export class CatalogTable implements ExportTable {
     } catch (error) {
       if (!isUnavailable(error)) throw error;
     }
-    // also after a success: a catalog that makes something else of the change is not asked forever
+    // Also after a success, so that the caller's loop ends if the catalog applies the change differently.
     await this.#pause(attempts);
     if (!isKnown) await this.#reload(attempts);
   }
@@ -415,8 +415,7 @@ export class CatalogTable implements ExportTable {
     for (;;) {
       try {
         const table = await this.#catalog.load(this.#options, snapshots);
-        if (table === undefined)
-          throw new TableError('gone', `Table ${tableName(this.#options)} does not exist any more`);
+        if (table === undefined) throw new TableError('gone', `Table ${tableName(this.#options)} no longer exists`);
         this.#table = table;
         return table;
       } catch (error) {
@@ -425,14 +424,11 @@ export class CatalogTable implements ExportTable {
     }
   }
 
-  /** Loads a state after `table`, whose manifest list is gone: either it is outdated, or the table is damaged. */
+  /** Reloads a table whose manifest list is missing. Unless there is a newer snapshot, the table is corrupt. */
   async #reloadOther(table: LoadedTable, attempts: Attempts): Promise<void> {
     const { metadata } = await this.#reload(attempts);
     if (refIdOf(metadata, MAIN) !== refIdOf(table.metadata, MAIN)) return;
-    throw new TableError(
-      'unsupported',
-      `The manifest list of table ${tableName(this.#options)} is missing in its folder`,
-    );
+    throw new TableError('unsupported', `The manifest list of table ${tableName(this.#options)} is missing`);
   }
 
   async #pause(attempts: Attempts): Promise<void> {
@@ -440,11 +436,11 @@ export class CatalogTable implements ExportTable {
     const { timeoutMs } = this.#options;
     throw new TableError(
       'unavailable',
-      `Table ${tableName(this.#options)} could not be changed within ${timeoutMs} ms`,
+      `A commit to table ${tableName(this.#options)} timed out after ${timeoutMs} ms`,
     );
   }
 
-  /** One call at a time: they all go on from the same state. */
+  /** Serializes calls, because they share the table's state. */
   #inTurn<T>(call: (attempts: Attempts) => Promise<T>): Promise<T> {
     const result = this.#lastCall.then(() => call(new Attempts(this.#machine, this.#options.timeoutMs)));
     this.#lastCall = result.catch(() => {});
@@ -452,15 +448,15 @@ export class CatalogTable implements ExportTable {
   }
 }
 
-/** What the attempts of one append have in common. */
+/** State shared by the attempts of one append. */
 class Attempted {
   readonly request: AppendRequest;
-  /** Of the snapshots that were tried: any one of them may be in the table, and no two. */
+  /** The snapshot ids that were tried. At most one of them can be in the table. */
   readonly ids = new Set<Long>();
   manifest: NewManifest | undefined;
-  /** Manifest lists of those that did not succeed. */
+  /** Manifest lists of the failed attempts. */
   readonly lists: string[] = [];
-  /** All of those were refused in so many words. */
+  /** Every failed attempt was explicitly rejected. */
   isCertain = true;
 
   constructor(request: AppendRequest) {

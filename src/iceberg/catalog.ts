@@ -1,4 +1,4 @@
-/** Who keeps the current metadata of tables: a REST server, or nobody but the files themselves. */
+/** A catalog tracks the current metadata of tables, either in a REST server or in the table's own files. */
 import type { PartitionField } from './partition-spec.ts';
 import type { TableChange } from './table-change.ts';
 import type { TableFiles } from './table-files.ts';
@@ -10,41 +10,36 @@ export interface TableIdentifier {
   readonly name: string;
 }
 
-/** A table as it was at one moment. */
 export interface LoadedTable {
   readonly identifier: TableIdentifier;
   readonly metadata: TableMetadata;
   readonly files: TableFiles;
-  /** The file that the metadata came from. */
   readonly metadataLocation: string;
-  /** When that was, on the monotonic clock. */
+  /** On the monotonic clock. */
   readonly loadedMs: number;
 }
 
 export interface NewTable {
-  /** The catalog may give the columns other ids than these. */
+  /** The catalog may reassign the column ids. */
   readonly schema: StructType;
-  /** By the ids of `schema`. */
+  /** They refer to the ids in `schema`. */
   readonly partitionFields: readonly PartitionField[];
   readonly properties: Readonly<Record<string, string>>;
-  /** Undefined: the catalog chooses. */
+  /** If undefined, the catalog chooses. */
   readonly location: string | undefined;
 }
 
-/**
- * `conflict`: a requirement is not met, so the table has to be loaded again. `unknown`: no clear answer came, and the change may
- * have happened, or may still happen.
- */
+/** `conflict`: a requirement failed, so reload the table. `unknown`: the change may have committed, or still may. */
 export type CommitOutcome = LoadedTable | 'conflict' | 'unknown';
 
 /** Calls reject with a {@link TableError}; each has a deadline. */
 export interface Catalog {
-  /** Undefined: there is no such table. `refs` leaves out snapshots that no branch or tag names, where that saves something. */
+  /** Undefined if the table does not exist. With `refs`, snapshots without a branch or tag may be omitted. */
   load(identifier: TableIdentifier, snapshots: 'all' | 'refs'): Promise<LoadedTable | undefined>;
-  /** `exists`: there is such a table, perhaps by an earlier attempt of this very call. */
+  /** `exists` can also mean that an earlier attempt of this call succeeded. */
   create(identifier: TableIdentifier, table: NewTable): Promise<LoadedTable | 'exists'>;
   commit(table: LoadedTable, change: TableChange): Promise<CommitOutcome>;
-  /** Deletes old files of metadata, where that is not done by a server. */
+  /** Deletes old metadata files, if no server does that. */
   removeOldVersions?(identifier: TableIdentifier): Promise<void>;
 }
 

@@ -1,12 +1,12 @@
-/** What a manifest says of one Parquet file of a table. */
+/** A manifest's description of one Parquet file. */
 export interface DataFile {
-  /** Its full address, as readers open it. */
+  /** The full URI. */
   readonly path: string;
   readonly sizeBytes: number;
   readonly recordCount: number;
-  /** Values of the partition spec's fields, in their order: days, hours, … since 1970 for times. */
+  /** One value for each field of the partition spec. Times are days, hours, … since 1970. */
   readonly partition: readonly (number | string | null)[];
-  /** By field id, of the leaves. */
+  /** By the field id of each leaf column. */
   readonly columns: ReadonlyMap<number, ColumnMetrics>;
   /** Where row groups begin. */
   readonly splitOffsets: readonly number[];
@@ -17,7 +17,7 @@ export interface ColumnMetrics {
   /** Nulls included. */
   readonly valueCount: number;
   readonly nullCount: number;
-  /** In Iceberg's single-value form; undefined where there is none that holds. */
+  /** In Iceberg's single-value serialization. Undefined if there is no valid bound. */
   readonly lowerBound?: Uint8Array | undefined;
   readonly upperBound?: Uint8Array | undefined;
 }

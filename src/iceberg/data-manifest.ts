@@ -1,4 +1,4 @@
-/** Writes a manifest file and counts what is in it, as the manifest list has to tell. */
+/** Writes a manifest and computes its entry in the manifest list. */
 import type { Environment } from '../std/environment.ts';
 import { breathe } from './attempts.ts';
 import type { LoadedTable } from './catalog.ts';
@@ -10,7 +10,7 @@ import { avroName, type PartitionSpec } from './partition-spec.ts';
 import { metadataAddress, type NewManifest, smallerOf } from './snapshot-writer.ts';
 import { currentSchema } from './table-metadata.ts';
 
-/** Resolves when the file is there; {@link isTimeSpec} holds for `spec`. */
+/** `spec` must satisfy {@link isTimeSpec}. */
 export async function writeDataManifest(
   table: LoadedTable,
   { spec, entries }: { spec: PartitionSpec; entries: Iterable<ManifestEntry> },

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseJson, stringifyJson, toLong } from './exact-json.ts';
 
 describe('parseJson() and stringifyJson()', () => {
-  it('keep all 64 bits of integers, and everything else as JSON does', () => {
+  it('preserve 64-bit integers, and otherwise behave like JSON', () => {
     const long = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(toLong);
     const leaf = fc.oneof(
       long,
@@ -26,7 +26,7 @@ describe('parseJson() and stringifyJson()', () => {
     );
   });
 
-  it('take digits in strings and fractions for what they are', () => {
+  it('do not treat digits in strings or fractions as long integers', () => {
     expect(
       parseJson('{"a": "7079666215543616283", "b\\"": 7079666215543616283, "c": 0.1234567890123456, "d": -1}'),
     ).toEqual({

@@ -1,9 +1,9 @@
 /**
- * JSON whose integers keep all 64 bits: ids of snapshots that other engines made do not fit a JavaScript number, and every
- * assertion on a rounded one fails.
+ * JSON with exact 64-bit integers. Snapshot ids from other engines do not fit a JavaScript number, and a commit that
+ * asserts a rounded id always fails.
  */
 
-/** A 64-bit integer in its one form: a number where that is exact, else a bigint. So `===` compares, also as the key of a map. */
+/** A 64-bit integer: a number if that is exact, otherwise a bigint. This canonical form works with `===` and maps. */
 export type Long = number | bigint;
 
 export function toLong(value: bigint): Long {
@@ -14,11 +14,11 @@ export function compareLongs(a: Long, b: Long): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Starts a string that stands for a long number. */
+/** Prefixes a string that stands in for a long integer. */
 const TAG = '\u0001long:';
 const LONG_NUMBERS = /"(?:[^"\\]|\\.)*"|(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g;
 
-/** Most texts have none, and are read many times faster. */
+/** Most documents have no long integer, and can be parsed many times faster. */
 const MAYBE_LONG = /(?:^|[:,[])\s*-?(?:\d{17}|9\d{15})/;
 
 export function parseJson(text: string): unknown {

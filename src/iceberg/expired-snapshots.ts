@@ -1,4 +1,4 @@
-/** Which snapshots of a table are past their time, and which files nothing will name once they are gone. */
+/** Decides which snapshots expire, and which files become unreferenced as a result. */
 
 import type { LoadedTable } from './catalog.ts';
 import type { Long } from './exact-json.ts';
@@ -12,13 +12,13 @@ export interface Retention {
   readonly nowMs: number;
   /** Unless the table's properties or a branch say otherwise. */
   readonly ageMaxMs: number;
-  /** Of snapshots in the table's metadata, which every commit writes again; older ones go early. */
+  /** Limits the snapshot history, which every commit rewrites. Snapshots beyond it expire early. */
   readonly historyBytesMax: number;
-  /** At once. */
+  /** The most snapshots to expire at once. */
   readonly countMax: number;
 }
 
-/** The oldest first. What branches and tags name stays; `metadata` has all snapshots. */
+/** Oldest first. Heads of branches and tags never expire. `metadata` must have all snapshots. */
 export function expiredSnapshots(metadata: TableMetadata, retention: Retention): Snapshot[] {
   const properties = metadata.properties ?? {};
   const ownAgeMs = numberOr(properties['history.expire.max-snapshot-age-ms'], undefined);
@@ -60,9 +60,9 @@ function numberOr<T>(text: string | undefined, other: T): number | T {
 }
 
 /**
- * Files that only `expired` snapshots name. A commit takes over manifests of the snapshot before it and adds new ones, so what is
- * still in use of theirs is seen in the snapshots that directly follow them. Data files are found by the entries that say they were
- * deleted; what snapshots beside the main branch added stays, for whoever removes orphaned files.
+ * The files that only `expired` snapshots refer to. A snapshot inherits manifests from its parent, so only the direct
+ * successors of expired snapshots need to be checked. Data files are found through their DELETED entries. Those added
+ * outside the main branch are left to orphan file cleanup.
  */
 export async function filesOfExpired(table: LoadedTable, expired: readonly Snapshot[]): Promise<string[]> {
   const { metadata, files } = table;
@@ -112,11 +112,11 @@ async function livePaths(snapshots: readonly Snapshot[], files: LoadedTable['fil
   return paths;
 }
 
-/** Without them nobody knows what is still needed, and nothing may be deleted. */
+/** Rejects if the list is missing, because nothing can be deleted safely without it. */
 async function requiredManifests(snapshot: Snapshot, files: LoadedTable['files']): Promise<ManifestFile[]> {
   const manifests = await manifestsOfSnapshot(snapshot, files);
   if (manifests !== undefined) return manifests;
-  throw new TableError('unsupported', `${snapshot['manifest-list']} is missing, and a snapshot that is kept needs it`);
+  throw new TableError('unsupported', `${snapshot['manifest-list']} is missing, but a retained snapshot needs it`);
 }
 
 async function pathsOf(
@@ -128,7 +128,7 @@ async function pathsOf(
   const content = await files.read(address);
   if (content === undefined) {
     if (which === 'deleted') return [];
-    throw new TableError('unsupported', `${address} is missing, and a snapshot that is kept needs it`);
+    throw new TableError('unsupported', `${address} is missing, but a retained snapshot needs it`);
   }
   const entries = decodeFile(address, () => [...readManifestPaths(content)].flat());
   return entries

@@ -1,8 +1,8 @@
 /**
- * A table as its exporter sees it: a schema, a watermark, and appends that either happened or did not.
+ * The exporter's view of a table: a schema, a watermark, and atomic appends.
  *
- * The watermark is in the snapshot that adds the rows, so both appear or neither. A tag keeps that snapshot from being expired, and
- * every append asserts the tag: of two exporters that both think they are the one, the older loses.
+ * The watermark is in the snapshot that adds the rows, so both commit together. A tag keeps that snapshot from
+ * expiring. Every append asserts the tag, so only one of two concurrent exporters can commit.
  */
 import type { DataFile } from './data-file.ts';
 import type { Long } from './exact-json.ts';
@@ -11,8 +11,8 @@ import type { TableFiles } from './table-files.ts';
 import type { TableSchema } from './table-schema.ts';
 
 /**
- * Properties of the exporter, written with every append into the snapshot's summary and the table's properties, behind the prefix
- * that the table was opened with. An append replaces all of them.
+ * The exporter's properties. Each append replaces all of them, in the snapshot summary and the table properties, under
+ * the prefix that the table was opened with.
  */
 export type Watermark = ReadonlyMap<string, string>;
 
@@ -21,66 +21,63 @@ export interface NewColumn {
   readonly type: 'boolean' | 'long' | 'double' | 'string';
 }
 
-/** A file of which some rows are not to be in the table any more. */
+/** A data file from which rows are to be removed. */
 export interface ReducedFile {
   readonly path: string;
-  /** With those that stay; undefined: none does. */
+  /** The replacement with the remaining rows, if any remain. */
   readonly by: DataFile | undefined;
-  /** Rows of it that others had deleted already, in a file of deletes. */
+  /** How many of its rows were already covered by delete files. */
   readonly deleted: number;
-  /** Number of the snapshot in which it was read: rows that are deleted later must not come back. */
+  /** The sequence number at which it was read. Rows deleted after that must not reappear. */
   readonly asOf: Long;
 }
 
 export interface AppendRequest {
-  /** May be empty: then only the watermark moves. */
+  /** If empty, only the watermark moves. */
   readonly files: readonly DataFile[];
   readonly watermark: Watermark;
-  /** Then there are no {@link files}. */
+  /** If set, {@link files} must be empty. */
   readonly reduced?: readonly ReducedFile[];
 }
 
 /**
- * `overtaken`: somebody else moved the watermark, or deleted one of the files, and nothing of this append is in the table: go on from
- * the watermark that it has now. The files may be deleted, except those that an append before was given which rejected: that one may
- * have happened since.
+ * `overtaken`: nothing was committed, because another writer moved the watermark or deleted one of the files. Resume
+ * from the current watermark. The files may be deleted, unless they were also passed to an earlier append that threw,
+ * because that one may have committed since.
  */
 export type AppendOutcome = 'appended' | 'overtaken';
 
 export interface ExportTable {
-  /** What readers open: a folder or a bucket's prefix. */
+  /** A folder or a bucket prefix. */
   readonly location: string;
-  /** Where data files are put, read and deleted: `LOCATION/data/NAME`, with a name that was never used before. */
+  /** Data files belong in `LOCATION/data/NAME`. A name must never be reused. */
   readonly files: TableFiles;
-  /** With the names that the table was opened with, also where somebody renamed a column. */
+  /** Uses the column names that the table was opened with, even for columns renamed since. */
   readonly schema: TableSchema;
   /** Undefined before the first append. */
   readonly watermark: Watermark | undefined;
-  /** Looks at the table again. An append that rejected may still happen behind this; then the next one is overtaken. */
+  /** Reloads the table. An append that threw may still commit afterwards, and then overtakes the next one. */
   refresh(): Promise<void>;
-  /**
-   * Resolves once it is certain which of the two happened. Rejects with a {@link TableError} if that can not be told now: then the
-   * watermark tells it, after a refresh.
-   */
+  /** Rejects with a {@link TableError} if the outcome is unknown. Check the watermark after a refresh then. */
   append(request: AppendRequest): Promise<AppendOutcome>;
-  /** Adds optional columns and widens types; columns that are there already are left alone. Refreshes. */
+  /** Adds missing columns as optional, widens types, and refreshes the table. */
   changeColumns(columns: readonly NewColumn[]): Promise<void>;
 }
 
-/** The care that a table needs beside its exports; may run at the same time as they do, on any broker. */
+/** Maintenance may run concurrently with exports, on any broker. */
 export interface TableMaintenance {
-  /** Does what is due: merges manifests, lets old snapshots expire, deletes what nothing names any more. */
+  /** Merges manifests, expires snapshots and deletes their files, as far as these are due. */
   maintain(): Promise<void>;
-  /** Data files that are better one. */
+  /** Chooses small data files to merge. */
   planRewrites(limits: RewriteLimits): Promise<readonly FileRewrite[]>;
   /**
-   * Replaces old files by the new ones that have their rows, all or none. `outdated`: somebody else changed the old ones; the new ones
-   * are in no table and may be deleted. After a rejection they must not be.
+   * Atomically replaces files with merged ones. `outdated`: another writer changed the old files, and the new ones may
+   * be deleted. If the call throws, they must be kept.
    */
   rewrite(finished: readonly FinishedRewrite[]): Promise<'replaced' | 'outdated'>;
   /**
-   * Replaces a file by others with some of its rows, or by none. `moved` of them are elsewhere now, all the others unless it is said; what is
-   * left had been deleted by somebody else. `outdated`: the file is not in the table any more.
+   * Replaces a file with zero or more files that have some of its rows. `moved` of the dropped rows (by default all)
+   * are now in another table, and the rest had been deleted by other engines. `outdated`: the file has left the table.
    */
   replaceRows(path: string, by: readonly DataFile[], moved?: number): Promise<'replaced' | 'outdated'>;
 }

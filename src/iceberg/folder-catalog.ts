@@ -1,11 +1,11 @@
 /**
- * Tables without a server, in the layout that engines find by a folder's name:
+ * A catalog without a server, in the layout that engines can open by path:
  *
- *     WAREHOUSE/NAMESPACE/TABLE/metadata/v<N>.metadata.json    each made once, by whoever commits version N
- *     WAREHOUSE/NAMESPACE/TABLE/metadata/version-hint.text     N, or a little less
+ *     WAREHOUSE/NAMESPACE/TABLE/metadata/v<N>.metadata.json    created once, by the commit of version N
+ *     WAREHOUSE/NAMESPACE/TABLE/metadata/version-hint.text     N, or slightly less
  *
- * That a file is only ever created decides between writers. What makes this safe beside the deletion of old versions is time: a
- * version is deleted half an hour after it was replaced at the earliest, and nobody commits on top of one that it read more than ten minutes ago.
+ * Exclusive creation decides between concurrent writers. Timing keeps that safe although old versions are deleted: a
+ * version is kept for at least half an hour, and no writer commits on a state that it checked over ten minutes ago.
  */
 import type { Environment } from '../std/environment.ts';
 import { bytesEqual } from '../std/hex.ts';
@@ -29,22 +29,21 @@ import type { TableMetadata } from './table-metadata.ts';
 
 export interface FolderCatalogOptions {
   readonly store: ObjectStore;
-  /** Where in the store, as a key without a slash at its ends; empty: tables begin at its top. */
+  /** A key prefix without leading or trailing slash. Empty for the root of the store. */
   readonly warehouse: string;
   readonly environment: Pick<Environment, 'clock' | 'random'>;
 }
 
-/** Far below the age that a version has when it is deleted. */
+/** Must be well below {@link OLD_VERSION_AGE_MIN_MS}. */
 const STATE_AGE_MAX_MS = 10 * 60_000;
 const OLD_VERSION_AGE_MIN_MS = 30 * 60_000;
 /** As many as other engines keep. */
 const VERSIONS_MIN = 100;
 const ATTEMPTS_MAX = 3;
-/** Of a version's file: has the table's id, and when it was written. */
+/** Enough of a metadata file to include the table's id and its update time. */
 const HEAD_BYTES = 512;
 const VERSION_FILE = /\/v(\d+)(\.gz)?\.metadata\.json$/;
 
-/** A version whose file was read or written here. */
 interface KnownVersion {
   readonly key: string;
   readonly sizeBytes: number;
@@ -58,7 +57,7 @@ export class FolderCatalog implements Catalog {
   readonly #environment: Pick<Environment, 'clock' | 'random'>;
   readonly #files: TableFiles;
   readonly #encoder = new MetadataEncoder();
-  /** The newest one by folder: with a day of snapshots, reading one anew takes the event loop for long. */
+  /** Caches the newest version by folder, because parsing a day of snapshots stalls the event loop. */
   readonly #known = new Map<string, KnownVersion>();
 
   constructor({ store, warehouse, environment }: FolderCatalogOptions) {
@@ -77,7 +76,7 @@ export class FolderCatalog implements Catalog {
       const { key } = last;
       const metadata = (await this.#knownMetadata(folder, last)) ?? (await this.#readMetadata(folder, key));
       if (metadata !== undefined) return this.#toTable(identifier, key, { metadata, loadedMs });
-      if (attempt === ATTEMPTS_MAX) throw new TableError('unavailable', `${key} is listed and can not be read`);
+      if (attempt === ATTEMPTS_MAX) throw new TableError('unavailable', `${key} is listed but cannot be read`);
     }
   }
 
@@ -97,7 +96,7 @@ export class FolderCatalog implements Catalog {
     const outcome = await this.#writeVersion(folder, 1, metadata);
     if (outcome === 'exists') return 'exists';
     if (outcome === 'unknown')
-      throw new TableError('unavailable', `Whether table ${tableName(identifier)} was created is unknown`);
+      throw new TableError('unavailable', `The outcome of creating table ${tableName(identifier)} is unknown`);
     await this.#writeHint(folder, 1);
     return this.#toTable(identifier, versionKey(folder, 1), { metadata, loadedMs });
   }
@@ -116,7 +115,7 @@ export class FolderCatalog implements Catalog {
     const metadata = applyUpdates(table.metadata, updates, { nowMs: clock.wallMs(), replaced });
     const outcome = await this.#writeVersion(folder, version + 1, metadata);
     if (outcome === 'exists') return 'conflict';
-    // a process that was frozen for long may have made a version that others had made and deleted
+    // After a long pause, this process may have recreated a version that other writers had created and deleted.
     if (outcome === 'unknown' || clock.monotonicMs() - checkedMs > STATE_AGE_MAX_MS) return 'unknown';
     await this.#writeHint(folder, version + 1);
     return this.#toTable(table.identifier, versionKey(folder, version + 1), {
@@ -125,7 +124,7 @@ export class FolderCatalog implements Catalog {
     });
   }
 
-  /** By the store's own clock. */
+  /** Ages are measured by the store's timestamps. */
   async removeOldVersions(identifier: TableIdentifier): Promise<void> {
     const versions = await this.#versions(this.#folderOf(identifier));
     const newestMs = Math.max(0, ...versions.map(({ modifiedMs }) => modifiedMs));
@@ -139,7 +138,7 @@ export class FolderCatalog implements Catalog {
   #folderOf(identifier: TableIdentifier): string {
     const parts = [...identifier.namespace, identifier.name];
     const wrong = parts.find((part) => part === '' || part === '.' || part === '..' || /[/\\]/.test(part));
-    if (wrong !== undefined) throw new TableError('unsupported', `"${wrong}" can not be the name of a folder`);
+    if (wrong !== undefined) throw new TableError('unsupported', `"${wrong}" is not a valid folder name`);
     return [...(this.#warehouse === '' ? [] : [this.#warehouse]), ...parts].join('/');
   }
 
@@ -154,7 +153,7 @@ export class FolderCatalog implements Catalog {
   async #knownMetadata(folder: string, { key, sizeBytes }: StoredObject): Promise<TableMetadata | undefined> {
     const known = this.#known.get(folder);
     if (known?.key !== key || known.sizeBytes !== sizeBytes) return undefined;
-    // It may be another table of that name, or another engine's version of that number.
+    // The table may have been recreated, or another engine may have overwritten this version.
     const head = await callStore(() => this.#store.read(key, { from: 0, to: known.head.length }));
     return head !== undefined && bytesEqual(head, known.head) ? known.metadata : undefined;
   }
@@ -182,7 +181,7 @@ export class FolderCatalog implements Catalog {
     if (last?.key.endsWith('.gz.metadata.json') !== true) return last;
     throw new TableError(
       'unsupported',
-      `${last.key} is compressed: unset write.metadata.compression-codec where it was made`,
+      `${last.key} is compressed: unset write.metadata.compression-codec in the engine that wrote it`,
     );
   }
 
@@ -198,7 +197,7 @@ export class FolderCatalog implements Catalog {
     return found;
   }
 
-  /** Settles what can be settled by looking: `exists` is said only of a version that somebody else made. */
+  /** Returns `exists` only if another writer created the version: an existing file is compared with ours. */
   async #writeVersion(
     folder: string,
     version: number,
@@ -223,7 +222,7 @@ export class FolderCatalog implements Catalog {
     return 'unknown';
   }
 
-  /** A hint that a slower writer set back would hide the last commit from readers, so whoever sets it looks for later versions. */
+  /** Checks for later versions after writing, because a stale hint would hide the newest commit from readers. */
   async #writeHint(folder: string, version: number): Promise<void> {
     try {
       do {
@@ -231,7 +230,7 @@ export class FolderCatalog implements Catalog {
         version++;
       } while ((await this.#store.sizeOf(versionKey(folder, version))) !== undefined);
     } catch (error) {
-      // the commit stands, and the next one writes the hint again
+      // The commit has succeeded, and the next one writes the hint again.
       if (!(toTableError(error) instanceof TableError)) throw error;
     }
   }
@@ -251,6 +250,6 @@ function parseMetadata(content: Uint8Array, key: string): TableMetadata {
       Buffer.from(content.buffer, content.byteOffset, content.byteLength).toString('utf8'),
     ) as TableMetadata;
   } catch (error) {
-    throw new TableError('unsupported', `${key} is damaged: ${(error as Error).message}`, { cause: error });
+    throw new TableError('unsupported', `${key} is corrupt: ${(error as Error).message}`, { cause: error });
   }
 }

@@ -1,4 +1,3 @@
-/** Identities that a table's files and snapshots get. */
 import type { Random } from '../std/environment.ts';
 import { toHex } from '../std/hex.ts';
 

@@ -1,10 +1,9 @@
-/** How snapshots descend from each other, as far as a table's metadata still knows. */
 import type { Long } from './exact-json.ts';
 import { ancestorsOf, snapshotById, type TableMetadata } from './table-metadata.ts';
 
 /**
- * Whether `ancestor` is `from` or before it. `unknown`: snapshots between them were expired. An `ancestor` of undefined is before
- * everything.
+ * Whether `from` is `ancestor` or descends from it; `unknown` if snapshots between them have expired. An undefined
+ * `ancestor` is the empty table.
  */
 export function descends(
   metadata: TableMetadata,

@@ -1,4 +1,4 @@
-/** Reads manifests of a table a block at a time, with the ids and numbers that their entries inherit filled in. */
+/** Reads manifest entries block by block, and fills in inherited snapshot ids and sequence numbers. */
 import type { Environment } from '../std/environment.ts';
 import { breathe } from './attempts.ts';
 import type { LoadedTable } from './catalog.ts';
@@ -8,13 +8,12 @@ import { isTimeSpec, type PartitionSpec } from './partition-spec.ts';
 import { decodeFile } from './snapshot-writer.ts';
 import { TableError } from './table-error.ts';
 
-/** The spec of a manifest of data files whose entries can be read and written again; undefined for others. */
+/** The manifest's partition spec, or undefined unless it is a data manifest that this code can rewrite. */
 export function specOf({ metadata }: LoadedTable, manifest: ManifestFile): PartitionSpec | undefined {
   if (manifest.content !== 0 || manifest.key_metadata !== undefined) return undefined;
   return metadata['partition-specs'].find((spec) => spec['spec-id'] === manifest.partition_spec_id && isTimeSpec(spec));
 }
 
-/** Those that are not deleted. */
 export async function* liveEntries(
   table: LoadedTable,
   { manifest, spec }: { manifest: ManifestFile; spec: PartitionSpec },
@@ -22,7 +21,7 @@ export async function* liveEntries(
 ): AsyncGenerator<ManifestEntry> {
   const address = manifest.manifest_path;
   const content = await table.files.read(address);
-  if (content === undefined) throw new TableError('unavailable', `${address} was deleted while it was needed`);
+  if (content === undefined) throw new TableError('unavailable', `${address} was deleted while in use`);
   const blocks = decodeFile(address, () => readManifest(content, spec));
   for (;;) {
     const block = decodeFile(address, () => blocks.next());

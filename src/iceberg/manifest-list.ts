@@ -1,4 +1,4 @@
-/** Manifest lists: which manifests a snapshot has. Fields are called as in the file. */
+/** A manifest list has the manifests of one snapshot. Field names follow the file format. */
 import type { Random } from '../std/environment.ts';
 import { AvroFileWriter, openAvroFile } from './avro-file.ts';
 import { list, optional, record, required } from './avro-schema.ts';
@@ -83,7 +83,7 @@ export function writeManifestList(
   return writer.finish();
 }
 
-/** Counts and numbers that older writers left out are 0. */
+/** Fields that older writers omit default to 0. */
 export function readManifestList(bytes: Uint8Array): ManifestFile[] {
   const files = [...openAvroFile(bytes).blocks(SCHEMA)].flat() as Record<string, unknown>[];
   for (const file of files) for (const name of OMITTED) file[name] ??= 0;

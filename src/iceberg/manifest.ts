@@ -1,4 +1,4 @@
-/** Manifests: which data files a table has. Fields are called as in the file. */
+/** A manifest lists data files. Field names follow the file format. */
 import type { Random } from '../std/environment.ts';
 import { AvroFileWriter, openAvroFile } from './avro-file.ts';
 import { type AvroRecord, idMap, list, optional, record, required } from './avro-schema.ts';
@@ -11,7 +11,7 @@ export const EXISTING = 0;
 export const ADDED = 1;
 export const DELETED = 2;
 
-/** Without ids and numbers, an entry of status ADDED has those of the snapshot that its manifest was committed with. */
+/** An ADDED entry inherits a missing snapshot id or sequence number from the snapshot that added its manifest. */
 export interface ManifestEntry {
   readonly status: number;
   readonly snapshot_id?: Long;
@@ -39,7 +39,7 @@ export interface ManifestDataFile {
   readonly sort_order_id?: number;
 }
 
-/** Engines in Java find their classes by these names of records. */
+/** Java engines look up their classes by these record names. */
 function entrySchema(partition: AvroRecord): AvroRecord {
   const dataFile = record('r2', [
     required(134, 'content', 'int'),
@@ -82,7 +82,7 @@ export class ManifestWriter {
     this.#file = new AvroFileWriter(entrySchema(partitionRecord(spec)), metadata, random);
   }
 
-  /** True now and then: a good moment to let others work. */
+  /** Returns true when the caller should yield to the event loop. */
   add(entry: ManifestEntry): boolean {
     return this.#file.add(entry);
   }
@@ -92,12 +92,12 @@ export class ManifestWriter {
   }
 }
 
-/** The entries of a data manifest, a block at a time; {@link isTimeSpec} holds for `spec`. */
+/** Yields the entries of a data manifest in blocks. `spec` must satisfy {@link isTimeSpec}. */
 export function readManifest(bytes: Uint8Array, spec: PartitionSpec): Generator<ManifestEntry[]> {
   return openAvroFile(bytes).blocks(entrySchema(partitionRecord(spec))) as Generator<ManifestEntry[]>;
 }
 
-/** Of a manifest of any spec. */
+/** Can be read from a manifest with any partition spec. */
 export interface EntryPath {
   readonly status: number;
   readonly snapshot_id?: Long;
@@ -114,24 +114,23 @@ export function readManifestPaths(bytes: Uint8Array): Generator<EntryPath[]> {
   return openAvroFile(bytes).blocks(PATHS_SCHEMA) as Generator<EntryPath[]>;
 }
 
-/** What a manifest of data or of deletes says to who reads rows. */
+/** The fields of a data or delete manifest that a table scan needs. */
 export interface ScanEntry {
   readonly status: number;
   readonly sequence_number?: Long;
   readonly data_file: {
-    /** 0: rows; 1: places of deleted rows; 2: values that deleted rows have. */
+    /** 0: data; 1: position deletes; 2: equality deletes. */
     readonly content?: number;
     readonly file_path: string;
     readonly file_format: string;
     readonly partition: Readonly<Record<string, unknown>>;
-    /** Ids of the columns that have those values. */
     readonly equality_ids?: readonly number[];
     readonly lower_bounds?: ReadonlyMap<number, Uint8Array>;
     readonly upper_bounds?: ReadonlyMap<number, Uint8Array>;
   };
 }
 
-/** Of a manifest of any spec. */
+/** Works with any partition spec. */
 export function scanManifest(bytes: Uint8Array, spec: PartitionSpec): Generator<ScanEntry[]> {
   const dataFile = record('r2', [
     optional(134, 'content', 'int'),

@@ -1,11 +1,11 @@
 /**
- * Which of many things of different sizes are worth making one. Each is taken only while it is no larger than all smaller ones
- * together, so that over time nothing is rewritten more often than the logarithm of the whole.
+ * Chooses files or manifests to merge. An item is included only if it is no larger than all smaller ones together, so
+ * each byte is rewritten a logarithmic number of times.
  */
 export interface MergeLimits {
-  /** So much is small whatever the others are. */
+  /** Items up to this size always qualify. */
   readonly smallMax: number;
-  /** Of the result. */
+  /** The largest size of the result. */
   readonly sumMax: number;
   readonly countMin: number;
 }

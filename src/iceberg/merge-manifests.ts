@@ -1,4 +1,4 @@
-/** Makes few manifests of many: every reader opens all of them, and every commit lists them again. */
+/** Merges manifests, because every reader opens all of them and every commit lists them again. */
 import type { Environment } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import type { LoadedTable } from './catalog.ts';
@@ -10,10 +10,9 @@ import { chooseToMerge } from './merge-choice.ts';
 import type { NewManifest } from './snapshot-writer.ts';
 
 const MANIFESTS_MAX = 100;
-/** Data files of a merged manifest: about 2 MB. */
+/** The most data files in a merged manifest, which then has about 2 MB. */
 export const ENTRIES_MAX = 20_000;
 
-/** The manifests to merge now; mostly none. */
 export function manifestsToMerge(table: LoadedTable, manifests: readonly ManifestFile[]): ManifestFile[] {
   if (manifests.length < MANIFESTS_MAX) return [];
   const bySpec = groupBy(
@@ -29,7 +28,7 @@ function entryCount(manifest: ManifestFile): number {
   return manifest.added_files_count + manifest.existing_files_count;
 }
 
-/** Writes one with all files that `manifests`, which are of the same spec, have now. */
+/** All `manifests` must have the same partition spec. */
 export async function mergeManifests(
   table: LoadedTable,
   manifests: readonly ManifestFile[],

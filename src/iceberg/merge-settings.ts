@@ -1,6 +1,6 @@
 type Settings = Readonly<Record<string, string>>;
 
-/** A setting, and one that it makes void where an earlier layer has it: a token belongs to one key, and a region has two names. */
+/** Setting the first of a pair clears the second from earlier layers. For example, a token belongs to one key. */
 const REPLACES = [
   ['s3.access-key-id', 's3.session-token'],
   ['client.region', 's3.region'],

@@ -1,4 +1,4 @@
-/** Turns a table's metadata into JSON, over and over: most of it are snapshots of the last day, and they do not change. */
+/** Encodes table metadata as JSON. List items are cached, because most are snapshots that never change. */
 import { stringifyJson } from './exact-json.ts';
 import type { TableMetadata } from './table-metadata.ts';
 
@@ -8,7 +8,6 @@ const OPEN_LIST = Buffer.from('[');
 const CLOSE_LIST = Buffer.from(']');
 
 export class MetadataEncoder {
-  /** Items of lists as bytes. */
   readonly #known = new WeakMap<object, Buffer>();
 
   encode(metadata: TableMetadata): Uint8Array {

@@ -1,4 +1,3 @@
-/** The first metadata of a table. */
 import type { NewTable } from './catalog.ts';
 import { FIRST_PARTITION_FIELD_ID } from './partition-spec.ts';
 import type { TableMetadata } from './table-metadata.ts';
@@ -36,5 +35,5 @@ function lastColumnId(type: FieldType): number {
   if (typeof type === 'string') return 0;
   if (isStruct(type)) return Math.max(0, ...type.fields.map((field) => Math.max(field.id, lastColumnId(field.type))));
   if (isList(type)) return Math.max(type['element-id'], lastColumnId(type.element));
-  throw new TypeError(`Tables with columns of type ${type.type} are not created`);
+  throw new TypeError(`Cannot create a table with a column of type ${type.type}`);
 }

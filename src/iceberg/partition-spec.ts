@@ -1,11 +1,11 @@
-/** How a table's files are split by a time: the specs that the exporter writes, and how it finds them among those of a table. */
+/** The time-based partition specs that the exporter writes, and how it finds them among a table's specs. */
 import { type AvroRecord, type AvroSchema, optional, record } from './avro-schema.ts';
 import type { TableSchema } from './table-schema.ts';
 
 export const TIME_TRANSFORMS = ['year', 'month', 'day', 'hour'] as const;
 export type TimeTransform = (typeof TIME_TRANSFORMS)[number];
 
-/** In the form that Iceberg writes in JSON. */
+/** In Iceberg's JSON form. */
 export interface PartitionSpec {
   readonly 'spec-id': number;
   readonly fields: readonly PartitionField[];
@@ -18,14 +18,12 @@ export interface PartitionField {
   readonly transform: string;
 }
 
-/** What to split by; undefined is not at all. */
 export interface TimePartitioning {
   readonly transform: TimeTransform;
   /** A column of type `timestamptz` or `timestamp`. */
   readonly column: string;
 }
 
-/** Ids of partition fields begin here. */
 export const FIRST_PARTITION_FIELD_ID = 1000;
 
 /** The fields of a spec for `partitioning`; a field that the table has used before keeps its id. */
@@ -55,7 +53,7 @@ export function isTimeSpec({ fields }: PartitionSpec): boolean {
   return fields.every(({ transform }) => (TIME_TRANSFORMS as readonly string[]).includes(transform));
 }
 
-/** The record `partition` of a manifest; {@link isTimeSpec} holds for the spec. */
+/** The `partition` record of a manifest. The spec must satisfy {@link isTimeSpec}. */
 export function partitionRecord({ fields }: PartitionSpec): AvroRecord {
   return record(
     'r102',
@@ -66,7 +64,7 @@ export function partitionRecord({ fields }: PartitionSpec): AvroRecord {
   );
 }
 
-/** Avro allows letters, digits and `_`; the rest is written as Iceberg does: `_x` and its code. */
+/** Avro allows letters, digits and `_`. Like Iceberg, escapes other characters as `_x` and their hex code. */
 export function avroName(name: string): string {
   const letters = name.replace(/[^A-Za-z0-9_]/gu, (letter) => `_x${letter.codePointAt(0)!.toString(16).toUpperCase()}`);
   return /^[0-9]/.test(letters) ? `_${letters}` : letters;

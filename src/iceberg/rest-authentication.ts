@@ -1,12 +1,11 @@
-/** How requests to a REST catalog say who sends them. */
 import type { Clock } from '../std/environment.ts';
 import type { HttpClient, HttpClientRequest } from '../std/http-client.ts';
 import { TableError } from './table-error.ts';
 
 export interface RestAuthentication {
-  /** The request with what proves the sender. */
+  /** Returns the request with credentials added. */
   authorize(request: HttpClientRequest): Promise<HttpClientRequest>;
-  /** The server did not believe it. True: another try may have more success. */
+  /** Called when the server rejects the credentials. Returns whether a retry may succeed. */
   renew(): boolean;
 }
 
@@ -16,13 +15,12 @@ export function bearerToken(token: string): RestAuthentication {
   return { authorize: async (request) => withToken(request, token), renew: () => false };
 }
 
-/** For services of AWS: `sign` adds the headers of a signature (version 4). */
+/** For AWS services: `sign` adds the Signature Version 4 headers. */
 export function signedRequests(sign: (request: HttpClientRequest) => Promise<HttpClientRequest>): RestAuthentication {
   return { authorize: sign, renew: () => false };
 }
 
 export interface ClientCredentials {
-  /** Where tokens are given out. */
   readonly tokenUrl: string;
   readonly clientId: string;
   readonly clientSecret: string;
@@ -35,16 +33,16 @@ interface Token {
   readonly renewMs: number;
 }
 
-/** Part of its life after which a token is replaced. */
+/** A token is renewed after this share of its lifetime. */
 const TOKEN_LIFE_SHARE = 0.8;
 const TOKEN_LIFE_DEFAULT_S = 3600;
 
-/** OAuth2's client credentials, exchanged for tokens that are renewed before they end. */
+/** The OAuth2 client credentials flow. Tokens are renewed before they expire. */
 export class OAuthAuthentication implements RestAuthentication {
   readonly #credentials: ClientCredentials;
   readonly #http: HttpClient;
   readonly #clock: Clock;
-  /** One for all who wait for it. */
+  /** Shared by concurrent requests. */
   #token: Promise<Token> | undefined;
 
   constructor(credentials: ClientCredentials, { http, clock }: { http: HttpClient; clock: Clock }) {
@@ -91,14 +89,14 @@ export class OAuthAuthentication implements RestAuthentication {
         timeoutMs,
       })
       .catch((error: Error) => {
-        throw new TableError('unavailable', `No token from ${tokenUrl}: ${error.message}`, { cause: error });
+        throw new TableError('unavailable', `Cannot get a token from ${tokenUrl}: ${error.message}`, { cause: error });
       });
     if (reply.status >= 500 || reply.status === 429) {
-      throw new TableError('unavailable', `No token from ${tokenUrl}: status ${reply.status}`);
+      throw new TableError('unavailable', `Cannot get a token from ${tokenUrl}: status ${reply.status}`);
     }
     const answer = reply.status === 200 ? parseAnswer(reply.body) : {};
     if (typeof answer.access_token !== 'string') {
-      throw new TableError('denied', `${tokenUrl} gives no token to client ${clientId}: status ${reply.status}`);
+      throw new TableError('denied', `${tokenUrl} did not issue a token to client ${clientId}: status ${reply.status}`);
     }
     const lifeS = Number(answer.expires_in ?? TOKEN_LIFE_DEFAULT_S);
     return { text: answer.access_token, renewMs: this.#clock.monotonicMs() + lifeS * 1000 * TOKEN_LIFE_SHARE };

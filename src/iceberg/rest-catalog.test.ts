@@ -27,7 +27,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-/** Pauses take no time, except on the clock. */
+/** Timers advance the clock and fire at once. */
 const machine = {
   clock: { monotonicMs: () => nowMs, wallMs: () => 1_700_000_000_000 + nowMs },
   timers: {
@@ -72,7 +72,7 @@ async function append(table: CatalogTable, next: number) {
   return table.append({ files: [file], watermark: new Map([['next', String(next)]]) });
 }
 
-/** Answers the first commit like that, all others as usual. */
+/** Overrides the response to the first commit. */
 function answerFirstCommit(answer: ReturnType<FakeRestCatalog['intercept']>): void {
   let isFirst = true;
   server.intercept = ({ method, url }) => {
@@ -83,7 +83,7 @@ function answerFirstCommit(answer: ReturnType<FakeRestCatalog['intercept']>): vo
 }
 
 describe('RestCatalog', () => {
-  it('goes by the configuration of the server, creates namespace and table, and finds them again', async () => {
+  it("uses the server's config, creates the namespace and the table, and finds them again", async () => {
     expect(await append(await open(), 10)).toBe('appended');
     expect((await open()).watermark).toEqual(new Map([['next', '10']]));
     expect([...server.namespaces]).toEqual(['kafka', 'kafka%1Feu']);
@@ -120,33 +120,33 @@ describe('RestCatalog', () => {
     ['denied', refusal(403, 'ForbiddenException')],
     ['gone', refusal(404, 'NoSuchTableException')],
     ['unsupported', refusal(400, 'BadRequestException', 'Column 7')],
-  ] as const)('does not go on when a commit is answered with what means %s', async (kind, answer) => {
+  ] as const)('fails if the response to a commit means %s', async (kind, answer) => {
     const table = await open();
     answerFirstCommit(answer);
     await expect(append(table, 10)).rejects.toMatchObject({ kind });
   });
 
-  it('gives up in time when the server does not come back', async () => {
+  it('times out if the server stays down', async () => {
     const table = await open();
     server.intercept = () => 'drop';
     await expect(append(table, 10)).rejects.toMatchObject({ kind: 'unavailable' });
     expect(nowMs).toBeLessThan(30_000);
   });
 
-  it('does not take the page of a proxy for a missing table', async () => {
+  it("does not mistake a proxy's 404 for a missing table", async () => {
     server.intercept = ({ url }) => (url.includes('/tables/') ? { status: 404, body: 'Not here' } : undefined);
-    await expect(open()).rejects.toThrow('Table kafka.eu.events answers with status 404');
+    await expect(open()).rejects.toThrow('table kafka.eu.events failed with status 404');
   });
 
-  it('does not wait forever for a table whose name a view has', async () => {
+  it("gives up if a view has the table's name", async () => {
     server.intercept = ({ method, url }) => {
       if (url.endsWith('/tables') && method === 'POST') return refusal(409, 'AlreadyExistsException');
       return url.includes('/tables/') ? refusal(404, 'NoSuchTableException') : undefined;
     };
-    await expect(open()).rejects.toThrow('kafka.eu.events exists and is no table that can be loaded: a view, perhaps');
+    await expect(open()).rejects.toThrow('kafka.eu.events exists but cannot be loaded as a table. It may be a view');
   });
 
-  it('does not go back to an older state of a table than it has seen', async () => {
+  it('ignores a table state older than one it has seen', async () => {
     const table = await open();
     await append(table, 10);
     const [[name, older]] = [...server.tables] as [[string, TableMetadata]];
@@ -163,7 +163,7 @@ describe('RestCatalog', () => {
     expect(looks).toBe(3);
   });
 
-  it('asks for a store again when the credentials for the table change', async () => {
+  it("reopens the store when the table's credentials change", async () => {
     const credentials = (secret: string) => ({
       config: { region: 'eu' },
       'storage-credentials': [
@@ -184,8 +184,8 @@ describe('RestCatalog', () => {
   });
 });
 
-describe('RestCatalog with settings of its own', () => {
-  it('puts them above what the catalog proposes and below what it demands, and takes credentials whole', async () => {
+describe('RestCatalog with local settings', () => {
+  it("ranks them between the catalog's defaults and overrides, and never mixes credentials", async () => {
     server.intercept = ({ url }) =>
       url.includes('/v1/config')
         ? { status: 200, body: { defaults: { a: '1', b: '1' }, overrides: { c: '3', prefix: 'the lake' } } }
@@ -219,7 +219,7 @@ describe('RestCatalog with settings of its own', () => {
 });
 
 describe('OAuthAuthentication', () => {
-  it('renews tokens before they end and when the server refuses one', async () => {
+  it('renews tokens before they expire and when the server rejects one', async () => {
     let tokens = 0;
     let accepted = 'Bearer token-1';
     server.intercept = ({ url, body, authorization }) => {

@@ -1,4 +1,4 @@
-/** Tables of a catalog that speaks Iceberg's REST protocol. */
+/** A client for Iceberg's REST catalog protocol. */
 import type { Clock } from '../std/environment.ts';
 import type { ObjectStore } from '../std/object-store.ts';
 import {
@@ -26,17 +26,17 @@ import { callStore, TableFiles } from './table-files.ts';
 import type { TableMetadata } from './table-metadata.ts';
 
 export interface RestCatalogOptions extends RestClientOptions {
-  /** The store of a table at `location`; asked again when the settings change. */
+  /** Opens the store of a table. Called again when its settings change. */
   readonly storeOf: (location: string, access: TableAccess) => ObjectStore | Promise<ObjectStore>;
-  /** What is set here about stores. What the catalog says about all tables, or about one, is above it. */
+  /** Local store settings. The catalog's overrides and per-table settings take precedence. */
   readonly settings?: Settings;
   readonly clock: Clock;
 }
 
 export interface TableAccess {
-  /** Perhaps with credentials that end. */
+  /** May include temporary credentials. */
   readonly settings: Settings;
-  /** Asks the catalog for the settings as they are now. */
+  /** Fetches the current settings from the catalog. */
   renew(): Promise<Settings>;
 }
 
@@ -51,7 +51,7 @@ export class RestCatalog implements Catalog {
   readonly #client: RestClient;
   readonly #options: RestCatalogOptions;
   readonly #files = new Map<string, { readonly source: string; readonly files: TableFiles }>();
-  /** By name: the newest state of a table that was seen. */
+  /** The newest state seen of each table. */
   readonly #newest = new Map<string, Pick<TableMetadata, 'table-uuid' | 'last-sequence-number'>>();
 
   constructor(options: RestCatalogOptions) {
@@ -93,12 +93,12 @@ export class RestCatalog implements Catalog {
       throw error;
     }
     if (reply.status === 409 || isOutdated(reply)) return 'conflict';
-    // an answer of status 200 that is cut off says no more than none
+    // A truncated 200 response counts as no response.
     if (isUncertain(reply) || (reply.status === 200 && reply.body?.metadata === undefined)) return 'unknown';
     return this.#toTable(table.identifier, reply, table.files);
   }
 
-  /** With its parents: some catalogs want each of them. */
+  /** Creates the parents too, because some catalogs require them. */
   async #createNamespace(namespace: readonly string[]): Promise<void> {
     for (let levels = 1; levels <= namespace.length; levels++) {
       const reply = await this.#client.send('POST', 'namespaces', {
@@ -127,16 +127,13 @@ export class RestCatalog implements Catalog {
     };
   }
 
-  /** Where a replica of the catalog's database answers, a state may be older than one before. What is concluded from that would be wrong. */
+  /** Rejects stale states, which a read replica of the catalog's database can return. */
   #checkOrder(identifier: TableIdentifier, { metadata }: TableAnswer): void {
     const name = keyOf(identifier);
     const newest = this.#newest.get(name);
     const isSame = newest?.['table-uuid'] === metadata['table-uuid'];
     if (isSame && compareLongs(metadata['last-sequence-number'], newest['last-sequence-number']) < 0) {
-      throw new TableError(
-        'unavailable',
-        `The catalog shows an older state of table ${tableName(identifier)} than before`,
-      );
+      throw new TableError('unavailable', `The catalog returned a stale state of table ${tableName(identifier)}`);
     }
     this.#newest.set(name, {
       'table-uuid': metadata['table-uuid'],
@@ -144,7 +141,7 @@ export class RestCatalog implements Catalog {
     });
   }
 
-  /** Credentials come with every answer, and mostly they are the same. */
+  /** Cached, because every response has credentials but they rarely change. */
   async #filesOf(identifier: TableIdentifier, answer: TableAnswer): Promise<TableFiles> {
     const { location } = answer.metadata;
     const settings = await this.#settingsOf(answer);
@@ -177,10 +174,10 @@ function keyOf({ namespace, name }: TableIdentifier): string {
 function toAnswer(identifier: TableIdentifier, reply: RestReply): TableAnswer {
   const answer = reply.body as TableAnswer | undefined;
   if (reply.status === 200 && answer?.metadata !== undefined) return answer;
-  throw toError(reply, `Table ${tableName(identifier)}`);
+  throw toError(reply, `A request for table ${tableName(identifier)}`);
 }
 
-/** Older servers call it a bad request when somebody else took the sequence number. */
+/** Older servers respond with 400 if another writer has taken the sequence number. */
 function isOutdated(reply: RestReply): boolean {
   return reply.status === 400 && /sequence number/i.test(errorOf(reply)?.message ?? '');
 }

@@ -1,4 +1,4 @@
-/** Requests to a REST catalog: addresses, authentication, and what its errors mean. */
+/** Sends requests to a REST catalog: builds URLs, authenticates, and classifies errors. */
 import type { HttpClient, HttpClientReply, HttpClientRequest } from '../std/http-client.ts';
 import { parseJson, stringifyJson } from './exact-json.ts';
 import { mergeSettings } from './merge-settings.ts';
@@ -6,13 +6,13 @@ import type { RestAuthentication } from './rest-authentication.ts';
 import { TableError } from './table-error.ts';
 
 export interface RestClientOptions {
-  /** Up to where `/v1/…` follows. */
+  /** Without `/v1/…`. */
   readonly uri: string;
-  /** Which of the server's warehouses; undefined: its own choice. */
+  /** If undefined, the server chooses. */
   readonly warehouse: string | undefined;
   readonly http: HttpClient;
   readonly authentication: RestAuthentication;
-  /** Of all requests. */
+  /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
 }
@@ -21,22 +21,20 @@ export type Settings = Readonly<Record<string, string>>;
 
 export interface RestReply {
   readonly status: number;
-  /** Parsed; undefined if it is no JSON object. */
+  /** Undefined unless the body is a JSON object. */
   readonly body: Readonly<Record<string, unknown>> | undefined;
 }
 
 interface Config {
-  /** In front of every path behind `/v1/`. */
+  /** Follows `/v1/` in every path. */
   readonly prefix: string;
-  /** As it is written in paths. */
+  /** URL-encoded. */
   readonly namespaceSeparator: string;
-  /** For clients that have no settings of their own. */
   readonly defaults: Settings;
-  /** Above those of clients. */
   readonly overrides: Settings;
 }
 
-/** What catalogs that know no other expect between the levels of a namespace. */
+/** Separates the levels of a namespace, unless the catalog specifies another separator. */
 const DEFAULT_SEPARATOR = '%1F';
 
 export class RestClient {
@@ -47,7 +45,7 @@ export class RestClient {
     this.#options = options;
   }
 
-  /** `path` begins behind the prefix. Rejects only when no answer came. */
+  /** `path` is relative to the prefix. An error status is returned, not thrown. */
   async send(method: 'GET' | 'POST', path: string, body?: unknown): Promise<RestReply> {
     const { prefix } = await this.#getConfig();
     return this.#request(method, `/v1/${prefix}${path}`, body);
@@ -58,7 +56,6 @@ export class RestClient {
     return namespace.map(encodeURIComponent).join(namespaceSeparator);
   }
 
-  /** What holds for a client with these settings. */
   async settings(own: Settings): Promise<Settings> {
     const { defaults, overrides } = await this.#getConfig();
     return mergeSettings(defaults, own, overrides);
@@ -79,7 +76,8 @@ export class RestClient {
     const { warehouse } = this.#options;
     const query = warehouse === undefined ? '' : `?warehouse=${encodeURIComponent(warehouse)}`;
     const reply = await this.#request('GET', `/v1/config${query}`);
-    if (reply.status !== 200 || reply.body === undefined) throw toError(reply, `The catalog at ${this.#options.uri}`);
+    if (reply.status !== 200 || reply.body === undefined)
+      throw toError(reply, `A request to the catalog at ${this.#options.uri}`);
     const { defaults = {}, overrides = {} } = reply.body as Record<string, Settings | undefined>;
     const settings = { ...defaults, ...overrides };
     const prefix = settings.prefix ?? '';
@@ -112,7 +110,7 @@ export class RestClient {
       } catch (error) {
         throw new TableError('unavailable', `${method} ${request.url}: ${(error as Error).message}`, { cause: error });
       }
-      // 419: the token's time is over
+      // 419 means that the token has expired.
       const isStranger = reply.status === 401 || reply.status === 419;
       if (!(isStranger && isFirst && authentication.renew()))
         return {
@@ -123,7 +121,7 @@ export class RestClient {
   }
 }
 
-/** Some servers repeat in an error what they did not believe, and errors are logged. */
+/** Some servers echo a rejected token in the error, and errors are logged. */
 function withoutToken({ body }: HttpClientReply, { headers }: HttpClientRequest): Uint8Array {
   const token = headers.authorization?.replace(/^Bearer /, '');
   return token ? Buffer.from(Buffer.from(body).toString('utf8').replaceAll(token, '…')) : body;
@@ -143,13 +141,13 @@ interface ErrorBody {
   readonly type?: string;
 }
 
-/** Undefined if the answer did not come from a catalog, but from what is in front of it. */
+/** Undefined if the response came from a proxy and not from the catalog. */
 export function errorOf({ body }: RestReply): ErrorBody | undefined {
   const error = body?.error;
   return typeof error === 'object' && error !== null ? (error as ErrorBody) : undefined;
 }
 
-/** True for an answer that leaves open what happened. */
+/** Whether the response leaves the outcome of the request unknown. */
 export function isUncertain({ status }: RestReply): boolean {
   return status >= 500 || status === 408 || status === 429;
 }
@@ -157,7 +155,7 @@ export function isUncertain({ status }: RestReply): boolean {
 export function toError(reply: RestReply, what: string): TableError {
   const error = errorOf(reply);
   const reason = [error?.type, error?.message].filter((part) => part !== undefined).join(': ');
-  const message = `${what} answers with status ${reply.status}${reason === '' ? '' : `: ${reason}`}`;
+  const message = `${what} failed with status ${reply.status}${reason === '' ? '' : `: ${reason}`}`;
   if (isUncertain(reply)) return new TableError('unavailable', message);
   if ([401, 403, 419].includes(reply.status)) return new TableError('denied', message);
   return new TableError(reply.status === 404 && error !== undefined ? 'gone' : 'unsupported', message);

@@ -1,4 +1,4 @@
-/** Makes few data files of many: which ones, and how the table learns that the new one has the rows of the old ones. */
+/** Chooses small data files to merge, and writes the manifests that replace them. */
 import type { Environment } from '../std/environment.ts';
 import { groupBy } from '../std/group-by.ts';
 import type { LoadedTable } from './catalog.ts';
@@ -14,9 +14,9 @@ import { avroName, type PartitionSpec } from './partition-spec.ts';
 import type { NewManifest, SnapshotContent } from './snapshot-writer.ts';
 import { MAIN, snapshotOf } from './table-metadata.ts';
 
-/** Files of one partition that are better one. */
+/** Files of one partition to merge. */
 export interface FileRewrite {
-  /** The table when this was planned. */
+  /** The table's sequence number at the time of planning. */
   readonly sequenceNumber: Long;
   readonly specId: number;
   readonly partition: DataFile['partition'];
@@ -30,10 +30,9 @@ export interface RewrittenFile {
 }
 
 export interface RewriteLimits {
-  /** Of a new file, about. */
   readonly targetBytes: number;
   readonly filesMin: number;
-  /** Whether the file at that address can be read by who merges: others write to the table too. */
+  /** Whether the merge can read this file. Other engines write to the table too. */
   readonly isReadable: (path: string) => boolean;
 }
 
@@ -44,16 +43,16 @@ export interface FinishedRewrite {
 
 export interface Replacement {
   readonly rewrite: FileRewrite;
-  /** In place of the old ones. */
+  /** The new files. */
   readonly files: readonly DataFile[];
 }
 
-/** So small are files of an hour or less that nobody reads alone. */
+/** Files up to this share of the target size always qualify for a merge. */
 const SMALL_SHARE = 1 / 64;
 
 /**
- * Files of deletes tell of rows in data files that are as old as they are, or older. Who merges does not apply them, so only newer files are
- * merged: other engines merge the rest.
+ * Delete files apply to data files with the same or a lower sequence number. The merge does not apply deletes, so it
+ * takes only newer files and leaves the rest to other engines.
  */
 export async function planRewrites(
   table: LoadedTable,
@@ -84,7 +83,7 @@ export async function planRewrites(
   });
 }
 
-/** Whether rows may have been deleted since then in a way that names the old files: the new one would bring them back. */
+/** Whether delete files were added since planning. The merged file would bring their rows back. */
 export function isDeletedFrom(
   { sequenceNumber }: Pick<FileRewrite, 'sequenceNumber'>,
   manifests: readonly ManifestFile[],
@@ -92,7 +91,7 @@ export function isDeletedFrom(
   return numberOfDeletes(manifests) > sequenceNumber;
 }
 
-/** Of the snapshot with the newest files of deletes; −1: there are none. */
+/** The highest sequence number of a delete manifest, or −1. */
 function numberOfDeletes(manifests: readonly ManifestFile[]): Long {
   return manifests.reduce<Long>(
     (newest, { content, sequence_number }) => (content !== 0 && sequence_number > newest ? sequence_number : newest),
@@ -100,7 +99,7 @@ function numberOfDeletes(manifests: readonly ManifestFile[]): Long {
   );
 }
 
-/** What it would take to replace files, by path: without those that are not in the table, or in a way that can not be changed. */
+/** Plans the replacement of each file, by path. Omits files that are not in the table or cannot be rewritten. */
 export async function planReplacements(
   table: LoadedTable,
   { manifests, paths }: { manifests: readonly ManifestFile[]; paths: ReadonlySet<string> },
@@ -126,7 +125,6 @@ export async function planReplacements(
   return found;
 }
 
-/** How the table changes when files take the place of others. */
 export function replacementCounts(
   before: readonly RewrittenFile[],
   after: readonly RewrittenFile[],
@@ -154,7 +152,7 @@ export function sumOf(files: readonly RewrittenFile[], field: 'recordCount' | 's
   return files.reduce((sum, file) => sum + file[field], 0);
 }
 
-/** The manifests of a table in which new files replace the old ones. Undefined if one of the old ones is gone. */
+/** Writes the manifests in which the new files replace the old ones. Undefined if an old file has left the table. */
 export async function replaceFiles(
   table: LoadedTable,
   { manifests, finished, id }: { manifests: readonly ManifestFile[]; finished: readonly Replacement[]; id: Long },

@@ -1,21 +1,21 @@
 /**
- * How many rows a table has, and how many of those that it had are gone by the doing of others: a query that deletes, or a compaction that
- * leaves out what was deleted before. Each snapshot of ours notes both, and the next one sees what became of the rows in between.
+ * Counts a table's rows, and those that other engines have removed by a delete query or by compacting deletes. Each of
+ * our snapshots records both numbers, so the next one can tell how many rows were removed in between.
  */
 import type { LoadedTable } from './catalog.ts';
 import type { ManifestFile } from './manifest-list.ts';
 import { MAIN, snapshotOf } from './table-metadata.ts';
 
 export interface RowCount {
-  /** Those in its data files, also where a file of deletes says that they are deleted. */
+  /** Rows in data files, including those covered by delete files. */
   readonly rows: number;
-  /** Rows that others took out of its files, since it was created. */
+  /** Rows that other engines have removed from data files since the table was created. */
   readonly removed: number;
-  /** Whether there are files of deletes. */
+  /** Whether there are delete files. */
   readonly hasDeletes: boolean;
 }
 
-/** In the summary of a snapshot: `ROWS-REMOVED`. */
+/** A snapshot summary property with the value `ROWS-REMOVED`. */
 const NOTE = 'flotilla-rows';
 
 /** `manifests` are those of the current snapshot. */
@@ -23,7 +23,7 @@ export function countRows({ metadata }: Pick<LoadedTable, 'metadata'>, manifests
   const rows = rowsIn(manifests);
   const hasDeletes = manifests.some(({ content }) => content !== 0);
   const number = snapshotOf(metadata, MAIN)?.['sequence-number'] ?? 0;
-  // The current one, unless somebody else made it: then the last export's, which a tag keeps.
+  // Our latest snapshot. The tag keeps the last export's, even if other engines have committed since.
   const noted = metadata.snapshots?.findLast(
     (snapshot) => snapshot.summary?.[NOTE] !== undefined && snapshot['sequence-number'] <= number,
   );
@@ -32,14 +32,13 @@ export function countRows({ metadata }: Pick<LoadedTable, 'metadata'>, manifests
 }
 
 export interface CountedChange {
-  /** Manifests of the snapshot before. */
+  /** The manifests of the parent snapshot. */
   readonly before: readonly ManifestFile[];
   readonly after: readonly CountedManifest[];
-  /** Rows that others had deleted, and that this change takes out of the files. */
+  /** Rows covered by delete files that this change removes from the data files. */
   readonly removed: number;
 }
 
-/** For the summary of the snapshot that a change makes. */
 export function rowCountSummary(table: LoadedTable, { before, after, removed }: CountedChange): Record<string, string> {
   return { [NOTE]: `${rowsIn(after)}-${countRows(table, before).removed + removed}` };
 }

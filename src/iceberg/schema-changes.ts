@@ -1,4 +1,4 @@
-/** What may happen to a table's columns: what the exporter asks for, and what others did that it can not live with. */
+/** Schema evolution: changes that the exporter needs, and checks for incompatible changes by other engines. */
 import type { NewColumn } from './export-table.ts';
 import { TableError } from './table-error.ts';
 import { currentSchema, type TableMetadata } from './table-metadata.ts';
@@ -13,16 +13,16 @@ import {
   typeName,
 } from './table-schema.ts';
 
-/** All that version 2 of the format lets become wider, beside decimals. */
+/** The type promotions of format version 2, except decimals. */
 const WIDER: Readonly<Record<string, string>> = { int: 'long', float: 'double' };
 
-/** Undefined: the schema has all of `columns` already, as far as their types can be had. */
+/** Undefined if no column needs to be added and none can be widened. */
 export function withColumns(
   { schema, lastColumnId }: { schema: TableSchema; lastColumnId: number },
   columns: readonly NewColumn[],
 ): { schema: TableSchema; lastColumnId: number } | undefined {
   const wanted = new Map(columns.map((column) => [column.name, column.type]));
-  // Catalogs refuse a second column of the same path, for good.
+  // Catalogs always reject a second column with the same path.
   const taken = new Set(['', ...fieldPaths(schema.fields)]);
   let isChanged = false;
   const fields = schema.fields.map((field): Field => {
@@ -34,10 +34,7 @@ export function withColumns(
   });
   for (const [name, type] of wanted) {
     if (taken.has(name)) {
-      throw new TableError(
-        'unsupported',
-        `Column ${name} can not be added: a field inside of another column has that path`,
-      );
+      throw new TableError('unsupported', `Cannot add column ${name}: a nested field of another column has that path`);
     }
     fields.push({ id: ++lastColumnId, name, required: false, type });
     isChanged = true;
@@ -46,8 +43,8 @@ export function withColumns(
 }
 
 /**
- * The table's schema with the exporter's names: a column that somebody renamed is the same one to readers, who go by ids. Without this,
- * renaming a column would end its values.
+ * The table's schema with the exporter's column names. Readers match columns by id, so a renamed column must keep
+ * getting values.
  */
 export function exportedSchema(metadata: TableMetadata, columns: readonly Field[]): TableSchema {
   const schema = currentSchema(metadata);
@@ -62,16 +59,16 @@ export function exportedSchema(metadata: TableMetadata, columns: readonly Field[
   return { ...schema, fields: schema.fields.map((field) => ({ ...field, name: names.get(field.id)! })) };
 }
 
-/** Why records with `columns` can not be written to a table, as a sentence; undefined: they can. */
+/** Why records with `columns` cannot be written to the table, or undefined if they can. */
 export function whyUnfit(schema: StructType, columns: readonly Field[]): string | undefined {
   const known = new Map(columns.map((column) => [column.name, column]));
   for (const field of schema.fields) {
     const column = known.get(field.name);
     if (column === undefined && field.required) {
-      return `Column ${field.name} is required and not one that is exported: make it optional or drop it`;
+      return `Column ${field.name} is required, but the export does not write it: make it optional or drop it`;
     }
     if (column !== undefined && !holds(field.type, column.type)) {
-      return `Column ${field.name} has type ${typeName(field.type)} and would have to be ${typeName(column.type)}: rename or drop it`;
+      return `Column ${field.name} has type ${typeName(field.type)} but must be ${typeName(column.type)}: rename or drop it`;
     }
   }
   return undefined;

@@ -20,7 +20,7 @@ const PLACE = {
 const COLUMNS = [{ id: 1, name: 'offset', required: true, type: 'long' }] as const;
 const ROWS = 40;
 
-/** Two exporters that both think they are the one, and maintenance, on a store that fails; files have the rows of their names. */
+/** Two concurrent exporters and maintenance on a faulty store. A file's name lists its rows. */
 class SharedTable {
   readonly #time = new SimulatedTime();
   readonly #bucket: SimulatedBucket;
@@ -40,7 +40,7 @@ class SharedTable {
     const all = Promise.all([...tables.map((table) => this.#export(table)), this.#maintain(tables[0]!)]);
     await this.#time.settle(all, 48 * 3_600_000);
     this.#bucket.onCall = () => undefined;
-    // for requests that are still under way
+    // Let the requests in flight finish.
     await this.#time.drain();
     Object.assign(faults, { unavailable: false, failedWrites: 0, lostAnswers: 0, lateWrites: 0 });
   }
@@ -121,7 +121,7 @@ class SharedTable {
     return { path, sizeBytes: 100 * recordCount, recordCount, partition: [], columns: new Map(), splitOffsets: [4] };
   }
 
-  /** Some commits take place, and for seconds nobody can find out. */
+  /** Makes the store unavailable for seconds after some successful commits. */
   #hideCommits(): void {
     const { faults } = this.#bucket;
     this.#bucket.onCall = (operation, key) => {
@@ -152,7 +152,7 @@ function rowsIn(path: string): number[] {
   return /data\/([\d-]+)_/.exec(path)![1]!.split('-').map(Number);
 }
 
-it('A table has each row once, whatever its store, two exporters and its maintenance do', async () => {
+it('a table has each row once despite store faults, two exporters and maintenance', async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const table = new SharedTable(seed);
     await table.run();

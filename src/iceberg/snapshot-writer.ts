@@ -1,4 +1,4 @@
-/** New snapshots of a table's main branch: the manifest list, and what the metadata says of it. */
+/** Creates snapshots on the main branch: their manifest list and their entry in the metadata. */
 import type { Environment } from '../std/environment.ts';
 import type { LoadedTable } from './catalog.ts';
 import { compareLongs, type Long } from './exact-json.ts';
@@ -9,34 +9,34 @@ import type { Requirement, Update } from './table-change.ts';
 import { TableError } from './table-error.ts';
 import { MAIN, refIdOf, type Snapshot, snapshotOf, type TableMetadata } from './table-metadata.ts';
 
-/** A manifest that was just written; the snapshot that it is committed with gives it the numbers that lack. */
+/** An uncommitted manifest. Its snapshot supplies the omitted fields. */
 export type NewManifest = Omit<ManifestFile, 'added_snapshot_id' | 'sequence_number' | 'min_sequence_number'> & {
-  /** Of its entries that have one of their own. */
+  /** The minimum among entries with an explicit sequence number. */
   readonly min_sequence_number?: Long;
 };
 
 export interface SnapshotContent {
   readonly id: Long;
   readonly operation: 'append' | 'replace' | 'overwrite' | 'delete';
-  /** The manifests of the snapshot before. */
+  /** The manifests of the parent snapshot. */
   readonly before: readonly ManifestFile[];
-  /** Those of them that this one has, too. */
+  /** The subset of `before` that this snapshot keeps. */
   readonly kept: readonly ManifestFile[];
   readonly added: readonly NewManifest[];
-  /** How much more there is than before. */
+  /** The change from the parent snapshot. */
   readonly growth: { readonly records: number; readonly dataFiles: number; readonly filesSize: number };
   /** See {@link CountedChange}. */
   readonly removed?: number;
-  /** Beside the totals. */
+  /** The totals are added to it. */
   readonly summary: Readonly<Record<string, string>>;
 }
 
-/** Undefined: the list is not there any more, so the table is not as it was. */
+/** Undefined if the manifest list is missing, which usually means that the loaded state is stale. */
 export async function manifestsOf({ metadata, files }: LoadedTable): Promise<ManifestFile[] | undefined> {
   const snapshot = snapshotOf(metadata, MAIN);
   if (snapshot !== undefined) return manifestsOfSnapshot(snapshot, files);
   if (refIdOf(metadata, MAIN) === undefined) return [];
-  throw new TableError('unsupported', "The table's current snapshot is missing in its metadata");
+  throw new TableError('unsupported', "The table's current snapshot is missing from its metadata");
 }
 
 export async function manifestsOfSnapshot(
@@ -52,7 +52,7 @@ export function decodeFile<T>(address: string, decode: () => T): T {
   try {
     return decode();
   } catch (error) {
-    throw new TableError('unsupported', `${address} can not be read: ${(error as Error).message}`, { cause: error });
+    throw new TableError('unsupported', `${address} cannot be read: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -74,7 +74,7 @@ export async function writeSnapshot(
     sequence_number: sequenceNumber,
     min_sequence_number: manifest.min_sequence_number ?? sequenceNumber,
   }));
-  // what only tells of deletions was for the snapshot before
+  // A manifest with only DELETED entries matters only to the snapshot that added it.
   const kept = content.kept.filter(
     (manifest) => manifest.deleted_files_count === 0 || manifest.added_files_count + manifest.existing_files_count > 0,
   );
@@ -85,7 +85,7 @@ export async function writeSnapshot(
     'snapshot-id': content.id,
     ...(parent === undefined ? {} : { 'parent-snapshot-id': parent['snapshot-id'] }),
     'sequence-number': sequenceNumber,
-    // catalogs refuse snapshots from before the last change
+    // Catalogs reject a snapshot that is older than the table's last change.
     'timestamp-ms': Math.max(clock.wallMs(), metadata['last-updated-ms'], parent?.['timestamp-ms'] ?? 0),
     summary: {
       operation: content.operation,
@@ -101,10 +101,10 @@ export async function writeSnapshot(
 function nextNumber(metadata: TableMetadata): Long {
   const last = metadata['last-sequence-number'];
   if (typeof last === 'number') return last + 1;
-  throw new TableError('unsupported', `The table's last sequence number is ${last}`);
+  throw new TableError('unsupported', `The table's last sequence number ${last} is too large`);
 }
 
-/** A total that the snapshot before does not tell is not known from then on. */
+/** Omits totals that the parent snapshot lacks, because they are unknown from then on. */
 function totals(parent: Snapshot | undefined, growth: SnapshotContent['growth']): Record<string, string> {
   const grown = {
     'total-records': growth.records,
@@ -121,7 +121,7 @@ function totals(parent: Snapshot | undefined, growth: SnapshotContent['growth'])
   return Object.fromEntries(entries);
 }
 
-/** The snapshot becomes the current one, if the one before it still is. */
+/** Makes the snapshot current, provided that its parent still is. */
 export function mainChange(table: LoadedTable, snapshot: Snapshot): { requirements: Requirement[]; updates: Update[] } {
   const { metadata } = table;
   return {

@@ -1,4 +1,4 @@
-/** What a commit asks for and does, in the words of the REST protocol, and how it changes a table where there is no catalog to do so. */
+/** A commit's requirements and updates, as in the REST protocol, and how to apply them without a catalog server. */
 import type { Long } from './exact-json.ts';
 import type { PartitionField } from './partition-spec.ts';
 import {
@@ -20,7 +20,7 @@ export interface TableChange {
 
 export type Requirement =
   | { readonly type: 'assert-table-uuid'; readonly uuid: string }
-  /** Null: there is no such branch or tag. */
+  /** Null asserts that the branch or tag does not exist. */
   | { readonly type: 'assert-ref-snapshot-id'; readonly ref: string; readonly 'snapshot-id': Long | null }
   | { readonly type: 'assert-current-schema-id'; readonly 'current-schema-id': number }
   | { readonly type: 'assert-last-assigned-field-id'; readonly 'last-assigned-field-id': number }
@@ -56,7 +56,7 @@ export function isMet(requirement: Requirement, metadata: TableMetadata): boolea
   }
 }
 
-/** The table after `updates`; `replaced` is the file that its metadata was in until now. */
+/** `replaced` is the previous metadata file. */
 export function applyUpdates(
   metadata: TableMetadata,
   updates: readonly Update[],
@@ -127,7 +127,7 @@ function setRef(metadata: TableMetadata, update: Update & { action: 'set-snapsho
   return { ...next, 'current-snapshot-id': id, 'snapshot-log': [...(metadata['snapshot-log'] ?? []), entry] };
 }
 
-/** A log with gaps would answer wrongly which snapshot was the current one at a time, so what is before a gap goes too. */
+/** Also trims the snapshot log up to the last removed entry, because a gap would give wrong time travel results. */
 function removeSnapshots(metadata: TableMetadata, ids: ReadonlySet<Long>): TableMetadata {
   const log = metadata['snapshot-log'] ?? [];
   const lastGap = log.findLastIndex((entry) => ids.has(entry['snapshot-id']));

@@ -1,7 +1,9 @@
 /**
- * `unavailable`: the catalog or the bucket does not answer, and whether the last change happened is unknown; look at the watermark.
- * `denied`: credentials. `gone`: the table was dropped. `rolledBack`: somebody set the table back behind the watermark, and only an
- * operator knows what is meant. `unsupported`: the table was changed so that records can not be written to it.
+ * - `unavailable`: the catalog or bucket did not respond. Only the watermark tells whether the last change committed.
+ * - `denied`: the credentials were rejected.
+ * - `gone`: the table was dropped.
+ * - `rolledBack`: the table was rolled back past the watermark, and an operator must decide how to continue.
+ * - `unsupported`: the table was changed so that records cannot be written to it.
  */
 export type TableErrorKind = 'unavailable' | 'denied' | 'gone' | 'rolledBack' | 'unsupported';
 

@@ -1,4 +1,4 @@
-/** Files by their full addresses, as a table's metadata names them, in the object store that holds the table. */
+/** Accesses a table's files in its object store by the full URIs that its metadata uses. */
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../std/object-store.ts';
 import type { DataFile } from './data-file.ts';
 import { TableError, type TableErrorKind } from './table-error.ts';
@@ -18,25 +18,23 @@ export class TableFiles {
     this.#store = store;
   }
 
-  /** The name must be new: a file that is there already counts as made by an earlier attempt of this very call. */
+  /** The name must be unique: an existing file is assumed to come from an earlier attempt of this call. */
   async create(address: string, content: readonly Uint8Array[]): Promise<void> {
     const key = this.#keyOf(address);
     await callStore(() => this.#store.create(key, content));
   }
 
-  /** Undefined: there is none. */
   read(address: string, range?: ByteRange): Promise<Uint8Array | undefined> {
     const key = this.#keyOf(address);
     return callStore(() => this.#store.read(key, range));
   }
 
-  /** Undefined: there is none. */
   sizeOf(address: string): Promise<number | undefined> {
     const key = this.#keyOf(address);
     return callStore(() => this.#store.sizeOf(key));
   }
 
-  /** The path of the first file that is not there. Rejects if one has another size than was written. */
+  /** Returns the path of the first missing file. Rejects if a file has the wrong size. */
   async findMissing(files: readonly Pick<DataFile, 'path' | 'sizeBytes'>[]): Promise<string | undefined> {
     for (let i = 0; i < files.length; i += LOOKS_AT_ONCE) {
       const some = files.slice(i, i + LOOKS_AT_ONCE);
@@ -51,7 +49,7 @@ export class TableFiles {
     return undefined;
   }
 
-  /** Only for files that no snapshot can name any more, or that no append was given. */
+  /** Only for files that no snapshot can refer to any more, or that were never passed to an append. */
   async remove(addresses: readonly string[]): Promise<void> {
     const keys = addresses.map((address) => this.#keyOf(address));
     if (keys.length > 0) await callStore(() => this.#store.remove(keys));
@@ -65,7 +63,7 @@ export class TableFiles {
   }
 }
 
-/** Rejects with a {@link TableError} where a store fails. */
+/** Converts object store errors to a {@link TableError}. */
 export async function callStore<T>(call: () => Promise<T>): Promise<T> {
   try {
     return await call();
@@ -79,7 +77,7 @@ export function toTableError(error: unknown): unknown {
   return new TableError(KINDS[error.kind], error.message, { cause: error });
 }
 
-/** Engines write the same place as `s3://`, `s3a://` and `s3n://`, or as `file:///`, `file:/` and a plain path. */
+/** Engines spell the same location as `s3://`, `s3a://` or `s3n://`, and as `file:///`, `file:/` or a plain path. */
 function plainAddress(address: string): string {
   return address
     .replace(/^s3[an]:\/\//, 's3://')

@@ -1,4 +1,4 @@
-/** A table's metadata in the form that Iceberg writes in JSON; what is not named here is carried along. */
+/** Table metadata in Iceberg's JSON form. Fields that are not declared here are preserved. */
 import type { Long } from './exact-json.ts';
 import type { PartitionSpec } from './partition-spec.ts';
 import type { TableSchema } from './table-schema.ts';
@@ -18,7 +18,7 @@ export interface TableMetadata {
   readonly 'sort-orders': readonly SortOrder[];
   readonly 'default-sort-order-id': number;
   readonly properties?: Readonly<Record<string, string>>;
-  /** −1 or absent before the first. */
+  /** −1 or absent before the first snapshot. */
   readonly 'current-snapshot-id'?: Long | null;
   readonly snapshots?: readonly Snapshot[];
   readonly 'snapshot-log'?: readonly SnapshotLogEntry[];
@@ -44,7 +44,7 @@ export interface Snapshot {
 export interface SnapshotRef {
   readonly 'snapshot-id': Long;
   readonly type: 'branch' | 'tag';
-  /** Of branches. */
+  /** Branches only. */
   readonly 'min-snapshots-to-keep'?: number;
   readonly 'max-snapshot-age-ms'?: number;
 }
@@ -68,7 +68,7 @@ export function currentSchema(metadata: TableMetadata): TableSchema {
 }
 
 export function snapshotById(metadata: TableMetadata, id: Long | undefined): Snapshot | undefined {
-  // the one that is asked for is nearly always the last
+  // The wanted snapshot is nearly always the last.
   return id === undefined ? undefined : metadata.snapshots?.findLast((snapshot) => snapshot['snapshot-id'] === id);
 }
 
@@ -83,7 +83,7 @@ export function refIdOf(metadata: TableMetadata, ref: string): Long | undefined 
   return current === undefined || current === null || current === -1 ? undefined : current;
 }
 
-/** `from` and those before it, as far back as they are known. */
+/** Yields `from` and its ancestors, up to the first expired one. */
 export function* ancestorsOf(metadata: TableMetadata, from: Long | undefined): Generator<Snapshot> {
   const byId = new Map(metadata.snapshots?.map((snapshot) => [snapshot['snapshot-id'], snapshot]));
   let snapshot = from === undefined ? undefined : byId.get(from);

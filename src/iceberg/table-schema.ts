@@ -1,4 +1,4 @@
-/** A table's columns in the form that Iceberg writes them in JSON. The ids are what connects files, metadata and readers. */
+/** A table schema in Iceberg's JSON form. Files, metadata and readers match columns by id. */
 export type PrimitiveType =
   | 'boolean'
   | 'int'
@@ -23,7 +23,7 @@ export interface ListType {
   readonly element: FieldType;
 }
 
-/** Anything else that a table of somebody else may have (`decimal(9,2)`, a map, …): carried along, never written to. */
+/** Types that other engines may add, such as `decimal(9,2)` or a map. They are preserved but never written. */
 export type OtherType = { readonly type: 'map'; readonly [key: string]: unknown } | (string & {});
 
 export type FieldType = PrimitiveType | StructType | ListType | OtherType;
@@ -52,7 +52,7 @@ export function typeName(type: FieldType): string {
   return typeof type === 'string' ? type : type.type;
 }
 
-/** How readers address columns and what is inside of them: `headers.key`. */
+/** The paths of all columns and nested fields, such as `headers.key`. */
 export function fieldPaths(fields: readonly Field[], prefix = ''): string[] {
   return fields.flatMap(({ name, type }) => [prefix + name, ...innerPaths(type, `${prefix}${name}.`)]);
 }
@@ -60,7 +60,7 @@ export function fieldPaths(fields: readonly Field[], prefix = ''): string[] {
 function innerPaths(type: FieldType, prefix: string): string[] {
   if (isStruct(type)) return fieldPaths(type.fields, prefix);
   if (!isList(type)) return [];
-  // a list's struct is also addressed without `element`
+  // The fields of a list's struct can also be addressed without `element`.
   const shortPaths = isStruct(type.element) ? fieldPaths(type.element.fields, prefix) : [];
   return [`${prefix}element`, ...innerPaths(type.element, `${prefix}element.`), ...shortPaths];
 }

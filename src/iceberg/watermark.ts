@@ -1,6 +1,6 @@
 /**
- * Where a table keeps the exporter's watermark: in the summary of the snapshot that a tag names, and again in the table's
- * properties, for catalogs that know no tags and for tables whose tag somebody dropped.
+ * The watermark is stored in the summary of a tagged snapshot. A copy is in the table properties, in case the catalog
+ * has no tags or the tag is dropped.
  */
 import { type Long, toLong } from './exact-json.ts';
 import type { Watermark } from './export-table.ts';
@@ -8,21 +8,20 @@ import type { Update } from './table-change.ts';
 import { ancestorsOf, MAIN, refIdOf, snapshotById, type TableMetadata } from './table-metadata.ts';
 
 export interface WatermarkPlace {
-  /** In front of each key: `flotilla.`. */
+  /** The prefix of each key: `flotilla.`. */
   readonly prefix: string;
   readonly tag: string;
 }
 
 export interface Position {
-  /** The snapshot that wrote it: what tells two positions apart. Undefined if no tag or property says. */
+  /** The snapshot that wrote the watermark, which identifies the position. Undefined without a tag or property. */
   readonly snapshotId: Long | undefined;
   readonly watermark: Watermark | undefined;
 }
 
-/** Property with the id of the snapshot that wrote the others. */
+/** The property with the id of the snapshot that wrote the watermark. */
 const SNAPSHOT = 'snapshot-id';
 
-/** What the tag or the properties say. */
 export function positionOf(metadata: TableMetadata, place: WatermarkPlace): Position {
   const properties = withPrefix(metadata.properties ?? {}, place.prefix);
   const written = properties.get(SNAPSHOT);
@@ -36,7 +35,7 @@ export function positionOf(metadata: TableMetadata, place: WatermarkPlace): Posi
   return { snapshotId: toLong(BigInt(written)), watermark: properties };
 }
 
-/** What the history says where tag and properties are gone; `metadata` has all snapshots. */
+/** The fallback if the tag and the properties are gone. `metadata` must have all snapshots. */
 export function watermarkInHistory(metadata: TableMetadata, { prefix }: WatermarkPlace): Watermark | undefined {
   for (const { summary } of ancestorsOf(metadata, refIdOf(metadata, MAIN))) {
     const found = withPrefix(summary, prefix);
@@ -49,7 +48,7 @@ export function watermarkSummary(watermark: Watermark, { prefix }: WatermarkPlac
   return Object.fromEntries([...watermark].map(([key, value]) => [prefix + key, value]));
 }
 
-/** Everything but the summary: the tag, the properties, and an end to those that are no longer part of it. */
+/** Moves the tag, sets the watermark's properties, and removes obsolete ones. */
 export function watermarkUpdates(
   metadata: TableMetadata,
   place: WatermarkPlace,

@@ -1,10 +1,10 @@
-/** Puts the column chunks of all row groups into one file, and sums up what a manifest says of it. */
+/** Assembles column chunks into a file, and computes the file's statistics for its manifest entry. */
 import type { ColumnChunk } from './column-writer.ts';
 import { type Column, leavesOf, type ValueType } from './columns.ts';
 import { encodeFooter, type FooterRowGroup } from './encode-footer.ts';
 import { type CodecName, MAGIC } from './format.ts';
 
-/** Small pages are put together into pieces of about this size. */
+/** Small pages are joined into pieces of about this size. */
 const PIECE_BYTES = 1 << 20;
 
 export interface RowGroup {
@@ -17,16 +17,16 @@ export interface FileOptions {
   readonly codec: CodecName;
   /** Ids of the leaves by which the rows are sorted, ascending; none of them has nulls. */
   readonly sortedBy?: readonly number[];
-  /** What a reader of the file gets back. */
+  /** Key-value metadata for the footer. */
   readonly metadata?: ReadonlyMap<string, string>;
 }
 
 export interface ParquetFile {
-  /** Buffers of their own. */
+  /** Each piece owns its buffer. */
   readonly content: readonly Uint8Array[];
   readonly sizeBytes: number;
   readonly rowCount: number;
-  /** By field id, of the leaves. */
+  /** By the field id of each leaf column. */
   readonly columns: ReadonlyMap<number, ColumnTotals>;
   /** Where row groups begin. */
   readonly splitOffsets: readonly number[];
@@ -78,7 +78,7 @@ export function assembleFile(
 
 function totals(chunks: readonly ColumnChunk[], type: ValueType): ColumnTotals {
   const sum = (of: (chunk: ColumnChunk) => number) => chunks.reduce((total, chunk) => total + of(chunk), 0);
-  // A row group of nulls has no bounds, and takes none away.
+  // An all-null row group has no bounds, and does not invalidate those of the others.
   const withValues = chunks.filter(({ valueCount, nullCount }) => valueCount > nullCount);
   const bound = (of: (chunk: ColumnChunk) => Uint8Array | undefined, sign: number): Uint8Array | undefined => {
     const bounds = withValues.map(of);
@@ -112,7 +112,7 @@ function compareBounds(type: ValueType, left: Uint8Array, right: Uint8Array): nu
   }
 }
 
-/** Collects bytes in buffers of their own, none of them much smaller than the others, so that they can be handed over to another thread. */
+/** Copies bytes into dedicated buffers of similar size, which can be transferred to another thread. */
 class Pieces {
   readonly #pieces: Uint8Array[] = [];
   #waiting: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-/** Walks over the values of one leaf, page by page, from the first row group to the last. */
+/** Iterates over the values of one leaf column, through all pages and row groups. */
 import { crc32 } from 'node:zlib';
 import type { ColumnWriter } from './column-writer.ts';
 import type { Leaf } from './columns.ts';
@@ -7,7 +7,7 @@ import { DATA_PAGE, Encoding, type PageDecompress, ParquetError } from './format
 import { decodeLevels } from './levels.ts';
 import { ThriftReader } from './thrift-reader.ts';
 
-/** Uncompressed; a page has one value beyond its usual size. */
+/** Uncompressed. One large value can take a page far beyond its usual size. */
 const PAGE_BYTES_MAX = 2 ** 30;
 
 export type Value = boolean | number | bigint | Uint8Array;
@@ -21,17 +21,17 @@ export class ColumnReader {
   #position = 0;
   #end = 0;
   #chunk: ChunkPlace | undefined;
-  /** Entries of the chunk in the pages that were not opened yet. */
+  /** Entries in the chunk's unopened pages. */
   #entriesLeft = 0;
 
   #definitions: Uint8Array | undefined;
   #repetitions: Uint8Array | undefined;
   #entries = 0;
-  /** Number of the current entry in its page. */
+  /** The index of the current entry in its page. */
   #entry = -1;
   #bytes: Uint8Array = new Uint8Array(0);
   #view = new DataView(this.#bytes.buffer);
-  /** Behind the current value; for booleans their number. */
+  /** The position after the current value: in bytes, or in bits for booleans. */
   #at = 0;
   #value = 0;
   #valueEnd = 0;
@@ -43,7 +43,6 @@ export class ColumnReader {
     this.#chunks = [...chunks];
   }
 
-  /** Moves to the next entry; false behind the last one. */
   next(): boolean {
     while (this.#entry + 1 >= this.#entries) if (!this.#nextPage()) return false;
     this.#entry++;
@@ -63,7 +62,7 @@ export class ColumnReader {
     return this.definition === this.leaf.definitionMax;
   }
 
-  /** Of the current entry, which must have one. Integers of 64 bits are numbers where those are exact. */
+  /** Requires {@link hasValue}. A 64-bit integer is a number if that is exact. */
   get value(): Value {
     const at = this.#value;
     switch (this.leaf.type) {
@@ -93,12 +92,12 @@ export class ColumnReader {
     }
   }
 
-  /** Writes the next `rows` rows to `writer`, whose type may be a wider one. Throws {@link ParquetError} if they do not fit. */
+  /** Copies the next rows to `writer`, whose type may be wider. Throws {@link ParquetError} on a mismatch. */
   copyRows(writer: ColumnWriter, rows: number): void {
     const { definitionMax, repetitionMax } = this.leaf;
     const target = writer.leaf;
     if (repetitionMax !== target.repetitionMax || (repetitionMax > 0 && definitionMax !== target.definitionMax)) {
-      throw new ParquetError(`Column ${target.path.join('.')} is built differently in the file`);
+      throw new ParquetError(`Column ${target.path.join('.')} has a different structure in the file`);
     }
     for (let left = rows; left > 0; left--) {
       if (!this.next()) throw new ParquetError(`Column ${target.path.join('.')} has too few rows`);
@@ -132,7 +131,7 @@ export class ColumnReader {
         }
       }
     }
-    throw new ParquetError(`Column ${writer.leaf.path.join('.')} is a ${from} in the file, and a ${to} in the table`);
+    throw new ParquetError(`Column ${writer.leaf.path.join('.')} has type ${from} in the file, but ${to} in the table`);
   }
 
   /** Finds where the value of the current entry begins and ends. */
@@ -163,7 +162,7 @@ export class ColumnReader {
     const reader = new ThriftReader(this.#file.subarray(0, this.#end), this.#position);
     const header = reader.struct();
     const data = header.number(1) === DATA_PAGE ? header.struct(5) : undefined;
-    if (data?.number(2) !== Encoding.plain) throw new ParquetError('A page is not of the kind that this writer makes');
+    if (data?.number(2) !== Encoding.plain) throw new ParquetError('A page has an unsupported type or encoding');
     const [sizeBytes, compressedBytes] = [header.number(2), header.number(3)];
     const body = this.#file.subarray(reader.position, reader.position + compressedBytes);
     this.#position = reader.position + compressedBytes;
@@ -199,5 +198,5 @@ export class ColumnReader {
 }
 
 function cut(): ParquetError {
-  return new ParquetError('A page is cut');
+  return new ParquetError('A page is truncated');
 }

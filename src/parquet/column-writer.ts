@@ -1,8 +1,8 @@
 /**
- * Collects the values of one leaf and makes compressed pages of them, without an object per value.
+ * Writes the values of one leaf column as compressed pages, without allocating per value.
  *
- * Every row is begun by an entry with repetition level 0. A row in which nothing is written is null once {@link
- * ColumnWriter.fillTo} was called for a later one. Pages begin with a row.
+ * An entry with repetition level 0 starts a row, and pages start at row boundaries. {@link ColumnWriter.fillTo} writes
+ * nulls for skipped rows.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../std/assert.ts';
@@ -12,22 +12,22 @@ import { LevelEncoder } from './levels.ts';
 import { TextBounds } from './text-bounds.ts';
 import { ThriftWriter } from './thrift-writer.ts';
 
-/** A page ends with the first row behind so many bytes of values. */
+/** A page ends at the first row boundary after this many bytes of values. */
 const PAGE_BYTES = 1 << 20;
-/** Below, a loop copies faster than a call. */
+/** Below this size, a loop copies faster than `set`. */
 const CALL_BYTES_MIN = 48;
 const BYTES_FIRST = 64;
 
 /** The values of one leaf in one row group. */
 export interface ColumnChunk {
-  /** Headers and bodies in turn. */
+  /** Alternating headers and bodies. */
   readonly pages: readonly Uint8Array[];
   readonly sizeBytes: number;
   readonly uncompressedBytes: number;
   /** Nulls and empty lists included. */
   readonly valueCount: number;
   readonly nullCount: number;
-  /** In the form that Parquet's statistics and Iceberg's manifests share; undefined where there is none that holds. */
+  /** In the encoding shared by Parquet statistics and Iceberg manifests. Undefined if there is no valid bound. */
   readonly lowerBound: Uint8Array | undefined;
   readonly upperBound: Uint8Array | undefined;
 }
@@ -55,7 +55,7 @@ export class ColumnWriter {
 
   #min = Number.POSITIVE_INFINITY;
   #max = Number.NEGATIVE_INFINITY;
-  /** Of the integers that are no safe numbers. */
+  /** Bounds of the values outside the safe integer range. */
   #bigMin: bigint | undefined;
   #bigMax: bigint | undefined;
   #text: TextBounds | undefined;
@@ -69,15 +69,15 @@ export class ColumnWriter {
     this.#text = this.#newTextBounds();
   }
 
-  /** Nulls for the rows before row number `row` that nothing was written for. */
+  /** Writes nulls for the unwritten rows before `row`. */
   fillTo(row: number): void {
     const missing = row - this.#rows;
     if (missing > 0) this.absent(0, 0, missing);
   }
 
-  /** `count` entries without a value: null where `definition` says, or an empty list. */
+  /** Writes `count` entries without a value: nulls or empty lists, depending on `definition`. */
   absent(definition = 0, repetition = 0, count = 1): void {
-    // The message costs more than the rest.
+    // Build the message only on failure, because it costs more than the rest of this method.
     if (definition >= this.#definitionMax) assert(false, `Column ${this.leaf.path.join('.')} must have a value`);
     if (repetition === 0) {
       if (this.#length >= PAGE_BYTES) this.#endPage();
@@ -114,7 +114,7 @@ export class ColumnWriter {
     this.#count(value);
   }
 
-  /** As {@link long}, for the integers that a number does not hold. */
+  /** Like {@link long}, for any 64-bit integer. */
   bigLong(value: bigint, repetition = 0): void {
     const number = Number(value);
     if (Number.isSafeInteger(number)) return this.long(number, repetition);
@@ -155,14 +155,14 @@ export class ColumnWriter {
     this.#text?.add(source, start, end);
   }
 
-  /** Compresses what waits, and gives its memory back. To be called between two rows. */
+  /** Compresses the buffered values and frees their memory. Call it only between rows. */
   flush(): void {
     if (this.#pageEntries > 0) this.#endPage();
     this.#bytes = new Uint8Array(BYTES_FIRST);
     this.#view = new DataView(this.#bytes.buffer);
   }
 
-  /** Everything since the last call as the leaf's part of a row group. */
+  /** Returns everything written since the last call as one column chunk. */
   finish(): ColumnChunk {
     if (this.#pageEntries > 0) this.#endPage();
     const chunk: ColumnChunk = {
@@ -198,13 +198,13 @@ export class ColumnWriter {
     this.#definitions?.add(this.#definitionMax);
   }
 
-  /** Keeps not-a-number out by itself: it is neither less nor greater. */
+  /** Updates the bounds. NaN fails both comparisons, and so is ignored. */
   #count(value: number): void {
     if (value < this.#min) this.#min = value;
     if (value > this.#max) this.#max = value;
   }
 
-  /** Makes room for `length` more bytes, in another buffer if need be, and gives their position. */
+  /** Reserves `length` bytes and returns their position. May replace the buffer. */
   #room(length: number): number {
     const at = this.#length;
     this.#length = at + length;
@@ -250,14 +250,14 @@ export class ColumnWriter {
     this.#booleans = 0;
   }
 
-  /** Strings in lists get none: readers have no use for them. */
+  /** Strings in lists get no bounds, because readers do not use them. */
   #newTextBounds(): TextBounds | undefined {
     return this.leaf.type === 'string' && this.leaf.repetitionMax === 0 ? new TextBounds() : undefined;
   }
 
   #lowerBound(): Uint8Array | undefined {
     if (this.#text !== undefined) return this.#text.lower;
-    // Zero has two signs, which are equal here and in another order for some readers.
+    // Some readers order −0 before +0, so a zero lower bound must be −0.
     const min = this.#min === 0 && this.#isFloating ? -0 : this.#min;
     return this.#bound(min, this.#bigMin !== undefined && this.#bigMin < 0n ? this.#bigMin : undefined, this.#bigMin);
   }
@@ -272,7 +272,7 @@ export class ColumnWriter {
     return this.leaf.type === 'float' || this.leaf.type === 'double';
   }
 
-  /** `beyond` is further out than every safe number; `big` is what there is if there are no numbers. */
+  /** `beyond` is a bigint that outranks every safe number. `big` is the fallback if there were only bigints. */
   #bound(number: number, beyond: bigint | undefined, big: bigint | undefined): Uint8Array | undefined {
     const integer = beyond ?? (Number.isFinite(number) ? undefined : big);
     if (integer === undefined && !Number.isFinite(number)) return undefined;

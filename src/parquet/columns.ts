@@ -1,16 +1,16 @@
 /**
- * Columns as this writer knows them, and the leaves that Parquet stores of them.
+ * The supported column types, and the leaf columns that Parquet stores for them.
  *
- * A list of structs has three levels in a file, of which the middle one is Parquet's own and has no field id:
+ * A list of structs has three levels in a file. The middle one is Parquet's own and has no field id:
  *
- *     optional group headers (LIST) { repeated group list { optional group element { optional … key; optional … value } } }
+ *     optional group headers (LIST) { repeated group list { optional group element { … key; … value } } }
  *
- * A leaf's definition level says how far its value exists: 0 is a null column, `definitionMax` a value.
+ * A leaf's definition level says how much of its path is present: 0 is a null column, and `definitionMax` a value.
  */
 export type ValueType = 'boolean' | 'int' | 'long' | 'float' | 'double' | 'date' | 'timestamptz' | 'string' | 'binary';
 
 export interface ValueColumn {
-  /** Field id: how Iceberg finds a column in a file. */
+  /** The Iceberg field id. */
   readonly id: number;
   readonly name: string;
   readonly required: boolean;
@@ -24,7 +24,7 @@ export interface ListColumn {
   readonly type: 'list';
   readonly elementId: number;
   readonly elementRequired: boolean;
-  /** Of the struct that each element is. */
+  /** The fields of each element's struct. */
   readonly fields: readonly ValueColumn[];
 }
 
@@ -35,14 +35,14 @@ export interface Leaf {
   readonly type: ValueType;
   readonly path: readonly string[];
   readonly definitionMax: number;
-  /** 1 in a list: values with repetition level 1 belong to the row of the one before. */
+  /** 1 inside a list, where repetition level 1 continues the current row. */
   readonly repetitionMax: 0 | 1;
 }
 
 /** Names of the two levels below a list. */
 export const LIST_LEVELS = ['list', 'element'] as const;
 
-/** In the order in which their values lie in a row group. */
+/** In the order of the column chunks in a row group. */
 export function leavesOf(columns: readonly Column[]): Leaf[] {
   return columns.flatMap((column): Leaf[] => {
     const definition = column.required ? 0 : 1;

@@ -1,4 +1,4 @@
-/** Reads the footer of a file that this writer made: columns back from the schema's elements, and where their values are. */
+/** Decodes the footer of a file from this writer: its columns, and the positions of their chunks. */
 import { type Column, LIST_LEVELS, type ValueColumn, type ValueType } from './columns.ts';
 import { CODEC_NUMBER, type CodecName, LogicalType, MAGIC, ParquetError, PHYSICAL_TYPE, Repetition } from './format.ts';
 import { ThriftReader, type ThriftStruct } from './thrift-reader.ts';
@@ -14,20 +14,20 @@ export interface ChunkPlace {
 export interface DecodedFooter {
   readonly columns: readonly Column[];
   readonly rowGroups: readonly { readonly rowCount: number; readonly chunks: readonly ChunkPlace[] }[];
-  /** Numbers of leaves. */
+  /** Leaf indexes. */
   readonly sortedBy: readonly number[];
   readonly metadata: ReadonlyMap<string, string>;
 }
 
-/** Throws {@link ParquetError} if `file` is damaged or of another writer. */
+/** Throws {@link ParquetError} if `file` is corrupt or from another writer. */
 export function decodeFooter(file: Uint8Array): DecodedFooter {
   const tail = MAGIC.length + 4;
   const isMagic = (at: number) => Buffer.compare(file.subarray(at, at + MAGIC.length), MAGIC) === 0;
   if (file.length < MAGIC.length + tail || !isMagic(0) || !isMagic(file.length - MAGIC.length)) {
-    throw new ParquetError('The file is no Parquet file, or it is cut');
+    throw new ParquetError('The file is truncated or not a Parquet file');
   }
   const size = new DataView(file.buffer, file.byteOffset + file.length - tail, 4).getUint32(0, true);
-  if (size > file.length - MAGIC.length - tail) throw new ParquetError(`The file has no room for its footer`);
+  if (size > file.length - MAGIC.length - tail) throw new ParquetError('The footer is larger than the file');
   const footer = new ThriftReader(file.subarray(0, file.length - tail), file.length - tail - size).struct();
   const writer = footer.has(6) ? footer.string(6) : 'an unknown writer';
   if (!writer.startsWith('flotilla ')) throw new ParquetError(`The file was made by ${writer}, not by Flotilla`);
@@ -35,7 +35,7 @@ export function decodeFooter(file: Uint8Array): DecodedFooter {
   const [root, ...elements] = footer.structs(2);
   const columns: Column[] = [];
   while (elements.length > 0) columns.push(readColumn(elements));
-  if (root?.number(5) !== columns.length) throw new ParquetError('The schema of the file is cut');
+  if (root?.number(5) !== columns.length) throw new ParquetError("The file's schema is truncated");
   const rowGroups = footer.structs(4);
   return {
     columns,
@@ -48,13 +48,13 @@ export function decodeFooter(file: Uint8Array): DecodedFooter {
   };
 }
 
-/** Takes the elements of one column from the front. */
+/** Consumes one column's elements from the front of the list. */
 function readColumn(elements: ThriftStruct[]): Column {
   const element = elements.shift()!;
   if (!element.has(5)) return readValueColumn(element);
   const [list, item] = elements.splice(0, 2);
   if (list?.string(4) !== LIST_LEVELS[0] || item === undefined)
-    throw new ParquetError('A column is no list of structs');
+    throw new ParquetError('A nested column is not a list of structs');
   return {
     id: element.number(9),
     name: element.string(4),
@@ -85,15 +85,15 @@ function typeOf(element: ThriftStruct): ValueType {
   for (const type of ['boolean', 'int', 'long', 'float', 'double', 'binary'] as const) {
     if (PHYSICAL_TYPE[type] === physical) return type;
   }
-  throw new ParquetError(`Physical type ${physical} is not used by this writer`);
+  throw new ParquetError(`Physical type ${physical} is not supported`);
 }
 
 function readPlace(chunk: ThriftStruct, fileBytes: number): ChunkPlace {
   const number = chunk.number(4);
   const codec = (Object.keys(CODEC_NUMBER) as CodecName[]).find((name) => CODEC_NUMBER[name] === number);
-  if (codec === undefined) throw new ParquetError(`Compression codec ${number} is not used by this writer`);
+  if (codec === undefined) throw new ParquetError(`Compression codec ${number} is not supported`);
   const [start, sizeBytes] = [chunk.number(9), chunk.number(7)];
   if (start < 0 || sizeBytes < 0 || start + sizeBytes > fileBytes)
-    throw new ParquetError('A column ends behind its file');
+    throw new ParquetError('A column chunk extends past the end of the file');
   return { start, sizeBytes, uncompressedBytes: chunk.number(6), valueCount: chunk.number(5), codec };
 }

@@ -1,4 +1,4 @@
-/** Writes what stands at the end of a file: its schema, and where the values of each leaf are. */
+/** Encodes a file's footer: its schema, and the positions of its column chunks. */
 import { VERSION } from '../std/version.ts';
 import type { ColumnChunk } from './column-writer.ts';
 import { type Column, type Leaf, LIST_LEVELS, type ValueColumn } from './columns.ts';
@@ -18,7 +18,7 @@ export interface FooterRowGroup {
   readonly rowCount: number;
   /** Position of its first page. */
   readonly start: number;
-  /** One for each leaf, in the order in which they lie in the file. */
+  /** One for each leaf, in file order. */
   readonly chunks: readonly ColumnChunk[];
 }
 
@@ -27,7 +27,7 @@ export interface Footer {
   readonly leaves: readonly Leaf[];
   readonly codec: CodecName;
   readonly rowGroups: readonly FooterRowGroup[];
-  /** Numbers of the leaves by which the rows are sorted, ascending. */
+  /** Indexes of the leaves by which the rows are sorted, ascending. */
   readonly sortedBy: readonly number[];
   readonly metadata: ReadonlyMap<string, string>;
 }

@@ -1,7 +1,7 @@
-/** Numbers of the Parquet format: https://github.com/apache/parquet-format/blob/master/src/main/thrift/parquet.thrift */
+/** Constants from https://github.com/apache/parquet-format/blob/master/src/main/thrift/parquet.thrift */
 import type { ValueType } from './columns.ts';
 
-/** At both ends of a file; at its end with the footer's length in front. */
+/** At both ends of a file. The footer's length precedes the trailing one. */
 export const MAGIC = Uint8Array.of(0x50, 0x41, 0x52, 0x31);
 
 export const PHYSICAL_TYPE: Readonly<Record<ValueType, number>> = {
@@ -30,14 +30,14 @@ export type CodecName = keyof typeof CODEC_NUMBER;
 
 export interface PageCompression {
   readonly codec: CodecName;
-  /** Into bytes of their own: `bytes` are written over afterwards. */
+  /** Must return a new buffer, because `bytes` is reused. */
   compress(bytes: Uint8Array): Uint8Array;
 }
 
-/** The uncompressed form of `bytes`, which has `sizeBytes` bytes. */
+/** `sizeBytes` is the uncompressed size. */
 export type PageDecompress = (codec: CodecName, bytes: Uint8Array, sizeBytes: number) => Uint8Array;
 
-/** The file is damaged, or was not made by the writer of this folder. */
+/** The file is corrupt or from another writer. */
 export class ParquetError extends Error {
   override name = 'ParquetError';
 }

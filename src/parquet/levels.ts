@@ -7,7 +7,7 @@
 import { ParquetError } from './format.ts';
 
 const GROUP = 8;
-/** So that the count of a packed run is one byte, which is written before it is known. */
+/** Keeps a packed run's header to one byte, which is reserved before the count is known. */
 const GROUPS_MAX = 63;
 
 export function levelWidth(max: number): number {
@@ -18,13 +18,13 @@ export class LevelEncoder {
   readonly #width: number;
   #bytes = new Uint8Array(16);
   #length = 0;
-  /** A run whose end has not been seen. */
+  /** The level and length of the current run. */
   #level = 0;
   #run = 0;
   /** Levels of the group that is being packed, and how many there are. */
   #group = 0;
   #grouped = 0;
-  /** Where the count of the packed run is to which further groups can be added; −1 without one. */
+  /** The position of the open packed run's header, or −1. */
   #header = -1;
 
   constructor(max: number) {
@@ -39,10 +39,10 @@ export class LevelEncoder {
     this.#run += count;
   }
 
-  /** All levels since the last call; a view that is good until the next one is added. */
+  /** Returns the levels added since the last call, as a view that is valid until the next {@link add}. */
   finish(): Uint8Array {
     this.#endRun();
-    // What fills the last group is not read: the page says how many levels there are.
+    // Readers ignore the last group's padding, because the page header has the count.
     if (this.#grouped > 0) this.#endGroup();
     const bytes = this.#bytes.subarray(0, this.#length);
     this.#length = 0;
@@ -89,14 +89,14 @@ export class LevelEncoder {
   }
 }
 
-/** `count` levels of at most `max`. Throws {@link ParquetError} if `bytes` do not hold them. */
+/** Decodes `count` levels of at most `max`. Throws {@link ParquetError} on invalid input. */
 export function decodeLevels(bytes: Uint8Array, max: number, count: number): Uint8Array {
   const width = levelWidth(max);
   const levels = new Uint8Array(count);
   let position = 0;
   const next = (): number => {
     const byte = bytes[position++];
-    if (byte === undefined) throw new ParquetError('Levels of a page are cut');
+    if (byte === undefined) throw new ParquetError('The levels of a page are truncated');
     return byte;
   };
   for (let filled = 0; filled < count; ) {

@@ -1,10 +1,10 @@
-/** Reads the files that `ParquetWriter` makes, and refuses others with a sentence. */
+/** Reads files from `ParquetWriter`, and rejects all others. */
 import { ColumnReader, type Value } from './column-reader.ts';
 import { type Column, type Leaf, leavesOf } from './columns.ts';
 import { type DecodedFooter, decodeFooter } from './decode-footer.ts';
 import { type PageDecompress, ParquetError } from './format.ts';
 
-/** A row as an object: lists are arrays of objects, columns that are null are null. */
+/** Lists are arrays of objects. */
 export type Row = Record<string, Value | null | readonly Record<string, Value | null>[]>;
 
 export class ParquetReader {

@@ -1,8 +1,8 @@
 /**
- * Writes a Parquet file row by row: the values go straight to the writers of the leaves, then the row is ended.
+ * Writes a Parquet file row by row: write each value to its leaf's writer, then end the row.
  *
- * A leaf that a row leaves out is null there, and a column that nothing was ever written to is not in the file: Iceberg's readers
- * take it for null. So a thousand columns cost nothing where ten are used.
+ * A leaf that a row skips is null. A column that is never written is omitted from the file, and Iceberg readers treat
+ * it as null, so unused columns cost nothing.
  */
 import { assert } from '../std/assert.ts';
 import { assembleFile, type FileOptions, type ParquetFile, type RowGroup } from './assemble-file.ts';
@@ -12,7 +12,7 @@ import type { PageCompression } from './format.ts';
 
 export interface ParquetWriterOptions extends Omit<FileOptions, 'codec'> {
   readonly compression: PageCompression;
-  /** A row group ends with the first page behind so many uncompressed bytes. */
+  /** A row group ends once its finished pages have this many uncompressed bytes. */
   readonly rowGroupBytes?: number;
 }
 
@@ -22,7 +22,7 @@ export class ParquetWriter {
   readonly #columns: readonly Column[];
   readonly #leaves: readonly Leaf[];
   readonly #options: ParquetWriterOptions;
-  /** Counts what goes into the current row group. */
+  /** Wraps the codec to count the bytes of the current row group. */
   readonly #compression: PageCompression;
   #pageBytes = 0;
   readonly #writers: (ColumnWriter | undefined)[];
@@ -44,7 +44,7 @@ export class ParquetWriter {
     this.#writers = this.#leaves.map(() => undefined);
   }
 
-  /** The writer of leaf number `index`, ready for the current row; it stays the same one for the whole file. */
+  /** Returns the leaf's writer, positioned at the current row. It is the same object for the whole file. */
   leaf(index: number): ColumnWriter {
     let writer = this.#writers[index];
     if (writer === undefined) {
@@ -76,7 +76,7 @@ export class ParquetWriter {
       next += count;
       return isUsed;
     });
-    assert(columns.length > 0, 'A file without values');
+    assert(columns.length > 0, 'A file must have at least one value');
     const rowGroups = this.#rowGroups.map(({ rowCount, chunks }): RowGroup => {
       const inFile = this.#leaves.flatMap((_, index) =>
         used[index] ? [chunks[index] ?? this.#nulls(index, rowCount)] : [],
@@ -98,7 +98,7 @@ export class ParquetWriter {
     this.#pageBytes = 0;
   }
 
-  /** Of a leaf that was first written to in a later row group. */
+  /** An all-null chunk, for a leaf that was first written in a later row group. */
   #nulls(index: number, rowCount: number): ColumnChunk {
     const writer = new ColumnWriter(this.#leaves[index]!, this.#options.compression);
     writer.fillTo(rowCount);

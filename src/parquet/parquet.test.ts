@@ -67,7 +67,7 @@ describe('ParquetWriter', () => {
     headers,
   ];
 
-  it('gives back what went in, over several row groups', () => {
+  it('round-trips rows over several row groups', () => {
     const rows = fc.array(row, { minLength: 1, maxLength: 150 });
     fc.assert(
       fc.property(rows, fc.constantFrom(1, 5000, 2 ** 20), (given, rowGroupBytes) => {
@@ -125,7 +125,7 @@ describe('ParquetWriter', () => {
     );
   });
 
-  it('leaves columns out that nothing was written to, and fills gaps with nulls', () => {
+  it('omits unwritten columns, and fills gaps with nulls', () => {
     const file = write(
       [column(1, 'long', true), column(2, 'string'), column(3, 'double')],
       (writer) => {
@@ -155,7 +155,7 @@ describe('ParquetWriter', () => {
     expect(file.columns.has(2)).toBe(false);
   });
 
-  it('refuses a null where the column must have a value', () => {
+  it('rejects a null in a required column', () => {
     const writer = new ParquetWriter([column(1, 'long', true), column(2, 'int')], { compression: gzip });
     writer.leaf(0).long(1);
     writer.endRow();
@@ -164,7 +164,7 @@ describe('ParquetWriter', () => {
     expect(() => writer.finish()).toThrow('Column long must have a value');
   });
 
-  it('gives the bounds of its values over all row groups', () => {
+  it('computes bounds over all row groups', () => {
     const file = write(
       [column(1, 'long'), column(2, 'double'), column(3, 'string'), column(4, 'timestamptz'), column(5, 'boolean')],
       (writer) => {
@@ -187,7 +187,7 @@ describe('ParquetWriter', () => {
     const bounds = (id: number) => [file.columns.get(id)!.lowerBound, file.columns.get(id)!.upperBound];
     expect(bounds(1)).toEqual([int64(-(2n ** 60n)), int64(2n ** 62n + 1n)]);
     expect(bounds(2).map((bytes) => Buffer.from(bytes!).readDoubleLE())).toEqual([-0, 1.5]);
-    // In the order of bytes: UTF-16 has it the other way round.
+    // Byte order, which differs from UTF-16 order here.
     expect(bounds(3).map((bytes) => Buffer.from(bytes!).toString())).toEqual(['b', '\u{1f600}']);
     expect(bounds(4)).toEqual([int64(-1000n), int64(-1000n)]);
     expect(bounds(5)).toEqual([Uint8Array.of(1), Uint8Array.of(1)]);
@@ -221,7 +221,7 @@ describe('ParquetReader', () => {
     }),
   );
 
-  it('throws a ParquetError, or reads the same, whatever byte is damaged', () => {
+  it('throws a ParquetError or reads the same rows, whichever byte is corrupt', () => {
     const whole = new ParquetReader(file, gunzip).rows();
     const footerStart = file.length - 8 - Buffer.from(file).readUInt32LE(file.length - 8);
     for (let at = 0; at < file.length; at++) {
@@ -234,15 +234,15 @@ describe('ParquetReader', () => {
         expect(error, `byte ${at}`).toBeInstanceOf(ParquetError);
         continue;
       }
-      // The footer has no checksum: a name can become another one.
+      // The footer has no checksum, so a corrupt name goes unnoticed.
       if (at < footerStart) expect(rows, `byte ${at}`).toEqual(whole);
     }
   });
 
-  it('refuses the files of others', () => {
+  it('rejects files from other writers', () => {
     const other = Buffer.from(file);
     other.write('sardinex', other.indexOf('flotilla'));
     expect(() => new ParquetReader(other, gunzip)).toThrow(/made by sardinex version .*, not by Flotilla/);
-    expect(() => new ParquetReader(file.subarray(0, -1), gunzip)).toThrow('is no Parquet file, or it is cut');
+    expect(() => new ParquetReader(file.subarray(0, -1), gunzip)).toThrow('is truncated or not a Parquet file');
   });
 });

@@ -1,13 +1,12 @@
 /**
- * Smallest and largest string of a column chunk, shortened as Iceberg wants its bounds: to 16 code points, where the upper one
- * becomes the next string of that length. Strings are compared as bytes, which is the order of their code points.
+ * The string bounds of a column chunk, truncated to 16 code points as in Iceberg. A truncated upper bound is
+ * incremented. Strings are compared as UTF-8 bytes, which is code point order.
  */
 const CODE_POINTS_MAX = 16;
-/** No code point takes more than four bytes: what lies behind is never part of a bound. */
+/** A code point takes at most four bytes. */
 const PREFIX_BYTES_MAX = 4 * CODE_POINTS_MAX;
 const CODE_POINT_LAST = 0x10ffff;
 
-/** Upper and lower prefixes in one class, because most strings are decided by their first byte. */
 export class TextBounds {
   #smallest: Uint8Array | undefined;
   #largest: Uint8Array | undefined;
@@ -27,7 +26,7 @@ export class TextBounds {
     return this.#smallest.slice(0, endOfCodePoints(this.#smallest));
   }
 
-  /** Undefined without strings, and where no string of the length is greater. */
+  /** Undefined if there are no strings, or the truncated bound cannot be incremented. */
   get upper(): Uint8Array | undefined {
     const largest = this.#largest;
     if (largest === undefined) return undefined;
@@ -37,12 +36,11 @@ export class TextBounds {
   }
 }
 
-/** Not `slice`: on a Buffer that is a view, which would keep all of `source` in memory. */
+/** `Buffer.slice` would return a view, which keeps all of `source` in memory. */
 function copy(source: Uint8Array, start: number, end: number): Uint8Array {
   return new Uint8Array(source.subarray(start, end));
 }
 
-/** The order of `source` from `start` to `end` against `other`: negative if it comes before. */
 function compare(source: Uint8Array, start: number, end: number, other: Uint8Array): number {
   const length = Math.min(end - start, other.length);
   for (let at = 0; at < length; at++) {
@@ -61,13 +59,13 @@ function endOfCodePoints(bytes: Uint8Array): number {
   return bytes.length;
 }
 
-/** The smallest text that is greater than every one that begins with `bytes` and is no longer than it. */
+/** Increments a prefix, so that it sorts after every string that starts with it. */
 function nextText(bytes: Uint8Array): Uint8Array | undefined {
   const codePoints = Array.from(Buffer.from(bytes).toString(), (character) => character.codePointAt(0)!);
   while (codePoints.length > 0) {
     const last = codePoints.pop()!;
     if (last === CODE_POINT_LAST) continue;
-    // Surrogates are no characters and have no place in UTF-8.
+    // Skip the surrogates, which UTF-8 cannot encode.
     codePoints.push(last === 0xd7ff ? 0xe000 : last + 1);
     return new Uint8Array(Buffer.from(String.fromCodePoint(...codePoints)));
   }

@@ -1,4 +1,4 @@
-/** Reads structs of Thrift's compact protocol. Every length is checked against the bytes that are there. */
+/** Reads structs in Thrift's compact protocol, with bounds checks on every length. */
 import { ParquetError } from './format.ts';
 import { ThriftType } from './thrift-writer.ts';
 
@@ -7,7 +7,7 @@ type ThriftValue = boolean | number | Uint8Array | ThriftStruct | readonly Thrif
 /** Deeper than any struct of Parquet. */
 const DEPTH_MAX = 16;
 
-/** Fields by id. The getters throw {@link ParquetError} where a field is missing or of another type. */
+/** Fields by id. The getters throw {@link ParquetError} if a field is missing or has the wrong type. */
 export class ThriftStruct {
   readonly #fields: ReadonlyMap<number, ThriftValue>;
 
@@ -48,14 +48,14 @@ export class ThriftStruct {
 
   #get<Value extends ThriftValue>(id: number, is: (value: ThriftValue) => value is Value): Value {
     const value = this.#fields.get(id);
-    if (value === undefined || !is(value)) throw new ParquetError(`Field ${id} of a struct is missing or wrong`);
+    if (value === undefined || !is(value))
+      throw new ParquetError(`Field ${id} of a struct is missing or has the wrong type`);
     return value;
   }
 }
 
 export class ThriftReader {
   readonly #bytes: Uint8Array;
-  /** Behind the last struct that was read. */
   position: number;
 
   constructor(bytes: Uint8Array, position = 0) {
@@ -89,20 +89,21 @@ export class ThriftReader {
       case ThriftType.binary: {
         const length = this.#varint();
         const start = this.position;
-        if (length > this.#bytes.length - start) throw new ParquetError('A string ends behind its file');
+        if (length > this.#bytes.length - start) throw new ParquetError('A string extends past the end of the file');
         this.position = start + length;
         return this.#bytes.subarray(start, this.position);
       }
       case ThriftType.list: {
         const header = this.#byte();
         const count = header >>> 4 === 15 ? this.#varint() : header >>> 4;
-        if (count > this.#bytes.length - this.position) throw new ParquetError(`A list of ${count} elements is cut`);
+        if (count > this.#bytes.length - this.position)
+          throw new ParquetError(`A list of ${count} elements is truncated`);
         return Array.from({ length: count }, () => this.#value(header & 0x0f, depth + 1));
       }
       case ThriftType.struct:
         return this.struct(depth + 1);
       default:
-        throw new ParquetError(`Thrift type ${type} is not used by files of this writer`);
+        throw new ParquetError(`Thrift type ${type} is not supported`);
     }
   }
 
@@ -123,7 +124,7 @@ export class ThriftReader {
 
   #byte(): number {
     const byte = this.#bytes[this.position++];
-    if (byte === undefined) throw new ParquetError('The file is cut');
+    if (byte === undefined) throw new ParquetError('The file is truncated');
     return byte;
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Thrift's compact protocol, in which Parquet writes its footer and its page headers. Fields of a struct must come in the
- * order of their ids.
- */
+/** Writes Thrift's compact protocol, for footers and page headers. Fields must be written in ascending id order. */
 export const ThriftType = { true: 1, false: 2, i32: 5, i64: 6, binary: 8, list: 9, struct: 12 } as const;
 
 const BYTES_FIRST = 128;
@@ -12,7 +9,7 @@ export class ThriftWriter {
   /** Id of the last field of the struct that is being written. */
   #field = 0;
 
-  /** What `write` puts into a struct, with the struct's end. */
+  /** Encodes one struct with the fields that `write` adds. */
   static encode(write: (writer: ThriftWriter) => void): Uint8Array {
     const writer = new ThriftWriter();
     write(writer);

@@ -1,4 +1,4 @@
-/** A broker's exports by the names of their tables, for metrics and findings. */
+/** A broker's exports by table name, for metrics and findings. */
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import type { RetentionHold } from '../../broker/partition/retention-hold.ts';
@@ -11,12 +11,12 @@ export interface TableExport extends Pick<TableExporter, 'status' | 'counters'> 
 }
 
 export interface ExportedTables {
-  /** NAMESPACE.TOPIC of all topics that some broker is to export. */
+  /** NAMESPACE.TOPIC for every topic with export enabled. */
   enabled(): Iterable<string>;
   exports(): Iterable<TableExport>;
-  /** Bytes that wait for the lake instead of being deleted, by table. */
+  /** Bytes kept past retention until they are exported, by table. */
   retainedBytes(): ReadonlyMap<string, number>;
-  /** How much may wait on this broker now. */
+  /** This broker's current limit on those bytes. */
   retainedBytesMax(): number;
 }
 

@@ -23,7 +23,9 @@ export function lakeCommands(lake: Lake): ServedCommand[] {
 function trigger(exporter: TableExporter): object {
   const { state, topic } = exporter.status;
   if (state === 'paused')
-    throw new CommandRefusal(`The export is paused: ${flotillaCommand('lake', 'resume', { operand: topic })}`);
+    throw new CommandRefusal(
+      `The export is paused. To resume it: ${flotillaCommand('lake', 'resume', { operand: topic })}`,
+    );
   exporter.trigger();
   return {};
 }

@@ -12,10 +12,10 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
     yield {
       code: 'export-failing',
       severity: 'warning',
-      problem: `The export to ${counted(failing.length, 'table')} fails: ${named(failing.map((each) => each.table))}`,
+      problem: `The export to ${counted(failing.length, 'table')} is failing: ${named(failing.map((each) => each.table))}`,
       cause: `${table}: ${status.problem}`,
       consequence: 'The tables get no new rows. Retention and compaction wait for the export, so disks fill up',
-      remedy: 'flotilla lake status gives the reason for each table. The export resumes by itself once that is fixed',
+      remedy: 'Fix the cause, and the export resumes. To see it for each table: flotilla lake status',
     };
   }
   const late = exports.filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);
@@ -23,10 +23,10 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
     yield {
       code: 'tables-late',
       severity: 'warning',
-      problem: `${counted(late.length, 'table')} miss records of more than half an hour: ${late.map(({ table }) => table).join(', ')}`,
-      cause: 'The export is paused, or can not write',
-      consequence: 'Records are held back from retention, and disks fill up',
-      remedy: 'flotilla lake status, and what it says',
+      problem: `The export to ${counted(late.length, 'table')} is more than half an hour behind: ${late.map(({ table }) => table).join(', ')}`,
+      cause: 'The export is paused, failing or too slow',
+      consequence: 'Retention waits for the export, so disks fill up',
+      remedy: 'Find the cause: flotilla lake status',
     };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The export of topics into tables, under the names that operators of such pipelines know. A table is counted by the broker that
- * exports it now, so its series end on one broker and begin on another; what brokers without a lake have is nothing.
+ * Iceberg export metrics, with the names common in offload pipelines. A table is reported by the broker that exports
+ * it, so its series move between brokers. Brokers without an export configuration report none.
  */
 import type { Registry } from 'prom-client';
 import type { Description, MetricTable } from '../../broker/metrics/collected-metric.ts';

@@ -28,7 +28,7 @@ export function lakeModule(
   return {
     partitionHooks: hasLake(config) ? { hold } : {},
     start() {
-      // Another broker may export already, while a rolling restart turns the export on.
+      // Needed even with the export off here: another broker may already export during a rolling restart.
       serveTopicSources(raft, cluster);
       if (createExports === undefined) return { commands: refuseAll(LAKE, OFF) };
       const lake = createExports({ ...core, recordRefusal });

@@ -1,6 +1,6 @@
 /**
- * Puts the export of topics into a broker. The broker that leads partition 0 of a topic exports it, so that exports are spread
- * like leaderships; that two of them may think so for a while does no harm to the table.
+ * Connects the Iceberg export to a broker. The leader of partition 0 exports a topic, so exports are balanced like
+ * leaderships. A brief overlap of two exporters does no harm.
  */
 import type { MetadataImage } from '../../broker/cluster/metadata-image.ts';
 import { resolveTopicSettings } from '../../broker/config/topic-config.ts';
@@ -17,18 +17,17 @@ import { TopicSource } from './topic-source.ts';
 
 export interface Warehouse {
   readonly store: ObjectStore;
-  /** In front of all keys: empty, or a folder without a slash at its ends. */
+  /** A key prefix without leading or trailing slash. May be empty. */
   readonly folder: string;
 }
 
-/** A catalog that says where tables are, or a folder or bucket without one. */
+/** A catalog server, or a folder or bucket without one. */
 export type TablePlace = { readonly catalog: Catalog } | { readonly warehouse: Warehouse };
 
-/** Where tables go, and who makes their files. */
 export type LakeMachine = TablePlace & { readonly encoder: Encoder };
 
 export interface TopicExportsOptions extends BrokerCore {
-  /** Why this cluster takes no records any more; undefined: it does. */
+  /** Why this cluster rejects writes, if it does. */
   recordRefusal(): string | undefined;
 }
 
@@ -94,7 +93,7 @@ function* exportedTopics({ cluster, config }: TopicExportsOptions): Generator<Ex
   }
 }
 
-/** A folder that only some brokers have would get a part of the records, and lose the rest with a machine. */
+/** A folder that is not shared would scatter the table over the brokers' local disks. */
 async function examineFolder(
   { cluster, raft, environment, config }: TopicExportsOptions,
   { store, folder }: Warehouse,
@@ -108,11 +107,14 @@ async function examineFolder(
     for (const broker of others) {
       const answer = await raft.request(broker, SEES_SERVICE, Buffer.from(key), SEES_TIMEOUT_MS).catch(() => undefined);
       if (answer === undefined)
-        throw new ExportError('unavailable', `Broker ${broker} does not say whether it shares iceberg.warehouse`);
+        throw new ExportError(
+          'unavailable',
+          `Cannot check whether broker ${broker} shares iceberg.warehouse: it did not respond`,
+        );
       if (answer[0] === 1) continue;
       throw new ExportError(
         'unsupported',
-        `iceberg.warehouse=${config['iceberg.warehouse']} is a folder that broker ${broker} does not share: give all brokers one file system, or a bucket`,
+        `iceberg.warehouse=${config['iceberg.warehouse']} is a folder that broker ${broker} does not share: use a shared file system or a bucket`,
       );
     }
   } finally {

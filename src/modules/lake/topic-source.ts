@@ -1,17 +1,18 @@
 /**
- * A topic as its exporter reads it, wherever its partitions are: a replica on this broker is read as it is, what it does not
- * have comes from the leader. Only what is applied is read, up to the first open transaction; in the place of what was aborted are control batches, so that only compaction leaves gaps.
+ * Reads a topic for its exporter, from a local replica if that has the records and otherwise from the leader. Reads
+ * stop at the last stable offset. Aborted batches are replaced by control batches, so only compaction leaves gaps.
  *
- * Questions between brokers, each with a version (int8, 0):
+ * Requests between brokers start with a version (int8, 0) and the topic id (uuid). Responses start with the version.
  *
- *     export.positions  topic id uuid                                        → count × (partition int32 | log start int64 | last stable offset int64 | exported int64, -1: nothing)
- *                       | count × leader epoch int32, which older versions leave out
- *     export.read       topic id uuid | partition int32 | offset int64 | bytes int32 → record batches, the first one holds the offset
- *     export.own        topic id uuid                                        → count × (partition int32 | offset int64): what is below came from a backup
- *     export.kept       topic id uuid | count × (partition int32 | offset int64 | epoch int32) → count × (partition int32 | offset int64): see keptUpTo
- *     export.note       topic id uuid | count × (partition int32 | next int64)       → nothing: records below are in the lake
+ *     export.positions  → count × (partition int32 | log start int64 | last stable offset int64 | exported int64 or -1)
+ *                         | count × leader epoch int32, which older versions omit
+ *     export.read       partition int32 | offset int64 | bytes int32 → record batches from that offset
+ *     export.own        → count × (partition int32 | offset int64): records below came from a backup
+ *     export.kept       count × (partition int32 | offset int64 | epoch int32)
+ *                       → count × (partition int32 | offset int64): see keptUpTo
+ *     export.note       count × (partition int32 | next int64) → nothing: records below are exported
  *
- * All but read and note are answered for partitions that the broker leads and whose end it knows. A note goes to all.
+ * Except for read and note, a broker responds only for partitions whose ready leader it is. Notes go to all brokers.
  */
 
 import type { Cluster } from '../../broker/cluster/cluster.ts';
@@ -41,15 +42,15 @@ export interface PartitionPosition {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
-  /** The leader's epoch; -1 if it runs a version that does not say. */
+  /** The leader epoch, or -1 if the leader runs an older version. */
   readonly epoch: number;
-  /** Undefined: nothing was exported yet. */
+  /** Undefined if nothing has been exported. */
   readonly exportedOffset: number | undefined;
 }
 
 interface Position {
   readonly offset: number;
-  /** Of the record before it; -1 if that is not known. */
+  /** The epoch of the preceding record, or -1 if unknown. */
   readonly epoch: number;
 }
 
@@ -71,14 +72,14 @@ export class TopicSource {
     this.#options = options;
   }
 
-  /** Undefined if nobody can tell it now. */
+  /** Undefined if the controller cannot be reached. */
   async exists(): Promise<boolean | undefined> {
     const { cluster } = this.#options;
     if (!(await cluster.refresh(TIMEOUT_MS))) return undefined;
     return cluster.image.topicById(this.topicId) !== undefined;
   }
 
-  /** Of the partitions whose leaders answer now. */
+  /** Omits partitions whose leaders do not respond. */
   async positions(): Promise<readonly PartitionPosition[]> {
     const answers = await this.#askAll(SERVICE.positions, start(this.topicId));
     return answers.flatMap((answer) => {
@@ -93,12 +94,12 @@ export class TopicSource {
     });
   }
 
-  /** Of the partitions whose leaders answer now: from which offset on they have records that were written in this cluster. */
+  /** For each reachable partition, the first offset that was written in this cluster and not restored. */
   async ownSince(): Promise<ReadonlyMap<number, number>> {
     return offsetsIn(await this.#askAll(SERVICE.own, start(this.topicId)));
   }
 
-  /** Of the partitions whose leaders answer now: the given offset, or a lower one from which a recovery lost the records. */
+  /** For each reachable partition, the given offset, or a lower one from which a recovery lost the records. */
   async keptUpTo(next: ReadonlyMap<number, Position>): Promise<ReadonlyMap<number, number>> {
     if (this.#options.cluster.image.featureLevel < LEVEL.recovery) {
       return new Map([...next].map(([partition, { offset }]) => [partition, offset]));
@@ -113,7 +114,7 @@ export class TopicSource {
     return offsetsIn(await this.#askAll(SERVICE.kept, question));
   }
 
-  /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
+  /** Whole batches, starting with the one containing `from` or the next after compaction. Undefined if unavailable. */
   async read(partition: number, from: number, maxBytes: number): Promise<Uint8Array | undefined> {
     const { cluster, raft, topic, topicId } = this.#options;
     const local = cluster.partition(topic, partition);
@@ -132,7 +133,7 @@ export class TopicSource {
     return answer === undefined || answer.remaining === 0 ? undefined : answer.view(answer.remaining);
   }
 
-  /** Best effort: it is repeated with the next commit, and until then retention waits. */
+  /** Best effort: the next commit sends it again, and retention waits until then. */
   async noteExported(next: ReadonlyMap<number, number>): Promise<void> {
     const note = start(this.topicId);
     note.int32(next.size);
@@ -159,13 +160,13 @@ export class TopicSource {
       const answer = new ByteReader(await this.#options.raft.request(to, service, payload, TIMEOUT_MS));
       return answer.int8() === VERSION ? answer : undefined;
     } catch {
-      // Away, busy, or older than this service: it is asked again with the next cycle.
+      // The broker is offline, busy or too old for this service. The next cycle retries.
       return undefined;
     }
   }
 }
 
-/** The answering side, on every broker. */
+/** Serves {@link TopicSource} requests on every broker. */
 export function serveTopicSources(
   raft: Pick<RaftGroups, 'serve'>,
   cluster: Pick<Cluster, 'image' | 'partition'>,
@@ -174,7 +175,7 @@ export function serveTopicSources(
     raft.serve(service, async (_, payload) => {
       const question = new ByteReader(payload);
       const version = question.int8();
-      if (version !== VERSION) throw new Error(`Questions of version ${version} are not known here`);
+      if (version !== VERSION) throw new Error(`Unknown version ${version} of an export request`);
       const topicId = question.uuid();
       const answer = new ByteWriter();
       answer.int8(VERSION);
@@ -241,13 +242,13 @@ class LocalLogs {
     return log?.topicId === this.#topic?.topicId ? log : undefined;
   }
 
-  /** Leaders of restored partitions have higher epochs than all before. */
+  /** Epochs after a restore are higher than those of all restored records. */
   ownSince(log: PartitionLog): number {
     const placement = this.#topic!.partitions[log.partition]!;
     const origin = originOf(this.#cluster.image, log.topicId, placement);
     if (origin === undefined) return 0;
     const restoredEnd = log.endOffsetForEpoch(origin.seed.term).endOffset;
-    // What the restore aborted, the lost cluster may have committed and exported.
+    // The lost cluster may have committed and exported a transaction that the restore aborted.
     return Math.min(restoredEnd, Math.max(log.logStartOffset, log.abortedSince(restoredEnd - 1)));
   }
 

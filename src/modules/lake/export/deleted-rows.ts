@@ -1,6 +1,6 @@
 /**
- * Rows that other engines deleted without writing their files anew. Files of deletes name them by their place in a data file, or by values
- * that they have; the latter are for files that were older, of the same partition unless theirs has none.
+ * Applies the delete files of other engines. Position deletes identify rows by file and row number. Equality deletes
+ * match values in older files of the same partition, or of all partitions if they are unpartitioned.
  */
 import type { LoadedTable } from '../../../iceberg/catalog.ts';
 import type { ScanEntry } from '../../../iceberg/manifest.ts';
@@ -9,11 +9,11 @@ import { currentSchema } from '../../../iceberg/table-metadata.ts';
 import type { Environment } from '../../../std/environment.ts';
 import { type ColumnValues, readColumns, type WantedColumn } from './read-columns.ts';
 
-/** An entry of a manifest, with what tells to whom deletes belong. */
+/** The parts of a manifest entry that determine which deletes apply. */
 export interface ScannedFile {
   readonly path: string;
   readonly sequenceNumber: number;
-  /** Of its spec and its values; undefined if the spec has no fields. */
+  /** The spec id and partition values. Undefined if unpartitioned. */
   readonly partition: string | undefined;
 }
 
@@ -24,7 +24,7 @@ interface DeletedValues {
 }
 
 const PLACES = 1;
-/** Ids that Iceberg keeps for files of deletes. */
+/** Iceberg's reserved field ids for position delete files. */
 const PLACE_COLUMNS = [
   { id: 2_147_483_546, name: 'file_path' },
   { id: 2_147_483_545, name: 'pos' },
@@ -43,7 +43,7 @@ export class DeletedRows {
 
   async add(file: ScannedFile, { content, file_format, equality_ids = [] }: ScanEntry['data_file']): Promise<void> {
     if (file_format.toUpperCase() !== 'PARQUET') {
-      throw new TableError('unsupported', `${file.path} says which rows are deleted, and can not be read`);
+      throw new TableError('unsupported', `Cannot read delete file ${file.path}: only Parquet is supported`);
     }
     if (content === PLACES) return this.#addPlaces(file.path);
     const { fields } = currentSchema(this.#table.metadata);
@@ -59,7 +59,7 @@ export class DeletedRows {
     this.#values.push({ by: file, columns, values });
   }
 
-  /** What it takes to tell which rows of a file are deleted: columns to read besides, and a test for a row with their values. */
+  /** Returns the extra columns to read from a file, and a test that uses their values to find deleted rows. */
   of(file: ScannedFile): {
     readonly columns: readonly WantedColumn[];
     isDeleted(place: number, values: readonly ColumnValues[], row: number): boolean;
@@ -94,7 +94,7 @@ export class DeletedRows {
   }
 }
 
-/** Null is a value like others here. */
+/** Null equals null here. */
 function keyOf(values: readonly ColumnValues[], row: number): string {
   return JSON.stringify(
     values.map((column) => {

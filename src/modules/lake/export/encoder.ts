@@ -1,13 +1,10 @@
-/**
- * Turns record batches into Parquet files. It is called from an event loop that must not be held up, so the implementation for
- * brokers works in a thread of its own.
- */
+/** Turns record batches into Parquet files. Brokers do that in a worker thread, to keep the event loop free. */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { TableSchema } from '../../../iceberg/table-schema.ts';
 
 export type TableMode = 'raw' | 'json';
 
-/** How records are spread over files, by their timestamp or not at all. */
+/** How files are partitioned by record timestamp. */
 export type PartitionSpec = 'none' | 'year' | 'month' | 'day' | 'hour';
 
 /** Offsets `from` to `to` (exclusive) of a partition. */
@@ -18,8 +15,8 @@ export interface RecordSlice {
   /** Compaction removed offsets between the batches. Without this, an offset that no batch covers is an error. */
   readonly hasGaps?: boolean;
   /**
-   * Whole record batches back to back, as the log has them, in pieces of any size; may begin before `from` and end behind `to`. They are
-   * only read, so that the same task can be given again. Pieces on a `SharedArrayBuffer` are not copied on their way to another thread.
+   * Consecutive whole batches, split into pieces of any size. They may extend beyond `from` and `to`. They are not
+   * modified, so a task can be retried. Pieces on a `SharedArrayBuffer` reach the worker without a copy.
    */
   readonly batches: readonly Uint8Array[];
 }
@@ -29,7 +26,7 @@ export interface EncodeTask {
   readonly schema: TableSchema;
   readonly partitionSpec: PartitionSpec;
   readonly slices: readonly RecordSlice[];
-  /** Fingerprints of records that are among the rejects already, and must not get into this table whatever its schema is by now. */
+  /** Fingerprints of records already in the dead-letter table. They are skipped even if they fit the schema now. */
   readonly rejected: ReadonlySet<string>;
 }
 
@@ -43,66 +40,58 @@ export interface EncodedFile extends Omit<DataFile, 'path'> {
   readonly content: readonly Uint8Array[];
 }
 
-/** A record that does not fit its table, or a batch that nobody can read: its first offset, with the whole batch as the value. */
+/** A record for the dead-letter table. An undecodable batch is one reject, with the whole batch as its value. */
 export interface Reject {
   readonly partition: number;
   readonly offset: number;
   readonly timestampMs: number;
   readonly reason: string;
   readonly key: Uint8Array | null;
-  /** As records have them, see `RecordCursor.headerBytes`; null for a batch. */
+  /** In Kafka's encoding (`RecordCursor.headerBytes`). Null for a batch. */
   readonly headers: Uint8Array | null;
   readonly value: Uint8Array | null;
 }
 
-/**
- * A column that the records need: a new one, or a wider type of one that there is. A string column takes all values, those that are no
- * strings as their JSON text.
- */
+/** A column to add or widen. A string column accepts any value, and stores non-strings as JSON text. */
 export interface ColumnChange {
   readonly name: string;
   readonly type: 'boolean' | 'long' | 'double' | 'string';
 }
 
 export type EncodeResult =
-  /** Nothing was written: the table has to change first, then the same task is given again with its new schema. */
+  /** Nothing was written. Change the schema, then retry the task. */
   | { readonly kind: 'schema'; readonly changes: readonly ColumnChange[] }
   /**
-   * Nothing was written: the records belong to more files than one task may write (1,000, fewer with many columns), or there are too many rejects.
-   * Fewer offsets are to be given at once; a task of one record is never too large.
+   * Nothing was written, because the task needs too many files (1,000, fewer with many columns) or has too many
+   * rejects. Retry with fewer offsets. A single record is never too large.
    */
   | { readonly kind: 'split' }
   | {
       readonly kind: 'files';
       readonly files: readonly EncodedFile[];
       readonly rejects: readonly Reject[];
-      /** Records that are no data: control batches. */
+      /** The number of offsets in control batches. */
       readonly skipped: number;
     };
 
-/** Some rows of a file. */
 export interface PickedRows {
-  /** Numbers of rows that are left out and taken, in turn. */
+  /** Alternating counts of rows to skip and rows to take. */
   readonly runs: readonly number[];
-  /**
-   * For a table without partitions whose columns have ids of their own: those of its leaves, and what they are in the old file. Undefined:
-   * it is for the same table.
-   */
+  /** Set when copying to another, unpartitioned table. Maps its leaf ids to those of the source file. */
   readonly ids?: readonly (readonly [id: number, source: number])[];
 }
 
 export interface Encoder {
   /**
-   * Rejects with a `TableError` of kind `unsupported` if records can not be written to such a table, and with another error if bytes of
-   * the log are damaged or offsets are missing. Each offset of the slices is in a file, a reject, `skipped`, compacted, or was rejected before; a
-   * batch that its producer wrote unreadably is one reject, at its first offset.
+   * Each offset of the slices becomes a row or a reject, or is `skipped`, compacted away, or already rejected. Throws
+   * an `unsupported` `TableError` if the schema is incompatible, and another error if log data is corrupt or missing.
    */
   encode(task: EncodeTask): Promise<EncodeResult>;
-  /** The file of records that did not fit, for a table with the columns of `rejectsColumns()`. */
+  /** Writes a file for a dead-letter table, which has the columns of `rejectsColumns()`. */
   encodeRejects(schema: TableSchema, rejects: readonly Reject[]): Promise<EncodedFile>;
-  /** One file with the rows of several of the same partition, which it wrote itself; columns that a file lacks are null. */
+  /** Merges files of one partition that this encoder wrote. Columns that a file lacks become null. */
   merge(schema: TableSchema, files: readonly Uint8Array[]): Promise<EncodedFile>;
-  /** A file with some of the rows of one that it wrote itself. */
+  /** Copies some rows of a file that this encoder wrote. */
   pick(schema: TableSchema, file: Uint8Array, picked: PickedRows): Promise<EncodedFile>;
   close(): Promise<void>;
 }

@@ -2,7 +2,7 @@ import { TableError } from '../../../iceberg/table-error.ts';
 import { ObjectStoreError } from '../../../std/object-store.ts';
 import type { ErrorType } from './export-status.ts';
 
-/** Why records can not be exported; the message is for operators. */
+/** An export failure with a message for operators. */
 export class ExportError extends Error {
   override name = 'ExportError';
   readonly type: ErrorType;

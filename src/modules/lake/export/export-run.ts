@@ -1,6 +1,6 @@
 /**
- * An export from the moment when it learned where the table stands, until somebody else goes on or it is told anything new. Files are
- * written as records come, and appended together with the next watermark when it is time.
+ * One run of an export: from reading the table's watermark until another exporter, a recovery or an operator command
+ * ends it. Files are written as records arrive, and are appended together with the next watermark.
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest } from '../../../iceberg/export-table.ts';
@@ -18,9 +18,9 @@ import type { TableAppender } from './table-appender.ts';
 import type { TableWriter, WrittenFiles } from './table-writer.ts';
 import type { PartitionPosition, RecordSource, TopicCursor } from './topic-cursor.ts';
 
-/** Records are read and encoded in tasks of so much. */
+/** Records are read and encoded in tasks of this size. */
 const TASK_BYTES = 16 * 1024 * 1024;
-/** During a backlog files are appended when they have so much, or when it is time. */
+/** During a backlog, files are appended at this total size or after the commit interval. */
 const APPEND_BYTES = 128 * 1024 * 1024;
 
 export interface Moment {
@@ -28,10 +28,10 @@ export interface Moment {
   readonly monotonicMs: number;
 }
 
-/** What is in the table. */
+/** The progress that is committed to the table. */
 export interface Committed {
   readonly next: ReadonlyMap<number, number>;
-  /** Everything that was acknowledged before is. */
+  /** Everything acknowledged before this moment is exported. */
   readonly completeUntil: Moment;
 }
 
@@ -39,7 +39,7 @@ export interface ExportRunOptions {
   readonly source: RecordSource;
   readonly appender: TableAppender;
   readonly writer: TableWriter;
-  /** For records that do not fit. Undefined: another exporter is at it. */
+  /** Opens the dead-letter table. Undefined if another exporter is active. */
   readonly openRejects: (current: ExportWatermark) => Promise<RejectsTable | undefined>;
   readonly identity: ExporterIdentity;
   readonly clock: Clock;
@@ -50,24 +50,24 @@ export interface ExportRunOptions {
 interface Append extends AppendRequest {
   readonly committed: Committed;
   readonly becomes: ExportWatermark;
-  /** The table was asked to take it. */
+  /** The commit has been attempted. */
   isGiven: boolean;
 }
 
 export class ExportRun {
   readonly #options: ExportRunOptions;
-  /** Behind all {@link #files}. */
+  /** Positioned after the records in {@link #files}. */
   #cursor: TopicCursor;
   #committed: Committed;
-  /** Of the table. */
+  /** The committed watermark. */
   #watermark: ExportWatermark;
-  /** Opened when it is needed. */
+  /** Opened on demand. */
   #rejects: RejectsTable | undefined;
   /** Written, and not appended yet. */
   #files: DataFile[] = [];
   #completeUntil: Moment;
   #appendedMs: number;
-  /** May have taken place: nothing else is done before that is known. */
+  /** An append with an unknown outcome. It is resolved before anything else is done. */
   #append: Append | undefined;
 
   constructor(options: ExportRunOptions, cursor: TopicCursor, completeUntilMs: number) {
@@ -86,7 +86,7 @@ export class ExportRun {
     return this.#committed;
   }
 
-  /** The table may be complete without anything new. */
+  /** Advances `completeUntil` without a commit if there are no new records. */
   noteEnds(positions: readonly PartitionPosition[], askedAt: Moment): void {
     const { next } = this.#committed;
     const isComplete = positions.every(({ partition, endOffset }) => endOffset === (next.get(partition) ?? 0));
@@ -94,8 +94,8 @@ export class ExportRun {
   }
 
   /**
-   * Does what there is to do, a task's worth of it. `completeAt`: when it was asked where the partitions end, if all of them answered.
-   * `overtaken`: somebody else moved the watermark, and this run is over.
+   * Exports up to one task. `completeAt` is when `positions` were requested, if all partitions responded. `overtaken`
+   * means that another writer moved the watermark, which ends this run.
    */
   async advance(
     positions: readonly PartitionPosition[],
@@ -107,7 +107,7 @@ export class ExportRun {
     if (await this.#isRecovered((partition, { offset }) => offset > (ends.get(partition) ?? offset)))
       return 'recovered';
     this.#checkEnds(positions, this.#cursor);
-    // Not of the copy: a cycle that fails after it would count them again.
+    // Before the cursor is copied, or a failed cycle would count these records again.
     counters.lostRecords += this.#cursor.skipLost(positions, this.#rejects?.pending.certain);
     const cursor = this.#cursor.copy();
     const slices = await cursor.take(source, positions, TASK_BYTES);
@@ -133,7 +133,7 @@ export class ExportRun {
     return isBehind && slices.length > 0 ? 'more' : 'done';
   }
 
-  /** Nothing goes on from here. What the table was not asked to take is removed, and nothing else: it may be in the table, or get there. */
+  /** Deletes the files that were never passed to a commit. All others may be in the table, now or later. */
   end(): void {
     const { writer, appender } = this.#options;
     writer.discard([{ table: appender.table, files: this.#files }]);
@@ -151,11 +151,11 @@ export class ExportRun {
     if (written !== 'needsRejects') return written;
     if (!(await this.openRejects())) return 'overtaken';
     const again = await writer.write(slices, this.#rejects);
-    assert(again !== 'needsRejects', 'There is a table for rejects');
+    assert(again !== 'needsRejects', 'The dead-letter table must be open');
     return again;
   }
 
-  /** False: another exporter is at it. */
+  /** Returns false if another exporter is active. */
   async openRejects(): Promise<boolean> {
     if ((await this.#begin()) === 'overtaken') return false;
     this.#rejects = await this.#options.openRejects(this.#watermark);
@@ -163,8 +163,8 @@ export class ExportRun {
   }
 
   /**
-   * The table says where the export begins before there are rejects: if this exporter ended behind them, and the topic then lost its oldest
-   * records, the next one would begin later, and no watermark would speak of them.
+   * Commits the export's start offsets before any rejects. Otherwise, if this exporter stopped after writing rejects
+   * and the log start then moved, the next one would start later and no watermark would cover them.
    */
   async #begin(): Promise<AppendOutcome> {
     const { appender, identity } = this.#options;
@@ -173,7 +173,7 @@ export class ExportRun {
     return appender.append({ files: [], watermark: encodeWatermark(this.#watermark) });
   }
 
-  /** Whether a recovery took records that the cursor has passed, or that are pending rejects. Only suspect partitions are asked. */
+  /** Whether a recovery lost records that were already read or rejected. Only suspect partitions are queried. */
   async #isRecovered(isSuspect: (partition: number, next: NextOffset) => boolean): Promise<boolean> {
     const { next } = this.#cursor;
     const pending = [...(this.#rejects?.pending.ends ?? [])].filter(
@@ -183,7 +183,7 @@ export class ExportRun {
     return (await lostByRecovery(this.#options.source, suspects)).size > 0;
   }
 
-  /** A partition that ends before what was exported of it is not the one that it was. */
+  /** A partition that ends before its exported offset has a different history. */
   #checkEnds(positions: readonly PartitionPosition[], { next }: TopicCursor): void {
     for (const { partition, endOffset } of positions) {
       const exported = next.get(partition)?.offset ?? 0;
@@ -218,7 +218,7 @@ export class ExportRun {
     const { appender, clock, counters, source } = this.#options;
     const beganMs = clock.monotonicMs();
     try {
-      // What is refused here must not be missing there.
+      // Rejects are committed first, so that a record is never missing from both tables.
       if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
       append.isGiven = true;
       if ((await appender.append(append)) === 'overtaken') return 'overtaken';

@@ -12,26 +12,26 @@ export const ERROR_TYPES = [
 ] as const;
 export type ErrorType = (typeof ERROR_TYPES)[number];
 
-/** From a commit to a folder to one that a catalog keeps waiting. */
+/** Ranges from a commit to a local folder to one on a slow catalog. */
 const DURATION_BOUNDS_SECONDS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300];
 
 export interface ExportCounters {
-  /** Has all types from the beginning on: the first error of one is a change, and not something new. */
+  /** Starts with all types at 0, so that the first error shows as an increase. */
   readonly errors: Map<ErrorType, number>;
   cyclesSucceeded: number;
   cyclesFailed: number;
-  /** What cycles took, failed ones included. */
+  /** Includes failed cycles. */
   readonly cycleSeconds: Histogram;
-  /** What attempts to commit to the table took, failed ones included. */
+  /** Includes failed commits. */
   readonly commitSeconds: Histogram;
   commits: number;
   rows: number;
   bytes: number;
   rejects: number;
   lostRecords: number;
-  /** Records in the table more than once: what each verification found, added up. */
+  /** Duplicate records, summed over verifications. */
   duplicates: number;
-  /** Offsets missing in the table, in the same way. */
+  /** Missing offsets, summed over verifications. */
   missing: number;
 }
 

@@ -4,7 +4,7 @@ import { decodeWatermark, encodeWatermark } from './export-watermark.ts';
 
 const offset = fc.maxSafeNat();
 
-test('a watermark comes back as it was', () => {
+test('a watermark survives encoding and decoding', () => {
   const ranges = fc.array(fc.record({ partition: fc.nat(999), from: offset, to: offset }), { maxLength: 5 });
   const watermark = fc.record({
     clusterId: fc.constant('UuUNrpDl-UKVstAEmLusNQ'),
@@ -32,7 +32,7 @@ test('a watermark comes back as it was', () => {
   );
 });
 
-test('properties that are not whole are no watermark', () => {
+test('incomplete or malformed properties are not a watermark', () => {
   const identity = { clusterId: 'a', topicId: 'b', exporterId: 'c', earlier: [], earlierRejects: [] };
   const whole = encodeWatermark({ ...identity, first: new Map(), next: new Map(), completeUntilMs: 0, lost: [] });
   expect(decodeWatermark(whole)).toBeDefined();

@@ -1,18 +1,19 @@
 /**
- * How far a table is, as the properties that are written with each append; readers find them behind {@link WATERMARK_PREFIX}.
+ * The export's progress, written with each append as properties with the prefix {@link WATERMARK_PREFIX}.
  *
- *     cluster-id     whose topic it is
- *     topic-id       a topic that was created anew has another one
- *     exporter-id    who wrote this: no two exporters write the same watermark
- *     first-offsets  PARTITION:OFFSET,… : where the export of each partition began
- *     next-offsets   PARTITION:OFFSET@EPOCH,… : records below the offset are in the table; the epoch is that of the last one, or of a later leader
- *     complete-until milliseconds since 1970: everything that was acknowledged before is in the table
- *     replayed       a file of rejects whose records are in the table now, and files with those that still do not fit, as JSON: they are to
- *                    take its place
- *     lost-offsets   PARTITION:FROM-TO,… : offsets (TO is exclusive) that were deleted before they were exported, the last ranges
- *     offsets-without-rows PARTITION:COUNT,… : how many offsets below the next one have no row, because they are transaction markers, aborted records, or were compacted before the export
- *     earlier-rows   PARTITION:FROM-TO,… : offsets whose rows are of topics that had the same name before, the last ranges
- *     earlier-rejects PARTITION:FROM-TO,… : offsets of which such a topic may have left a reject besides, the last ranges
+ *     cluster-id            the topic's cluster
+ *     topic-id              differs for a recreated topic
+ *     exporter-id           makes each exporter's watermarks unique
+ *     first-offsets         PARTITION:OFFSET,…: where the export began
+ *     next-offsets          PARTITION:OFFSET@EPOCH,…: records below are exported (see {@link NextOffset})
+ *     complete-until        milliseconds since 1970: everything acknowledged before is exported
+ *     replayed              JSON: a replayed dead-letter file, and its replacements with the remaining rejects
+ *     lost-offsets          ranges that were deleted before they were exported
+ *     offsets-without-rows  PARTITION:COUNT,…: transaction markers, aborted records and compacted offsets
+ *     earlier-rows          ranges with rows of earlier topics of the same name
+ *     earlier-rejects       further ranges in which such topics may have left rejects
+ *
+ * Ranges are PARTITION:FROM-TO,… with TO exclusive. Only the latest ones are kept.
  */
 import type { OffsetRange } from './encoder.ts';
 
@@ -31,7 +32,7 @@ const KEY = {
   earlierRows: 'earlier-rows',
   earlierRejects: 'earlier-rejects',
 } as const;
-/** Older ones are only in older snapshots. */
+/** Older ranges remain only in older snapshots. */
 const LOST_RANGES_MAX = 100;
 const EARLIER_REJECTS_MAX = 100;
 const EARLIER_RANGES_MAX = 1000;
@@ -54,11 +55,11 @@ export interface ExportWatermark {
   readonly next: ReadonlyMap<number, NextOffset>;
   readonly completeUntilMs: number;
   readonly lost: readonly PartitionRange[];
-  /** By partition, how many offsets before the next one are no records. Left out: none. */
+  /** By partition, how many exported offsets have no record. Omitted if none. */
   readonly withoutRows?: ReadonlyMap<number, number> | undefined;
-  /** Rows of topics that were deleted before this one was created under their name. */
+  /** Rows of deleted topics that had the same name. */
   readonly earlier: readonly PartitionRange[];
-  /** Where such a topic may have left rejects that its table never got to. */
+  /** Where such topics may have left rejects beyond the main table's watermark. */
   readonly earlierRejects: readonly PartitionRange[];
   readonly replayed?: ReplayedFile | undefined;
 }
@@ -69,12 +70,11 @@ export type ExporterIdentity = Pick<
   'clusterId' | 'topicId' | 'exporterId' | 'earlier' | 'earlierRejects'
 >;
 
-/** Addresses. */
 export interface ReplayedFile {
   readonly file: string;
-  /** Records that are in the table now. Earlier versions did not say. */
+  /** How many records moved to the main table. Earlier versions omit it. */
   readonly records?: number;
-  /** None: all of its records fit now. */
+  /** Files with the records that still do not fit. */
   readonly rest: readonly { readonly path: string; readonly sizeBytes: number; readonly recordCount: number }[];
 }
 
@@ -100,7 +100,7 @@ export function encodeWatermark(watermark: ExportWatermark): Map<string, string>
   ]);
 }
 
-/** Undefined for properties that no exporter wrote: then nothing may be assumed. */
+/** Undefined if the properties are incomplete or malformed. */
 export function decodeWatermark(properties: ReadonlyMap<string, string>): ExportWatermark | undefined {
   const clusterId = properties.get(KEY.clusterId);
   const topicId = properties.get(KEY.topicId);

@@ -1,15 +1,15 @@
-/** What a table and its rejects have to hold, as its watermark tells it. */
+/** The offsets that a table and its dead-letter table must contain, according to the watermark. */
 import type { OffsetRange } from './encoder.ts';
 import type { ExportWatermark, PartitionRange } from './export-watermark.ts';
 
 type Exported = Pick<ExportWatermark, 'first' | 'next' | 'lost'>;
 
-/** Each range holds its offsets once; those of earlier topics of the same name may have the same offsets. */
+/** Ranges of earlier topics with the same name may overlap the others. Each range counts separately. */
 export function exportedRows(watermark: Exported & Pick<ExportWatermark, 'earlier'>): readonly PartitionRange[] {
   return [...watermark.earlier, ...ownRows(watermark)];
 }
 
-/** Rows of earlier topics of the same name, in the table or among its rejects. */
+/** Offsets of earlier topics with the same name, in the table or its dead-letter table. */
 export function earlierIn({ earlier, earlierRejects }: ExportWatermark): readonly PartitionRange[] {
   return [...earlier, ...earlierRejects];
 }
@@ -22,7 +22,6 @@ export function ownRows({ first, next, lost }: Exported): PartitionRange[] {
   });
 }
 
-/** What is left of a range. */
 export function without(whole: OffsetRange, holes: readonly OffsetRange[]): OffsetRange[] {
   const rest: OffsetRange[] = [];
   let from = whole.from;

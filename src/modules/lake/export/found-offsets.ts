@@ -3,18 +3,18 @@ import { columnPrefix } from './encoding/initial-columns.ts';
 import type { LiveFile } from './live-files.ts';
 import { OffsetCounts } from './offset-counts.ts';
 
-/** The names of the record's own columns in tables of both modes: a JSON value may have a field named like a raw table's column. */
+/** The JSON mode's names come first, because a JSON field may be named like a raw column. */
 export const PARTITION: readonly string[] = [`${columnPrefix('json')}partition`, 'partition'];
 export const OFFSET: readonly string[] = [`${columnPrefix('json')}offset`, 'offset'];
 
 export class FoundOffsets {
-  /** Of rows that queries see. */
+  /** Rows that queries see. */
   readonly visible = new OffsetCounts();
-  /** Also of those that another engine deleted, and that are still in files. */
+  /** Includes rows covered by delete files. */
   readonly all = new OffsetCounts();
 }
 
-/** Counts the offsets in files, by partition. Gives how many rows queries see of each. */
+/** Adds the files' offsets to `found`. Returns the number of visible rows by partition. */
 export async function findOffsets(
   files: AsyncIterable<LiveFile>,
   found: Map<number, FoundOffsets>,

@@ -1,7 +1,4 @@
-/**
- * The exports of one broker: an exporter for each topic that this broker is to export, from when it is told so until it is told
- * otherwise. Tables are in one warehouse.
- */
+/** Starts and stops an exporter for each topic that is assigned to this broker. */
 
 import type { ExportStatus } from '../../../admin-api/lake.ts';
 import type { Catalog, TableIdentifier } from '../../../iceberg/catalog.ts';
@@ -22,12 +19,12 @@ import { TaskGate } from './task-gate.ts';
 import type { RecordSource } from './topic-cursor.ts';
 import type { ExportSettings, OpenedTable, TableKind, TableOwnership } from './topic-tables.ts';
 
-/** Each holds some tens of megabytes. */
+/** Each task holds tens of megabytes. */
 const TASKS_MAX = 2;
 const LOOK_MS = 500;
 const TABLE_TIMEOUT_MS = 30_000;
 const SNAPSHOT_AGE_MAX_MS = 24 * 3_600_000;
-/** Queries that read an expired snapshot may end. */
+/** Lets queries on an expired snapshot finish. */
 const GRACE_MS = 3_600_000;
 const REJECTS_SUFFIX = '__rejects';
 const SUPERSEDED_SUFFIX = '__superseded';
@@ -47,10 +44,10 @@ export interface LakeOptions {
   readonly encoder: Encoder;
   readonly environment: Pick<Environment, 'clock' | 'timers' | 'random'>;
   readonly log: Log;
-  /** What this broker is to export now. */
+  /** The topics that this broker should export now. */
   topics(): readonly ExportedTopic[];
   source(topic: ExportedTopic): RecordSource;
-  /** Rejects if the warehouse is not one for all brokers. */
+  /** Rejects if the warehouse is unsuitable or not shared by all brokers. */
   examineWarehouse(): Promise<void>;
 }
 
@@ -58,7 +55,7 @@ type TableForm = Pick<ExportSettings, 'mode' | 'partitionSpec'>;
 
 interface RunningExport {
   topic: ExportedTopic;
-  /** As the table was opened: configs that changed since do not make it another one. */
+  /** Fixed when the table is opened. Later config changes do not affect it. */
   form?: TableForm;
   readonly exporter: TableExporter;
 }
@@ -110,7 +107,7 @@ export class Lake {
       const { isPaused, commitIntervalMs } = running.topic.settings;
       running.topic = topic;
       const isChanged = topic.settings.isPaused !== isPaused || topic.settings.commitIntervalMs !== commitIntervalMs;
-      // It may be in the middle of an hour's wait.
+      // The exporter may be sleeping through a long interval.
       if (isChanged) running.exporter.trigger();
     }
   }
@@ -133,7 +130,9 @@ export class Lake {
     });
     const running: RunningExport = { topic, exporter };
     this.#exports.set(topic.topicId, running);
-    exporter.run().catch((error: unknown) => log.error({ error, topic: topic.topic }, 'An export ended'));
+    exporter
+      .run()
+      .catch((error: unknown) => log.error({ error, topic: topic.topic }, 'An export stopped unexpectedly'));
   }
 
   #identifierOf({ topic }: Pick<ExportedTopic, 'topic'>, kind: TableKind): TableIdentifier {
@@ -150,7 +149,7 @@ export class Lake {
     if (table === undefined) return { mode, partitionSpec };
     const schema = currentSchema(table.metadata);
     if (hasColumnsOf(mode, schema) || !hasColumnsOf(other, schema)) return { mode, partitionSpec };
-    log.warn({ topic: topic.topic }, `iceberg.mode=${mode} does nothing: the table was created with ${other}`);
+    log.warn({ topic: topic.topic }, `iceberg.mode=${mode} is ignored: the table was created with mode ${other}`);
     return { mode: other, partitionSpec };
   }
 

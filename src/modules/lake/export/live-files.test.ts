@@ -11,7 +11,7 @@ import { liveFiles } from './live-files.ts';
 import { slicesOfRejects } from './replay-rejects.ts';
 import { verifyTable } from './verify-table.ts';
 
-it('liveFiles() reads what another engine made of a table, a group of rows at a time', async () => {
+it('liveFiles() reads the files of another engine, one row group at a time', async () => {
   const store = new MapObjectStore('s3://bucket');
   const machine = new SimulatedTime().machine();
   const timers = { soon: queueMicrotask, after: () => ({ cancel() {} }) };

@@ -1,4 +1,4 @@
-/** The data files that a table has now, one after the other; none if there is no such table. They are read when their rows are asked for. */
+/** Iterates over a table's current data files, whose rows are read on demand. A missing table has none. */
 import type { Catalog, LoadedTable, TableIdentifier } from '../../../iceberg/catalog.ts';
 import type { Long } from '../../../iceberg/exact-json.ts';
 import { DELETED, type ScanEntry, scanManifest } from '../../../iceberg/manifest.ts';
@@ -15,19 +15,19 @@ import { type ColumnValues, readColumns, replaced } from './read-columns.ts';
 export type { ColumnValues } from './read-columns.ts';
 
 export interface LiveRows {
-  /** The values of the columns that were asked for, row by row. */
+  /** One array of values for each requested column. */
   readonly columns: readonly ColumnValues[];
-  /** Whether another engine deleted a row, although it is still in the file. */
+  /** Whether a delete file covers the row. */
   readonly isDeleted: (row: number) => boolean;
 }
 
 export interface LiveFile {
   readonly path: string;
-  /** Number of the snapshot that has it. */
+  /** The sequence number of the snapshot being read. */
   readonly asOf: Long;
-  /** The smallest and the largest number in a column, by one of its names; undefined if the table does not tell. */
+  /** The bounds of an integer column, if the manifest has them. `names` are alternatives. */
   boundsOf(names: readonly string[]): readonly [smallest: number, largest: number] | undefined;
-  /** Some columns, a part of the rows at a time. Of several names, a column has the first that the table knows. */
+  /** Reads columns in chunks of rows. Each column is given as alternative names, and the first match is used. */
   rows(names: readonly (readonly string[])[]): AsyncGenerator<LiveRows>;
 }
 
@@ -47,7 +47,7 @@ export async function* liveFiles(
     if (manifest.content === 0) continue;
     for await (const { file, data_file } of scan(table, manifest)) await deleted.add(file, data_file);
   }
-  // A column that somebody renamed is the same one.
+  // Find renamed columns by their original names.
   const names = [...initialColumns('json'), ...initialColumns('raw'), ...rejectsColumns()];
   const { fields } = exportedSchema(table.metadata, names);
   const fieldOf = (any: readonly string[]) =>
@@ -85,7 +85,7 @@ export async function* liveFiles(
   }
 }
 
-/** What its manifests say; cheap, however large the table is. */
+/** Reads only the manifest list, so it is cheap for a table of any size. */
 export async function countTableRows(catalog: Catalog, identifier: TableIdentifier): Promise<RowCount> {
   const table = await catalog.load(identifier, 'refs');
   if (table === undefined) return { rows: 0, removed: 0, hasDeletes: false };
@@ -94,7 +94,7 @@ export async function countTableRows(catalog: Catalog, identifier: TableIdentifi
   return countRows(table, manifests);
 }
 
-/** The files of a manifest that are not removed. */
+/** Yields the live entries of a manifest. */
 async function* scan(
   table: LoadedTable,
   manifest: ManifestFile,
@@ -117,7 +117,7 @@ async function* scan(
   }
 }
 
-/** In Iceberg's single-value form. */
+/** Decodes Iceberg's single-value serialization. */
 function integerIn(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return bytes.length === 4 ? view.getInt32(0, true) : Number(view.getBigInt64(0, true));

@@ -10,6 +10,6 @@ export async function lostByRecovery(
   if (next.size === 0) return new Map();
   const kept = await source.keptUpTo(next);
   const silent = [...next.keys()].find((partition) => !kept.has(partition));
-  if (silent !== undefined) throw new ExportError('unavailable', `Partition ${silent} has no leader that answers`);
+  if (silent !== undefined) throw new ExportError('unavailable', `Partition ${silent} has no reachable leader`);
   return new Map([...kept].filter(([partition, offset]) => offset < next.get(partition)!.offset));
 }

@@ -13,7 +13,7 @@ const range = fc
 const offsetsIn = (ranges: readonly OffsetRange[]) =>
   ranges.flatMap(({ from, to }) => upTo(to - from).map((index) => from + index));
 
-it('OffsetCounts compares what is there with what is expected, in any order and however often', () => {
+it('OffsetCounts compares found with expected offsets, in any order and with duplicates', () => {
   fc.assert(
     fc.property(fc.array(offset, { maxLength: 60 }), fc.array(range, { maxLength: 4 }), (found, expected) => {
       const counts = new OffsetCounts();
@@ -33,7 +33,7 @@ it('OffsetCounts compares what is there with what is expected, in any order and 
   );
 });
 
-it('OffsetCounts has room for millions, and says the first gaps', () => {
+it('OffsetCounts handles a million offsets, and reports the first gaps', () => {
   const counts = new OffsetCounts();
   const count = 1_000_000;
   // 7 and the count have no common divisor.

@@ -1,26 +1,24 @@
-/**
- * How often each offset of a partition is somewhere, in little memory whatever their order: engines may have sorted a table by something else.
- */
+/** Counts how often each offset occurs. Needs little memory in any order, since engines may re-sort a table. */
 import type { OffsetRange } from './encoder.ts';
 
 const PAGE_OFFSETS = 65_536;
 
 interface Page {
   count: number;
-  /** Undefined: all are there. */
+  /** Undefined once the page is full. */
   bits: Uint32Array | undefined;
 }
 
 export interface Comparison {
-  /** Offsets that are there more often than expected. */
+  /** Occurrences beyond the expected ones. */
   readonly duplicates: number;
   readonly missing: number;
-  /** Ranges of the missing ones, the first few. */
+  /** The first few ranges of missing offsets. */
   readonly gaps: readonly OffsetRange[];
 }
 
 export class OffsetCounts {
-  /** Those that are there at least once, at least twice, … */
+  /** The offsets that occur at least once, at least twice, … */
   readonly #levels: OffsetSet[] = [];
   #total = 0;
 
@@ -36,7 +34,7 @@ export class OffsetCounts {
     this.#levels.push(level);
   }
 
-  /** Those in a range that are there more often than in `expected`. */
+  /** The offsets in a range that occur more often than in `expected`. */
   surplusIn({ from, to }: OffsetRange, expected: readonly OffsetRange[]): OffsetRange[] {
     const whole = { from, to: Math.min(to, this.#levels[0]?.end ?? 0) };
     if (whole.to <= from) return [];
@@ -48,7 +46,7 @@ export class OffsetCounts {
     ]);
   }
 
-  /** Each of the `expected` ranges has its offsets once; ranges may overlap. */
+  /** An offset is expected once for each range that contains it. */
   compare(expected: readonly OffsetRange[], gapsMax: number): Comparison {
     let [found, wanted] = [0, 0];
     const gaps: { from: number; to: number }[] = [];
@@ -74,12 +72,12 @@ class OffsetSet {
   readonly #pages = new Map<number, Page>();
   #end = 0;
 
-  /** Behind the last one. */
+  /** The highest offset plus one. */
   get end(): number {
     return this.#end;
   }
 
-  /** False if it was there. */
+  /** Returns false if the offset was already present. */
   add(offset: number): boolean {
     const number = Math.floor(offset / PAGE_OFFSETS);
     const at = offset - number * PAGE_OFFSETS;
@@ -106,7 +104,7 @@ class OffsetSet {
     return sum;
   }
 
-  /** Ranges of offsets that are there, or of those that are not. */
+  /** Yields the ranges of present offsets, or of absent ones. */
   *runs({ from, to }: OffsetRange, areThere: boolean): Generator<OffsetRange> {
     let begin: number | undefined;
     for (const { page, first, last, base } of this.#parts(from, to)) {
@@ -139,7 +137,7 @@ function isIn(bits: Uint32Array, at: number): boolean {
   return ((bits[at >>> 5]! >>> (at & 31)) & 1) === 1;
 }
 
-/** Where ranges begin and end, and how many of them there are in between; not where there is none. */
+/** Splits overlapping ranges into disjoint ones, each with the number of ranges that cover it. */
 function* overlaps(ranges: readonly OffsetRange[]): Generator<OffsetRange & { readonly times: number }> {
   const steps = new Map<number, number>();
   for (const { from, to } of ranges) {

@@ -3,7 +3,7 @@ import type { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { RecordCursor } from '../../../kafka-protocol/record-cursor.ts';
 import { DECOMPRESSED_BYTES_MAX_DEFAULT } from '../../../kafka-protocol/records.ts';
 
-/** How many offsets from `from` to the end of the batch get no row: those of a control batch, and those that compaction removed before or inside it. */
+/** Counts the offsets from `from` to the batch's end that get no row: control records and compaction gaps. */
 export function offsetsWithoutRecords(batch: RecordBatch, from: number): number {
   const { baseOffset, lastOffset, recordCount } = batch;
   const offsets = lastOffset + 1 - from;

@@ -3,7 +3,7 @@ import { toHex } from '../../../std/hex.ts';
 
 const OWN_FILE = /\/data\/[0-9a-f]{32}\.parquet$/;
 
-/** A new name in a table. Files of other engines have other forms of names, and are theirs to merge. */
+/** The name's pattern distinguishes our files from those of other engines, which we do not merge. */
 export function newFilePath(location: string, random: Random): string {
   return `${location}/data/${toHex(random.bytes(16))}.parquet`;
 }

@@ -8,7 +8,7 @@ export interface PlannedRewind extends Pick<ExportWatermark, 'first' | 'next' | 
   readonly meaning: Rewind;
 }
 
-/** `current` undefined: the table has nothing of the topic. Partitions that are not named go on where they are. */
+/** `current` is undefined if the topic was never exported to this table. Unlisted partitions keep their offsets. */
 export function planRewind(
   current: Pick<ExportWatermark, 'first' | 'next' | 'lost' | 'withoutRows'> | undefined,
   positions: readonly PartitionPosition[],
@@ -31,7 +31,7 @@ export function planRewind(
     }
     if (offset !== before) next.set(partition, { offset, epoch });
     first.set(partition, Math.min(first.get(partition) ?? offset, offset));
-    // They are all counted again.
+    // Exporting from the start counts them all again.
     if (offset === first.get(partition)) withoutRows?.delete(partition);
     if (before === undefined) continue;
     if (offset > before) {

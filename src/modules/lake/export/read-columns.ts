@@ -1,4 +1,4 @@
-/** Reads columns of a data file, whoever wrote it, a part of its rows at a time. */
+/** Reads columns of a data file from any engine, in chunks of rows. */
 import type { AsyncBuffer } from 'hyparquet';
 import { breathe } from '../../../iceberg/attempts.ts';
 import type { LoadedTable } from '../../../iceberg/catalog.ts';
@@ -11,16 +11,16 @@ import { isOwnFile } from './own-file.ts';
 
 export type ColumnValues = readonly (Value | null)[];
 
-/** Files know columns by their ids; those that were written outside of Iceberg and taken in have names only. */
+/** Matched by id, or by name in imported files that have no field ids. */
 export interface WantedColumn {
   readonly id: number;
   readonly name: string;
 }
 
-/** Few enough that nobody waits for them. */
+/** Small enough not to stall the event loop. */
 const ROWS_AT_ONCE = 4096;
 
-/** A column that the file does not have, or that is not wanted at all, is null in every row. */
+/** An undefined column, or one that the file lacks, is null in every row. */
 export async function* readColumns(
   table: LoadedTable,
   { path, columns }: { readonly path: string; readonly columns: readonly (WantedColumn | undefined)[] },
@@ -51,7 +51,7 @@ async function* readOwn(table: LoadedTable, path: string, columns: Columns): Asy
   }
 }
 
-/** They may be large, so only what is wanted is read, a group of rows at a time. */
+/** Files of other engines may be large, so only the wanted columns are fetched, one row group at a time. */
 async function* readOther(table: LoadedTable, path: string, columns: Columns): AsyncGenerator<readonly ColumnValues[]> {
   const { parquetMetadataAsync, parquetScan } = await import('hyparquet');
   const { compressors } = await import('hyparquet-compressors');
@@ -96,7 +96,7 @@ async function* readOther(table: LoadedTable, path: string, columns: Columns): A
   }
 }
 
-/** Somebody maintains it at this moment; another look finds other files. */
+/** Concurrent maintenance replaced the files. A retry finds the new ones. */
 export function replaced({ metadata }: LoadedTable): TableError {
-  return new TableError('unavailable', `Files of ${metadata.location} were replaced while they were read`);
+  return new TableError('unavailable', `Files of ${metadata.location} were replaced while they were being read`);
 }

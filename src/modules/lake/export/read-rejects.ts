@@ -4,11 +4,11 @@ import type { LiveFile } from './live-files.ts';
 const COLUMNS = [['partition'], ['offset'], ['timestamp'], ['key'], ['value'], ['headers']];
 
 export interface StoredReject extends Omit<Reject, 'reason'> {
-  /** Another engine deleted the row, which is still in the file. */
+  /** A delete file covers the row. */
   readonly isDeleted: boolean;
 }
 
-/** The rows of one file of a rejects table, a part at a time. */
+/** Reads one file of a dead-letter table, in chunks of rows. */
 export async function* readRejects(file: LiveFile): AsyncGenerator<readonly StoredReject[]> {
   for await (const { columns, isDeleted } of file.rows(COLUMNS)) {
     const [partitions, offsets, timestamps, keys, values, headers] = columns;

@@ -1,10 +1,7 @@
 import { crc32c } from '../../../std/crc32c.ts';
 import type { Reject } from './encoder.ts';
 
-/**
- * Identifies a record among the rejects. Its offset does not: a topic that was created again, restored or recovered has other records at
- * the same offsets.
- */
+/** Identifies a rejected record. Its offset is not enough: a recreated, restored or recovered topic reuses offsets. */
 export function rejectFingerprint({
   partition,
   offset,

@@ -1,7 +1,6 @@
 /**
- * `TOPIC__rejects` holds the records that do not fit their table, with the reason. It is appended to first. An exporter
- * that ends between the two commits leaves rejects that the next one finds and leaves out, whatever the table's columns
- * are by then.
+ * The dead-letter table `TOPIC__rejects`. It is committed before the main table. If an exporter stops between the two
+ * commits, the next one finds these pending rejects and skips their records, even if they fit the schema by then.
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, AppendRequest, ExportTable } from '../../../iceberg/export-table.ts';
@@ -21,15 +20,15 @@ export interface RejectsTableOptions {
   readonly counters: ExportCounters;
 }
 
-/** What earlier exporters rejected beyond the other table's watermark, by partition. */
+/** Rejects from earlier exporters beyond the main table's watermark, by partition. */
 interface Pending {
   readonly ends: ReadonlyMap<number, NextOffset>;
-  /** The offsets that cannot be those of an earlier topic's rejects. */
+  /** The offsets that cannot belong to an earlier topic with the same name. */
   readonly certain: ReadonlyMap<number, readonly OffsetRange[]>;
 }
 
 interface Append extends AppendRequest {
-  /** The watermark of the other table's append that this one precedes. */
+  /** The watermark of the main table's append that follows this one. */
   readonly precedes: ExportWatermark;
   isAppended: boolean;
 }
@@ -43,7 +42,7 @@ export class RejectsTable {
   #append: Append | undefined;
   #appends = 0;
 
-  /** `current` is where the other table stands. Undefined: another exporter is at it. */
+  /** `current` is the main table's watermark. Returns undefined if another exporter is active. */
   static async open(options: RejectsTableOptions, current: ExportWatermark): Promise<RejectsTable | undefined> {
     const { table, files } = options;
     await table.refresh();
@@ -51,7 +50,7 @@ export class RejectsTable {
     const found = table.watermark === undefined ? undefined : decodeWatermark(table.watermark);
     const before = found?.topicId === current.topicId ? found : current;
     const { clusterId, exporterId } = current;
-    // An empty append keeps an earlier exporter, whose rejects would not be seen here, from appending more.
+    // An empty append fences earlier exporters, whose later rejects would be missed here.
     const watermark = encodeWatermark({ ...before, clusterId, exporterId });
     if ((await appender.append({ files: [], watermark })) === 'overtaken') return undefined;
     return new RejectsTable(options, appender, await findPending(files, before, current));
@@ -89,14 +88,14 @@ export class RejectsTable {
     this.#files.push(...files);
   }
 
-  /** What was added since the last append. */
+  /** Removes and returns the files added since the last append. */
   takeFiles(): readonly DataFile[] {
     const files = this.#files;
     this.#files = [];
     return files;
   }
 
-  /** Appends what was added, before the other table gets `watermark`. Called again with it, settles the same append. */
+  /** Commits the added files before the main table gets `watermark`. Idempotent for the same `watermark` object. */
   async append(watermark: ExportWatermark): Promise<AppendOutcome> {
     if (this.#append?.precedes !== watermark) this.#append = this.#newAppend(watermark);
     const append = this.#append;

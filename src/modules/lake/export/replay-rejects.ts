@@ -1,4 +1,4 @@
-/** Takes the records of a file of rejects for another try: as slices, so that they are encoded like those of the topic. */
+/** Turns a dead-letter file back into slices, so that its records are encoded like those from the topic. */
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { encodeRecordBatch } from '../../../kafka-protocol/records.ts';
 import type { RecordSlice } from './encoder.ts';
@@ -22,8 +22,8 @@ function sliceOf({ partition, offset, timestampMs, key, value, headers }: Stored
 }
 
 /**
- * Splits slices into sets that have each offset once, as the encoder requires. A merged file has an offset several times
- * if the topic was deleted and created again.
+ * Splits slices into sets without overlapping offsets, as the encoder requires. A merged file can have an offset
+ * several times if the topic was recreated.
  */
 export function withoutOverlaps(slices: readonly RecordSlice[]): RecordSlice[][] {
   const sets: RecordSlice[][] = [];
@@ -36,7 +36,7 @@ export function withoutOverlaps(slices: readonly RecordSlice[]): RecordSlice[][]
   return sets;
 }
 
-/** Every record has headers, if only none: without them the value is the batch that nobody could read. */
+/** A rejected record always has a headers field, even if empty. Without one, the value is an undecodable batch. */
 function batchIn(value: Uint8Array): RecordBatch | undefined {
   try {
     return RecordBatch.at(value, 0);

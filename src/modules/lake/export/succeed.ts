@@ -7,11 +7,11 @@ import type { PartitionPosition } from './topic-cursor.ts';
 export interface Heir {
   readonly clusterId: string;
   readonly exporterId: string;
-  /** By partition, the offset from which it has other records than those that were exported. */
+  /** By partition, the offset from which its records differ from the exported ones. */
   readonly ownSince: ReadonlyMap<number, number>;
   /** A partition of `ownSince` that is not here no longer exists. */
   readonly positions: readonly PartitionPosition[];
-  /** Rows of earlier topics of the same name, in the table or among its rejects. */
+  /** Offsets of earlier topics with the same name, in the table or its dead-letter table. */
   readonly earlier: readonly PartitionRange[];
 }
 
@@ -22,7 +22,7 @@ export interface Succession {
   readonly superseded: ReadonlyMap<number, OffsetRange>;
 }
 
-/** Sets a watermark back to the records that the topic still has. */
+/** Rewinds a watermark to the records that the topic still has. */
 export function succeed(before: ExportWatermark, heir: Heir): Succession {
   const { clusterId, exporterId, ownSince, positions } = heir;
   const first = new Map(before.first);
@@ -39,7 +39,7 @@ export function succeed(before: ExportWatermark, heir: Heir): Succession {
     const begin = before.first.get(partition) ?? 0;
     const from = Math.max(since, begin);
     if (heir.earlier.some((range) => range.partition === partition && range.to > since)) {
-      // Nothing in a row says which topic of that name it came from, so these stay and count as earlier rows too.
+      // A row does not say which incarnation of the topic it came from, so these stay and count as earlier rows.
       const rows = ownRows(before).filter((range) => range.partition === partition && range.to > from);
       earlier.push(...rows.map((range) => ({ ...range, from: Math.max(range.from, from) })));
     } else superseded.set(partition, { from, to });

@@ -26,7 +26,7 @@ it('counts reasons that differ only in values as one, and leaves out deleted row
   });
 });
 
-it('says when it did not count all', async () => {
+it('reports an incomplete count', async () => {
   const summary = await summarizeRejects(files(new Array(101).fill('a is missing')));
   expect(summary).toMatchObject({ isComplete: false, reasons: [{ records: 100 }] });
 });

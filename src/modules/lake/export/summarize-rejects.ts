@@ -1,4 +1,4 @@
-/** Counts rejects by their reasons, with a bounded effort. */
+/** Counts rejects by reason, reading a limited number of files and rows. */
 import type { RejectReason, RejectsSummary } from '../../../admin-api/lake.ts';
 import type { LiveFile } from './live-files.ts';
 
@@ -6,7 +6,7 @@ const COLUMNS = [['partition'], ['offset'], ['timestamp'], ['reason']];
 const FILES_MAX = 100;
 const ROWS_MAX = 100_000;
 const REASONS_MAX = 20;
-/** Reasons that differ only in the values and positions that they quote are one. */
+/** Groups reasons that differ only in quoted values and positions. */
 const PARTICULARS = /".*"|-?\b\d[\d.e+-]*…?/gis;
 
 export async function summarizeRejects(files: AsyncIterable<Pick<LiveFile, 'rows'>>): Promise<RejectsSummary> {

@@ -1,7 +1,7 @@
 /**
- * Rows of records that the topic no longer has after a take-over or a recovery: it has others at their offsets. They go into a table
- * beside, and then leave this one, in the commit that sets the watermark back. An exporter that ends between the two leaves a watermark in
- * the other table that says which rows are there.
+ * Moves the rows of records lost in a take-over or recovery, whose offsets are reused, to a `__superseded` table. They
+ * are copied first, and then removed in the commit that rewinds the watermark. If the exporter stops in between, the
+ * watermark of the `__superseded` table says which rows it already has.
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { AppendOutcome, ExportTable, NewColumn, ReducedFile } from '../../../iceberg/export-table.ts';
@@ -19,16 +19,16 @@ import type { Succession } from './succeed.ts';
 import { TableAppender } from './table-appender.ts';
 
 export interface SupersededRowsOptions {
-  /** Looked at just now. */
+  /** Must be freshly loaded. */
   readonly table: ExportTable;
   readonly files: () => AsyncIterable<LiveFile>;
-  /** The table beside it; a new one gets these columns. */
+  /** Opens the `__superseded` table, or creates it with these columns. */
   readonly openAside: (columns: readonly Field[]) => Promise<ExportTable>;
   readonly encoder: Encoder;
   readonly random: Random;
 }
 
-/** Numbers of rows that are left out and taken, in turn. */
+/** Alternating counts of rows to skip and rows to take. */
 class RowRuns {
   readonly runs = [0];
   taken = 0;
@@ -43,10 +43,10 @@ class RowRuns {
 interface SortedRows {
   readonly staying: RowRuns;
   readonly aside: RowRuns;
-  /** Also those that are in the other table already. */
+  /** Includes rows that were already copied. */
   readonly superseded: number;
   readonly deleted: number;
-  /** By partition, the superseded ones with those of them that are deleted. */
+  /** Superseded rows by partition, including deleted ones. */
   readonly found: ReadonlyMap<number, number>;
 }
 
@@ -59,7 +59,7 @@ export class SupersededRows {
     this.#options = options;
   }
 
-  /** `overtaken`: somebody else changed a table meanwhile; what is done already is not done again. */
+  /** Returns `overtaken` if another writer changed a table meanwhile. Safe to retry. */
   async setAside(succession: Succession): Promise<AppendOutcome> {
     const { table, files } = this.#options;
     const appender = new TableAppender(table);
@@ -95,15 +95,15 @@ export class SupersededRows {
       const [[partition, { from }]] = [...superseded] as [[number, OffsetRange]];
       throw new ExportError(
         'unsupported',
-        `Another engine wrote ${path}, which has rows of cluster ${before.clusterId} that this cluster does not have, as from offset ${from} of partition ${partition} on: delete them with your engine`,
+        `Cannot split ${path}, which another engine wrote. It has rows of cluster ${before.clusterId} whose records were lost, such as those of partition ${partition} from offset ${from} on: delete them with your engine`,
       );
     }
     const content = await table.files.read(path);
     if (content !== undefined) return content;
-    throw new ExportError('unavailable', `${path} was replaced while it was needed`);
+    throw new ExportError('unavailable', `${path} was replaced while in use`);
   }
 
-  /** `aside`: into that table instead of the same one. */
+  /** Writes the copy for `aside` if given, otherwise for the same table. */
   async #copy(content: Uint8Array, { runs }: RowRuns, aside?: ExportTable): Promise<DataFile> {
     const { table, encoder, random } = this.#options;
     const ids = aside && leafIds(aside.schema, table.schema);
@@ -130,7 +130,7 @@ export class SupersededRows {
   }
 }
 
-/** By partition, up to where an earlier attempt came. */
+/** By partition, the offset up to which an earlier attempt copied rows. */
 function knownIn({ watermark }: ExportTable, succession: Succession): ReadonlyMap<number, number> {
   const found = watermark && decodeWatermark(watermark);
   const { clusterId, topicId } = succession.before;
@@ -139,7 +139,7 @@ function knownIn({ watermark }: ExportTable, succession: Succession): ReadonlyMa
   return new Map(own.map(([partition, { offset }]) => [partition, offset]));
 }
 
-/** A cluster is taken over once, but may be recovered many times: the epoch of the last lost row tells those apart. */
+/** A cluster is taken over once but may be recovered often. The last lost row's epoch identifies the recovery. */
 function markOf({ before, after }: Succession, partition: number): number {
   return before.clusterId === after.clusterId ? (before.next.get(partition)?.epoch ?? -1) : -1;
 }
@@ -160,7 +160,7 @@ function asideWatermark(succession: Succession): ReadonlyMap<string, string> {
   });
 }
 
-/** Superseded offsets for which no row was found were markers or aborted records, which count no more. */
+/** Subtracts the superseded offsets that had no row, such as markers and aborted records. */
 function stillWithoutRows({ before, superseded }: Succession, found: ReadonlyMap<number, number>): Map<number, number> {
   return new Map(
     Array.from(before.withoutRows ?? [], ([partition, count]) => {
@@ -197,7 +197,7 @@ async function sortRows(
   return { staying, aside, superseded: count, deleted, found };
 }
 
-/** Of the leaves of one schema, and what those of the same name are in another one. */
+/** Pairs each leaf id of `target` with that of the leaf with the same path in `source`. */
 function leafIds(target: TableSchema, source: TableSchema): (readonly [number, number])[] {
   const leaves = ({ fields }: TableSchema) =>
     leavesOf(fields.map(columnOf).filter((column): column is Column => column !== undefined));

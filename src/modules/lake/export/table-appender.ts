@@ -1,14 +1,13 @@
 /**
- * Appends to a table so that each append takes place once, also when its outcome was unknown: the same request is given again until
- * it is certain. It goes on from the watermark that it began with, or its own last one, and from no other, although the table looks at
- * itself again now and then.
+ * Makes appends exactly-once: a request with an unknown outcome is retried until the outcome is known. It appends only
+ * on top of its initial watermark or its own last one, even if the table has been refreshed since.
  */
 import type { AppendOutcome, AppendRequest, ExportTable, Watermark } from '../../../iceberg/export-table.ts';
 
 export class TableAppender {
   readonly table: ExportTable;
   #base: Watermark | undefined;
-  /** Its last attempt rejected. */
+  /** The request whose last attempt threw. */
   #uncertain: AppendRequest | undefined;
 
   constructor(table: ExportTable) {
@@ -16,7 +15,7 @@ export class TableAppender {
     this.#base = table.watermark;
   }
 
-  /** After a rejection only with the same request, whose watermark nobody else writes. */
+  /** After an error, the next call must pass the same request. Its watermark must be unique to this exporter. */
   async append(request: AppendRequest): Promise<AppendOutcome> {
     const { table } = this;
     const isAgain = this.#uncertain === request;
@@ -26,14 +25,14 @@ export class TableAppender {
     if (this.#stands(request.watermark)) outcome = 'appended';
     else if (this.#stands(this.#base)) outcome = await table.append(request);
     if (outcome === 'overtaken' && isAgain) {
-      // A late first attempt overtakes the second one.
+      // A delayed first attempt may be what overtook the retry.
       await table.refresh();
       if (this.#stands(request.watermark)) outcome = 'appended';
     }
     this.#uncertain = undefined;
     if (outcome === 'appended') this.#base = request.watermark;
-    // Files of an earlier attempt stay: it may have taken place before somebody else went on. A failure here must not look like one of
-    // the append, which would be given again with files that are gone.
+    // Keep the files after a retry, because the first attempt may have committed. Ignore errors here, or the caller
+    // would retry the append with deleted files.
     else if (!isAgain) await table.files.remove(pathsIn(request)).catch(() => undefined);
     return outcome;
   }

@@ -33,7 +33,7 @@ function supersededOf(kind: TableKind): TableIdentifier {
   return { namespace, name: `${name}__superseded` };
 }
 
-/** A topic in memory; what is exported is noted. */
+/** An in-memory topic that records its exported offsets. */
 class Topic implements RecordSource {
   readonly topic = 'orders';
   topicId = 'AAAAAAAAAAAAAAAAAAAAAQ';
@@ -48,7 +48,7 @@ class Topic implements RecordSource {
     for (let i = 0; i < partitions; i++) this.partitions.push({ start: 0, end: 0, batches: [] });
   }
 
-  /** A transaction ended, or was aborted: offsets without records. */
+  /** Adds offsets without records, as a transaction marker or an aborted transaction does. */
   pass(partition: number, offsets: number): void {
     const log = this.partitions[partition]!;
     const bytes = encodeRecordBatch([{ timestamp: -1, key: Buffer.alloc(4), value: null }]);
@@ -76,14 +76,14 @@ class Topic implements RecordSource {
     return this.#recoveredAt.has(partition) ? firstTermOf(1) : 0;
   }
 
-  /** The partition loses its records from `end` on, and goes on in another epoch. */
+  /** Drops the records from `end` on, and starts a new epoch. */
   recover(partition: number, end: number): void {
     const log = this.partitions[partition]!;
     Object.assign(log, { end, batches: log.batches.filter(({ base }) => base < end) });
     this.#recoveredAt.set(partition, end);
   }
 
-  /** As compaction does it. */
+  /** Removes records as compaction does. */
   async remove(partition: number, offsets: readonly number[]): Promise<void> {
     const log = this.partitions[partition]!;
     const keeps = (_: Uint8Array, offset: number): boolean => !offsets.includes(offset);
@@ -134,7 +134,7 @@ class Topic implements RecordSource {
   }
 }
 
-/** They take real time only once, and the simulation has none. */
+/** Load these up front, because an import takes real time and the tests run on virtual time. */
 beforeAll(() => Promise.all([import('hyparquet'), import('hyparquet-compressors')]));
 
 let time: SimulatedTime;
@@ -145,7 +145,7 @@ let settings: ExportSettings;
 let predecessor: ReturnType<TableOwnership['predecessor']>;
 let exporters: TableExporter[];
 let machines: SimulatedMachineTime[];
-/** Of the table that was read last. */
+/** The number of files in the table that was read last. */
 let fileCount = 0;
 
 beforeEach(() => {
@@ -247,7 +247,7 @@ async function offsets(): Promise<number[][]> {
   return found.map((each) => each.sort((a, b) => a - b));
 }
 
-/** As another engine does it; new records get a new column of the old name. */
+/** Renames as another engine would. New records then get a new column with the old name. */
 async function renameColumn(from: string, to: string): Promise<void> {
   const environment = { clock: time.machine(), random: random.fork() };
   const catalog = new FolderCatalog({ store: bucket.connect(), warehouse: 'lake', environment });
@@ -291,7 +291,7 @@ async function underFaults(rounds: number): Promise<void> {
     faults.lostAnswers = random.below(2) * 0.3;
     faults.failedWrites = random.below(2) * 0.3;
     faults.lateWrites = random.below(2) * 0.3;
-    // A deposed exporter does not know it yet.
+    // The deposed exporter keeps running.
     if (random.chance(0.5)) start();
     if (random.chance(0.4)) exporters.shift()?.stop();
     await time.runFor(random.below(15_000));
@@ -301,7 +301,7 @@ async function underFaults(rounds: number): Promise<void> {
   await time.runFor(120_000);
 }
 
-/** Writes records of which some do not fit, and ends their exporter between the rejects and the table. */
+/** Writes records, and stops the exporter between its dead-letter commit and its main commit. */
 async function endBetweenTables(exporter: TableExporter, records: number): Promise<void> {
   bucket.onStored = (key) => {
     if (/orders__rejects\/metadata\/v\d+\.metadata/.test(key)) bucket.faults.denied = true;
@@ -314,7 +314,7 @@ async function endBetweenTables(exporter: TableExporter, records: number): Promi
   bucket.faults.denied = false;
 }
 
-/** As `PARTITION/OFFSET=VALUE`, of a raw table or of rejects. */
+/** The rows of a raw or dead-letter table, as `PARTITION/OFFSET=VALUE`. */
 async function valuesOf(identifier: TableIdentifier): Promise<string[]> {
   return (await rowsOf(identifier))
     .map(({ partition, offset, value }) => `${partition}/${offset}=${text(value)}`)
@@ -327,7 +327,6 @@ async function drop(prefix: string): Promise<void> {
   await time.settle(store.remove(objects.map(({ key }) => key)));
 }
 
-/** Lets an exporter export what the topic has, and ends it. */
 async function exportOnce(clusterId?: string): Promise<void> {
   const exporter = start(clusterId);
   await time.runFor(25_000);
@@ -352,14 +351,14 @@ const REASON = 'n is a string, the column is long';
 const upTo = (count: number, from = 0): number[] => Array.from({ length: count - from }, (_, index) => from + index);
 
 describe('TableExporter', () => {
-  it('exports what is there and what comes, in one commit an interval', async () => {
+  it('exports existing and new records, with one commit per interval', async () => {
     const exporter = start();
     await time.runFor(2_000);
     const [verified] = await time.settle(exporter.verify());
     expect(verified).toMatchObject({ next: 0, rows: 0, missing: 0 });
     topic.write(0, 5);
     topic.write(2, 3, 11 * DAY_MS);
-    await expect(time.settle(exporter.verify())).rejects.toThrow('Nothing is exported yet');
+    await expect(time.settle(exporter.verify())).rejects.toThrow('Nothing has been exported yet');
     await time.runFor(12_000);
     expect(await offsets()).toEqual([upTo(5), [], upTo(3)]);
     expect(exporter.status).toMatchObject({ state: 'running', lagRecords: 0, lagMs: 0 });
@@ -377,7 +376,7 @@ describe('TableExporter', () => {
     expect(exporter.counters).toMatchObject({ rows: 11, commits: 2, cyclesFailed: 0 });
   });
 
-  it('misses nothing where offsets belong to no committed record', async () => {
+  it('does not count offsets without a committed record as missing', async () => {
     const exporter = start();
     for (let i = 0; i < 3; i++) {
       topic.write(0, 2);
@@ -405,7 +404,7 @@ describe('TableExporter', () => {
     expect(exporter.counters).toMatchObject({ cyclesFailed: 0, duplicates: 0, missing: 0 });
   });
 
-  it('exports a topic again that was compacted since, and counts only what is there twice', async () => {
+  it('counts only real duplicates after exporting a topic again that was compacted since', async () => {
     for (const records of [3, 1, 1]) topic.write(0, records);
     const exporter = start();
     await time.runFor(12_000);
@@ -439,14 +438,14 @@ describe('TableExporter', () => {
     expect((await time.settle(exporter.verify()))[0]).toMatchObject({ rows: 3, rejects: 0, empty: 2, missing: 0 });
   });
 
-  it('has each record once, whatever becomes of answers and exporters', async () => {
+  it('exports each record once despite lost responses and competing exporters', async () => {
     await underFaults(40);
     expect(await offsets()).toEqual(topic.partitions.map(({ end }) => upTo(end)));
   });
 
-  it('has each record either in the table or among the rejects, with the reason', async () => {
+  it('writes each record to the table, or to the dead-letter table with a reason', async () => {
     settings = { ...settings, mode: 'json' };
-    // Fields come to be while several exporters are at it, and some values fit no column.
+    // New fields appear while several exporters run, and some values fit no column.
     topic.valueAt = (partition, offset) =>
       offset % 7 === 3 ? `{"n":"${offset}","${partition}":1}` : `{"n":${offset},"f${offset % 11}":true}`;
     topic.write(0, 1);
@@ -461,7 +460,7 @@ describe('TableExporter', () => {
     expect([...rows, ...rejects].sort()).toEqual(expected.sort());
   });
 
-  it('takes rejects in after the cause was mended, each once, also when it ends in the middle', async () => {
+  it('replays each reject once after the cause is fixed, even if interrupted', async () => {
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset % 4 === 3 ? `{"n":{"x":${offset}}}` : `{"n":${offset}}`);
     topic.write(0, 3);
@@ -473,7 +472,7 @@ describe('TableExporter', () => {
     const counts = async () => [(await rowsOf(IDENTIFIER)).length, (await rowsOf(REJECTS)).length];
     const [fitting, rejected] = await counts();
     expect([fitting! + rejected!, rejected! > 10]).toEqual([total, true]);
-    // Somebody makes it a text, which takes everything.
+    // The new column will be a string, which accepts any value.
     await renameColumn('n', 'old_n');
     bucket.faults.failedWrites = 0.4;
     for (let attempt = 0; attempt < 6; attempt++) {
@@ -494,7 +493,7 @@ describe('TableExporter', () => {
     }
   });
 
-  it('goes on in the table of a lost cluster, and sets aside what that one had beyond the backup, wherever it ends', async () => {
+  it('takes over the table of a lost cluster and sets aside rows beyond the backup, even if interrupted', async () => {
     settings = { ...settings, mode: 'json' };
     const isReject = (offset: number): boolean => offset % 5 === 3;
     const valuesOf = (by: string) => (_: number, offset: number) => (isReject(offset) ? by : `{"by":"${by}"}`);
@@ -555,7 +554,7 @@ describe('TableExporter', () => {
       expect(each).toMatchObject({ duplicates: 0, missing: 0, deleted: 0 });
   });
 
-  it('does not take in rejects that the table has not passed yet, or the next exporter would bring them again', async () => {
+  it('does not replay rejects beyond the watermark, which the next exporter would duplicate', async () => {
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset % 2 === 1 ? `{"n":{"x":${offset}}}` : `{"${offset === 0 ? 'n' : 'm'}":1}`);
     topic.write(0, 1);
@@ -624,11 +623,11 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ rows: 12, rejects: 0, duplicates: 0, missing: 0 });
   });
 
-  it('leaves no files behind that it could not append', async () => {
+  it('deletes files that it could not append', async () => {
     const exporter = start();
     bucket.faults.failedWrites = 0.3;
     for (let round = 0; round < 15; round++) {
-      // A file for each day, of which some can be written and some can not.
+      // One file per day, and some of the writes fail.
       for (let day = 10; day < 15; day++) topic.write(0, 1, day * DAY_MS);
       await time.runFor(15_000);
     }
@@ -639,7 +638,7 @@ describe('TableExporter', () => {
     expect(bucket.keys().filter((key) => key.startsWith('lake/kafka/orders/data/'))).toHaveLength(fileCount);
   });
 
-  it('leaves the files of an append alone that it does not know the outcome of', async () => {
+  it('keeps the files of an append with an unknown outcome', async () => {
     topic.write(0, 1);
     const exporter = start();
     await time.runFor(15_000);
@@ -657,7 +656,7 @@ describe('TableExporter', () => {
     expect(await offsets()).toEqual([upTo(4), [], []]);
   });
 
-  it('knows of rejects whose exporter ended before the first rows came, when the topic has lost the rest', async () => {
+  it("accounts for rejects from before the first main commit after the topic's records were deleted", async () => {
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset % 2 === 0 ? 'no JSON' : `{"n":${offset}}`);
     topic.write(0, 6);
@@ -679,7 +678,7 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ first: 0, next: 8, rows: 2, rejects: 4, lost: 2, duplicates: 0, missing: 0 });
   });
 
-  it('has few files after hours of trickle, and each record still once', async () => {
+  it('has few files and no duplicates after hours of low traffic', async () => {
     settings = { ...settings, commitIntervalMs: 60_000 };
     const exporter = start();
     for (let minute = 0; minute < 4 * 60; minute++) {
@@ -692,7 +691,7 @@ describe('TableExporter', () => {
     expect(exporter.counters).toMatchObject({ cyclesFailed: 0, duplicates: 0, missing: 0 });
   });
 
-  it('exports at once what it is told of while it is exporting', async () => {
+  it('runs again at once if triggered during a cycle', async () => {
     settings = { ...settings, commitIntervalMs: 3_600_000 };
     topic.write(0, 4);
     const exporter = start();
@@ -712,7 +711,7 @@ describe('TableExporter', () => {
     expect(await offsets()).toEqual([upTo(7), [], []]);
   });
 
-  it('says what was deleted before it was exported, and goes on behind it', async () => {
+  it('reports records that were deleted before their export, and resumes after them', async () => {
     topic.write(0, 4);
     const exporter = start();
     await time.runFor(5_000);
@@ -744,7 +743,7 @@ describe('TableExporter', () => {
     });
   });
 
-  it('goes on from other offsets when it is told, and says what that means', async () => {
+  it('rewinds to other offsets, and reports the effect', async () => {
     topic.write(0, 4);
     topic.write(1, 2);
     const exporter = start();
@@ -761,7 +760,7 @@ describe('TableExporter', () => {
     expect(exporter.counters.duplicates).toBe(3);
     await time.settle(exporter.verify());
     expect(exporter.counters.duplicates).toBe(6);
-    // What was skipped and is exported after all is neither doubled nor lost.
+    // Skipped records that are exported later are neither duplicated nor lost.
     topic.write(2, 3);
     expect(await time.settle(exporter.rewind('latest', true))).toEqual({ repeated: 0, skipped: 3 });
     expect(await time.settle(exporter.rewind({ 2: 1 }, true))).toEqual({ repeated: 0, skipped: 0 });
@@ -771,7 +770,7 @@ describe('TableExporter', () => {
     await expect(time.settle(exporter.rewind({ 7: 0 }, true))).rejects.toThrow('no partition 7');
   });
 
-  it('tells rows that other engines deleted from records that are missing', async () => {
+  it('distinguishes rows deleted by other engines from missing records', async () => {
     for (const records of [4, 3, 5]) {
       topic.write(0, records);
       if (exporters.length === 0) start();
@@ -785,11 +784,11 @@ describe('TableExporter', () => {
     await time.settle(engine.deleteOffsets([5, 6, 99]));
     await time.settle(engine.deleteOffsets([7], 11));
     expect(await verified()).toMatchObject({ rows: 8, deleted: 4, duplicates: 0, missing: 0 });
-    // Rows that came later are not meant, whatever their values are.
+    // Equality deletes do not apply to later rows.
     topic.write(0, 100);
     await time.runFor(12_000);
     expect(await verified()).toMatchObject({ rows: 108, deleted: 4, duplicates: 0, missing: 0 });
-    // A file whose rows are all deleted is left out, and the export goes on.
+    // An engine drops a file whose rows are all deleted, and the export continues.
     await time.settle(engine.replace(newest!, []));
     topic.write(0, 1);
     await time.runFor(3_700_000);
@@ -804,7 +803,7 @@ describe('TableExporter', () => {
       ],
     });
     expect(exporter!.counters).toMatchObject({ duplicates: 0, missing: 0 });
-    // Who deletes what is there twice leaves the rest as it is.
+    // Deleting duplicates does not change the other counts.
     await time.settle(exporter!.rewind({ 0: 111 }, true));
     await time.runFor(15_000);
     expect(await verified()).toMatchObject({ rows: 106, deleted: 9, duplicates: 2, missing: 0 });
@@ -833,7 +832,7 @@ describe('TableExporter', () => {
     expect((await time.settle(exporters[0]!.verify()))[0]).toMatchObject({ rows: 22, deleted: 1, missing: 0 });
   });
 
-  it('does not take rejects in that somebody deleted', async () => {
+  it('does not replay deleted rejects', async () => {
     settings = { ...settings, mode: 'json' };
     topic.valueAt = (_, offset) => (offset > 0 ? `{"n":{"x":${offset}}}` : '{"n":1}');
     topic.write(0, 1);
@@ -850,7 +849,7 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ rows: 4, rejects: 0, deleted: 2, duplicates: 0, missing: 0 });
   });
 
-  it('does not take a table that was dropped for a new one', async () => {
+  it('does not mistake a dropped table for a new one', async () => {
     topic.write(0, 4);
     start();
     await time.runFor(5_000);
@@ -866,7 +865,7 @@ describe('TableExporter', () => {
     expect(await offsets()).toEqual([upTo(4), [], []]);
   });
 
-  it('knows how far behind it is while it is paused, can not write, or begins again', async () => {
+  it('reports its lag while paused, failing or restarting', async () => {
     topic.write(0, 4);
     const exporter = start();
     await time.runFor(5_000);
@@ -904,14 +903,14 @@ describe('TableExporter', () => {
     topic.hasLeaders = false;
     const exporter = start();
     await time.runFor(5_000);
-    expect(exporter.status).toMatchObject({ state: 'failing', problem: 'Some partitions have no leader now' });
+    expect(exporter.status).toMatchObject({ state: 'failing', problem: 'Some partitions have no leader' });
     topic.hasLeaders = true;
     await time.runFor(35_000);
     expect(await offsets()).toEqual([upTo(8, 4), [], []]);
     expect(exporter.counters.lostRecords).toBe(0);
   });
 
-  it('gives way to a topic that was created anew, although it still sees the deleted one', async () => {
+  it('yields to a recreated topic even if it still sees the deleted one', async () => {
     topic.write(0, 4);
     const exporter = start();
     await time.runFor(5_000);
@@ -929,11 +928,12 @@ describe('TableExporter', () => {
     topic = created;
     await time.runFor(60_000);
     expect(await offsets()).toEqual([[0, 0, 1, 1, 2, 3], [], []]);
-    for (const { status } of [exporter, late]) expect(status.problem).toContain('this broker does not know of it yet');
+    for (const { status } of [exporter, late])
+      expect(status.problem).toContain("this broker's metadata is not up to date yet");
     expect(current.status.problem).toBeUndefined();
   });
 
-  it('tells the rows of earlier topics of the same name from duplicates', async () => {
+  it('does not count rows of earlier topics with the same name as duplicates', async () => {
     for (const [id, count] of [4, 9, 6].entries()) {
       topic = new Topic(id === 0 ? 4 : 3);
       topic.topicId = `${id}AAAAAAAAAAAAAAAAAAAAA`;
@@ -967,9 +967,9 @@ describe('TableExporter', () => {
     expect(again).toMatchObject({ rows: 22, duplicates: 2, missing: 0 });
   });
 
-  it('tells what a deleted topic left among the rejects from duplicates', async () => {
+  it('does not count rejects of a deleted topic as duplicates', async () => {
     settings = { ...settings, mode: 'json' };
-    // The exporter of the second one ends between the two tables.
+    // The second topic's exporter stops between its two commits.
     for (const [id, count] of [9, 6].entries()) {
       topic = new Topic(1);
       topic.topicId = `${id}AAAAAAAAAAAAAAAAAAAAA`;
@@ -1026,7 +1026,7 @@ describe('TableExporter', () => {
     expect(verified).toMatchObject({ next: 12, rows, rejects: 24 - rows, duplicates: 0, missing: 0 });
   });
 
-  it('sets aside rejects that a recovery lost before the table passed them, and exports the records in their place', async () => {
+  it('sets aside pending rejects that a recovery lost, and exports the new records at their offsets', async () => {
     settings = { ...settings, mode: 'json' };
     topic = new Topic(1);
     topic.valueAt = () => 'no JSON';
@@ -1044,7 +1044,7 @@ describe('TableExporter', () => {
     expect((await rowsOf(supersededOf('rejects'))).map(({ offset }) => Number(offset))).toEqual(upTo(6, 2));
   });
 
-  it('leaves the table of another cluster, or of a topic with more records, alone', async () => {
+  it('does not write to the table of another cluster, or to one that is ahead of the topic', async () => {
     topic.write(0, 4);
     start().stop();
     start();
@@ -1052,7 +1052,7 @@ describe('TableExporter', () => {
     exporters.pop()!.stop();
     const stranger = start('another');
     await time.runFor(5_000);
-    expect(stranger.status.problem).toContain('has the records of cluster cluster');
+    expect(stranger.status.problem).toContain('belongs to cluster cluster');
     stranger.stop();
     topic.partitions[0]!.end = 2;
     const restored = start();
@@ -1116,7 +1116,7 @@ describe('A table whose topic lost exported records', () => {
     expect([(await rowsOf(IDENTIFIER)).length, await rowsOf(supersededOf('records'))]).toEqual([10, []]);
   });
 
-  it('names the first records of a partition that started empty as lost, if they were deleted', async () => {
+  it('reports the deleted first records of a partition that restarted empty as lost', async () => {
     await exportOnce();
     topic.recover(0, 0);
     for (const count of [4, 2]) topic.write(0, count);
@@ -1143,7 +1143,7 @@ describe('A table with rejects', () => {
     topic.valueAt = () => 'no JSON';
   });
 
-  /** Gives a function that makes the partition readable again. */
+  /** Returns a function that makes the partition readable again. */
   function withhold(withheld: number): () => void {
     const read = topic.read.bind(topic);
     topic.read = async (partition, from) => (partition === withheld ? undefined : read(partition, from));
@@ -1152,7 +1152,7 @@ describe('A table with rejects', () => {
     };
   }
 
-  it('goes on when its rejects are dropped', async () => {
+  it('resumes after its dead-letter table is dropped', async () => {
     topic.write(0, 3);
     const exporter = start();
     await time.runFor(15_000);
@@ -1162,7 +1162,7 @@ describe('A table with rejects', () => {
     expect([exporter.status.state, await valuesOf(REJECTS)]).toEqual(['running', ['0/3=no JSON']]);
   });
 
-  it('is made again by a rewind when both were dropped', async () => {
+  it('is recreated by a rewind after both tables were dropped', async () => {
     topic.write(0, 3);
     const exporter = start();
     await time.runFor(15_000);
@@ -1217,7 +1217,7 @@ describe('A table with rejects', () => {
     expect(await verifyAfterExport()).toMatchObject([{ ...CLEAN, rows: 1, rejects: 2 }, CLEAN]);
   });
 
-  it("names deleted records as lost although an earlier topic's rejects have their offsets", async () => {
+  it("reports deleted records as lost even if an earlier topic's rejects have their offsets", async () => {
     topic.write(0, 12);
     await exportOnce();
     createAgain((_, offset) => (offset === 3 ? 'no JSON' : `{"n":${offset}}`));

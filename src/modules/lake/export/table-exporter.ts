@@ -1,7 +1,7 @@
 /**
- * Exports one topic into one table, each record exactly once: reads what is committed behind the table's watermark, writes it as
- * data files, and appends these together with the next watermark. The table is the truth: whatever was under way when an exporter
- * ended, the next one goes on behind the watermark that it finds.
+ * Exports one topic to one table, each record exactly once. It reads the committed records after the watermark, writes
+ * data files, and appends them together with the next watermark. The table is the source of truth: a new exporter
+ * resumes at its watermark, whatever the previous one had in progress.
  */
 
 import type {
@@ -27,14 +27,14 @@ import { remakeHint, TopicTables, type TopicTablesOptions } from './topic-tables
 
 const BACKOFF_MS_MIN = 500;
 const BACKOFF_MS_MAX = 30_000;
-/** After an interval and so much more without a cycle nobody knows what the topic has by now. */
+/** If no cycle completes for this long beyond the interval, a lag of 0 records is no longer trusted. */
 const SILENCE_MS_MAX = 300_000;
-/** Rows are counted an hour after an export began here, and then every day: a little earlier, so that an alert that looks back a day goes on. */
+/** Rows are counted after an hour, then slightly more often than daily, so a one-day alert window has no gap. */
 const FIRST_COMPARE_MS = 3_600_000;
 const COMPARE_MS = 23 * 3_600_000;
 
 export interface TableExporterOptions extends TopicTablesOptions {
-  /** Shared by the exporters of a broker: bounds what they hold at a time. */
+  /** Shared by a broker's exporters to bound their memory. */
   readonly gate: TaskGate;
   readonly timers: Timers;
 }
@@ -46,7 +46,7 @@ export class TableExporter {
   readonly #options: TableExporterOptions;
   readonly #tables: TopicTables;
   readonly #repairs: TableRepairs;
-  /** What is done with the tables, one after the other. */
+  /** Serializes operations on the tables. */
   readonly #turn = new TaskGate(1);
   #run: ExportRun | undefined;
   #positions: readonly PartitionPosition[] = [];
@@ -80,13 +80,13 @@ export class TableExporter {
     await this.#turn.run(async () => this.#endRun());
   }
 
-  /** What is under way ends by itself: nothing depends on it. */
+  /** Does not wait for work in progress, which is safe to abandon. */
   stop(): void {
     this.#isStopped = true;
     this.#wake?.();
   }
 
-  /** Does not wait for the next interval; what is under way may have looked at the topic too early, so it is repeated. */
+  /** Starts a cycle now, or right after the current one, which may have missed the newest records. */
   trigger(): void {
     this.#isTriggered = true;
     this.#wake?.();
@@ -102,12 +102,12 @@ export class TableExporter {
   #found({ duplicates, missing }: Mismatch): void {
     if (duplicates + missing === 0) return;
     const { counters } = this;
-    // Also those that were found before: an alert lasts as long as there is something to find.
+    // Known mismatches count again, so that the alert lasts until they are fixed.
     counters.duplicates += duplicates;
     counters.missing += missing;
     this.#options.log.error(
       { ...this.#names, duplicates, missing },
-      `The table does not have what was exported: ${flotillaCommand('lake', 'verify', { operand: this.#options.source.topic })} says which records`,
+      `The table has duplicate or missing records. For details: ${flotillaCommand('lake', 'verify', { operand: this.#options.source.topic })}`,
     );
   }
 
@@ -115,17 +115,17 @@ export class TableExporter {
     return this.#inTurn(() => summarizeRejects(this.#options.readFiles('rejects')));
   }
 
-  /** Tries records again that did not fit the table. */
+  /** Retries the records in the dead-letter table. */
   replay(): Promise<Replay> {
     return this.#repair(() => this.#repairs.replay());
   }
 
-  /** The export goes on from other offsets. Unless it is confirmed, it is only said what that means. */
+  /** Moves the export to other offsets. Without `isConfirmed`, only reports the effect. */
   rewind(to: RewindTarget, isConfirmed: boolean): Promise<Rewind> {
     return this.#repair(() => this.#repairs.rewind(to, isConfirmed));
   }
 
-  /** Afterwards the export looks anew where the table stands. */
+  /** Ends the current run, so that the export reads the watermark again after `task`. */
   async #repair<Result>(task: () => Promise<Result>): Promise<Result> {
     try {
       return await this.#inTurn(() => {
@@ -165,12 +165,12 @@ export class TableExporter {
   async #attempt(): Promise<'more' | 'done' | 'failed'> {
     this.#isPaused = this.#options.settings().isPaused;
     try {
-      // A cycle may fail before it asks how far the topic is.
+      // Keep the lag current: a cycle may fail before it fetches the end offsets.
       if (this.#isPaused || this.#problem !== undefined) await this.#look();
       if (this.#isPaused) return 'done';
       const isMore = await this.#inTurn(() => this.#cycle().catch((error: unknown) => this.#cycleFailed(error)));
       if (this.#problem !== undefined)
-        this.#options.log.info({ event: 'export-resumed', ...this.#names }, 'The export goes on');
+        this.#options.log.info({ event: 'export-resumed', ...this.#names }, 'The export has resumed');
       this.#problem = undefined;
       this.#failures = 0;
       this.counters.cyclesSucceeded++;
@@ -189,7 +189,7 @@ export class TableExporter {
       const details = type === 'internal' && error instanceof Error ? { stack: error.stack } : {};
       this.#options.log.error(
         { event: 'export-failed', ...this.#names, type, problem, ...details },
-        'A topic can not be exported now',
+        'The export of a topic failed; retrying',
       );
     }
     this.#problem = problem;
@@ -202,7 +202,7 @@ export class TableExporter {
     return { topic: this.#options.source.topic, table: this.#tables.location };
   }
 
-  /** Where the partitions end. Gives the moment before it asked, if all of them answered. */
+  /** Fetches the partitions' end offsets. Returns the time of the request if all partitions responded. */
   async #look(): Promise<Moment | undefined> {
     const { source, clock, partitionCount } = this.#options;
     const askedAt = { wallMs: Math.round(clock.wallMs()), monotonicMs: clock.monotonicMs() };
@@ -212,7 +212,7 @@ export class TableExporter {
     return askedAt;
   }
 
-  /** True: there is more to do at once. */
+  /** Returns true if a backlog remains. */
   async #cycle(): Promise<boolean> {
     const completeAt = await this.#look();
     if (this.#isStopped) return false;
@@ -230,12 +230,12 @@ export class TableExporter {
     if (outcome === 'recovered') return true;
     this.#options.log.info(
       { event: 'export-watermark-moved', ...this.#names },
-      'Somebody else exports this topic, or moved the watermark of its table: going on behind it',
+      "Another writer moved the table's watermark; resuming from there",
     );
     return false;
   }
 
-  /** A dropped table of rejects is created again by the next run; the topic's own table waits for a rewind. */
+  /** The next run recreates a dropped dead-letter table. A dropped main table needs a rewind. */
   #cycleFailed(error: unknown): never {
     if (isDropped(error)) {
       this.#endRun();

@@ -1,6 +1,6 @@
 /**
- * Keeps a table as cheap to read as one that is written once a day: merges manifests and small files, and lets old snapshots expire. Each
- * call does a small part of what is due, so that new records do not wait for it.
+ * Keeps a table cheap to read: merges manifests and small files, and expires snapshots. Each call does one small step,
+ * so that new records are not delayed.
  */
 import type { ExportTable, TableMaintenance } from '../../../iceberg/export-table.ts';
 import type { FileRewrite, RewriteLimits } from '../../../iceberg/rewrite-files.ts';
@@ -49,7 +49,7 @@ export class TableKeeper {
     }
   }
 
-  /** Merges all small files at once, without waiting for their turn. */
+  /** Merges all small files now, regardless of the schedule. */
   async mergeFiles(): Promise<void> {
     this.#rewrites = [];
     for (const rewrite of await this.#options.maintenance.planRewrites(REWRITE_LIMITS)) await this.#rewrite(rewrite);
@@ -60,7 +60,7 @@ export class TableKeeper {
     const contents: Uint8Array[] = [];
     for (const { path } of rewrite.files) {
       const content = await table.files.read(path);
-      // Somebody else merged it.
+      // Another writer has merged it.
       if (content === undefined) return;
       contents.push(content);
     }
@@ -72,7 +72,7 @@ export class TableKeeper {
       this.#unused.add(table, [file]);
       throw error;
     }
-    // If that rejects, the file may be in the table.
+    // If this throws, the file may be in the table and must be kept.
     if ((await maintenance.rewrite([{ rewrite, file }])) === 'outdated') this.#unused.add(table, [file]);
   }
 }

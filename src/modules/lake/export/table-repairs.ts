@@ -1,4 +1,4 @@
-/** What operators do with an exported topic beside exporting it: compare it with its table, set it back, take in what was rejected. */
+/** Operator commands on an exported topic: verify, rewind and replay. */
 
 import type { Replay, Rewind, RewindTarget, VerifiedPartition } from '../../../admin-api/lake.ts';
 import type { DataFile } from '../../../iceberg/data-file.ts';
@@ -18,7 +18,6 @@ import { TopicCursor } from './topic-cursor.ts';
 import type { TopicTables, TopicTablesOptions } from './topic-tables.ts';
 import { type VerifiedWatermark, verifyTable } from './verify-table.ts';
 
-/** Rows that are there too often, and records that have none. */
 export interface Mismatch {
   readonly duplicates: number;
   readonly missing: number;
@@ -50,7 +49,7 @@ export class TableRepairs {
     });
   }
 
-  /** Of a topic that has no records to export. */
+  /** An empty watermark for a topic that has no records to export. */
   async #beforeRecords(): Promise<VerifiedWatermark> {
     const positions = await this.#options.source.positions();
     this.#tables.checkWhole(positions);
@@ -59,7 +58,7 @@ export class TableRepairs {
     return { ...cursor, earlier: [], earlierRejects: [] };
   }
 
-  /** What {@link verify} would find, as far as numbers of rows tell it. */
+  /** A cheap approximation of {@link verify} from row counts. */
   async compareCounts(): Promise<Mismatch> {
     const { countRows } = this.#options;
     const { table } = await this.#tables.open('records');
@@ -68,14 +67,14 @@ export class TableRepairs {
     const [records, rejects] = [await countRows('records'), await countRows('rejects')];
     const withoutRows = [...(watermark.withoutRows?.values() ?? [])].reduce((sum, count) => sum + count, 0);
     const excess = records.rows + rejects.rows + withoutRows - lengthOf(exportedRows(watermark));
-    // Only the rows themselves tell whether duplicates were deleted since, are of an earlier topic, or have offsets that a rewind found compacted.
+    // Counts cannot tell whether excess rows are deleted, from an earlier topic, or compacted before a rewind.
     const isClear =
       !records.hasDeletes && !rejects.hasDeletes && watermark.earlierRejects.length === 0 && withoutRows === 0;
     if (excess > 0 && !isClear) return mismatchOf(await this.verify());
     return { duplicates: Math.max(0, excess), missing: Math.max(0, -excess - records.removed - rejects.removed) };
   }
 
-  /** Unless it is confirmed, it is only said what it means. */
+  /** Without `isConfirmed`, only reports the effect. */
   async rewind(to: RewindTarget, isConfirmed: boolean): Promise<Rewind> {
     const positions = await this.#options.source.positions();
     this.#tables.checkWhole(positions);
@@ -92,9 +91,9 @@ export class TableRepairs {
     return rewind.meaning;
   }
 
-  /** One file of rejects after the other: each is an append, and then leaves the other table. */
+  /** For each dead-letter file, appends the records that fit to the main table and then replaces the file. */
   async replay(): Promise<Replay> {
-    // Each file costs two commits, and every commit of the export may have left one.
+    // Merge first: each file costs two commits, and every export commit may have added one.
     if ((await this.#rejectFiles()).length > 1) {
       await this.#begin();
       await this.#tables.mergeRejects();
@@ -114,7 +113,7 @@ export class TableRepairs {
     return paths;
   }
 
-  /** Finishes what an earlier replay left, and keeps other exporters away from the rejects. */
+  /** Finishes an interrupted replay, and fences other exporters from the dead-letter table. */
   async #begin(): Promise<void> {
     if ((await this.#tables.begin(await this.#options.source.positions())) === undefined) throw overtaken();
   }
@@ -134,7 +133,7 @@ export class TableRepairs {
     const writer = new TableWriter({ table, mode, partitionSpec, encoder, random });
     const records = await slicesOfRejects(file);
     if (records.length === 0) return { replayed: 0, rejects: 0 };
-    // An exporter ended between the two tables: who comes next leaves these records out of this one only while they are among the rejects.
+    // Pending rejects must stay. The next exporter skips their records only while they are in the dead-letter table.
     const refused = tables.readWatermark(rejects)?.next;
     const isAhead = ({ partition, from }: RecordSlice): boolean =>
       from >= (current.next.get(partition)?.offset ?? 0) && from < (refused?.get(partition)?.offset ?? 0);
@@ -142,7 +141,7 @@ export class TableRepairs {
     const written: { files: DataFile[]; rejects: DataFile[] } = { files: [], rejects: [] };
     for (const slices of withoutOverlaps(records)) {
       const part = await writer.write(slices, { table: rejects, fingerprintsIn: async () => new Set() });
-      assert(part !== 'needsRejects', 'There is a table for rejects');
+      assert(part !== 'needsRejects', 'The dead-letter table must be open');
       written.files.push(...part.files);
       written.rejects.push(...part.rejects);
     }
@@ -170,7 +169,7 @@ export class TableRepairs {
   }
 }
 
-/** Older versions rejected a batch that compaction had thinned as a whole, without counting the offsets that it lacks. */
+/** Older versions rejected a compacted batch as a whole, without counting its gaps. */
 function withCompacted(
   withoutRows: ReadonlyMap<number, number> | undefined,
   replayed: readonly RecordSlice[],
@@ -184,11 +183,11 @@ function withCompacted(
 }
 
 function overtaken(): ExportError {
-  return new ExportError('unavailable', 'Another broker exports this topic now: try again');
+  return new ExportError('unavailable', 'Another broker is exporting this topic: try again');
 }
 
 function nothingYet(): ExportError {
-  return new ExportError('unavailable', 'Nothing is exported yet');
+  return new ExportError('unavailable', 'Nothing has been exported yet');
 }
 
 function factsOf({ path, sizeBytes, recordCount }: DataFile) {

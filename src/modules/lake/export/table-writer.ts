@@ -1,4 +1,4 @@
-/** Writes records as data files of a table, and gives it the columns that they need. */
+/** Writes records to data files, and adds the columns that they need to the table. */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { ExportTable } from '../../../iceberg/export-table.ts';
 import type { Random } from '../../../std/environment.ts';
@@ -8,7 +8,7 @@ import { newFilePath } from './own-file.ts';
 import type { RejectsTable } from './rejects-table.ts';
 import { UnusedFiles } from './unused-files.ts';
 
-/** A task that finds new columns every time has a table that does not take them. */
+/** Ends the loop if schema changes never take effect. */
 const SCHEMA_ROUNDS_MAX = 5;
 
 export interface TableWriterOptions {
@@ -19,7 +19,7 @@ export interface TableWriterOptions {
   readonly random: Random;
 }
 
-/** None of them is in a table yet. */
+/** Not committed yet. */
 export interface WrittenFiles {
   readonly files: readonly DataFile[];
   readonly rejects: readonly DataFile[];
@@ -40,7 +40,7 @@ export class TableWriter {
     this.#options = options;
   }
 
-  /** `needsRejects`: nothing was written, as some records do not fit and there is no table for them. */
+  /** Returns `needsRejects`, and keeps no files, if there are rejects but the dead-letter table is not open. */
   async write(slices: readonly RecordSlice[], rejects: Rejects | undefined): Promise<WrittenFiles | 'needsRejects'> {
     this.#unused.remove();
     const created: CreatedFiles[] = [];
@@ -53,7 +53,7 @@ export class TableWriter {
     }
   }
 
-  /** Files that no append was given, and none will be. */
+  /** Only for files that were never passed to an append and never will be. */
   discard(created: readonly CreatedFiles[]): void {
     for (const { table, files } of created) this.#unused.add(table, files);
   }
@@ -92,7 +92,7 @@ export class TableWriter {
     const outcomes = await Promise.allSettled(
       files.map(({ path }, index) => table.files.create(path, contents[index]!)),
     );
-    // Only now: one that was still being written would come to be behind its removal.
+    // Throw only after all uploads have ended, or a slow one could complete after the cleanup.
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
     return files;
   }
@@ -107,11 +107,11 @@ export class TableWriter {
       if (result.kind !== 'schema') return result;
       await table.changeColumns(result.changes);
     }
-    throw new ExportError('unsupported', `${table.location} does not take the columns that its records need`);
+    throw new ExportError('unsupported', `Cannot add the columns that the records need to ${table.location}`);
   }
 }
 
-/** Two tasks of one: of the partitions, or of the offsets of the only one. */
+/** Splits a task by partition, or by offset if it has only one. */
 function halves(slices: readonly RecordSlice[]): readonly [readonly RecordSlice[], readonly RecordSlice[]] {
   const middle = Math.ceil(slices.length / 2);
   if (slices.length > 1) return [slices.slice(0, middle), slices.slice(middle)];

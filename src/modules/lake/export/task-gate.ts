@@ -1,4 +1,4 @@
-/** Lets a number of tasks run at a time; the others wait in their order. */
+/** A FIFO semaphore. */
 export class TaskGate {
   #free: number;
   readonly #waiting: (() => void)[] = [];

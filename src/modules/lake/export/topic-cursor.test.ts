@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TopicCursor } from './topic-cursor.ts';
 
-test('what is among the rejects already is not lost when it is gone from the topic', () => {
+test('deleted records that are already in the dead-letter table do not count as lost', () => {
   const position = { partition: 0, logStartOffset: 0, endOffset: 30, epoch: 0 };
   const cursor = TopicCursor.atStart([position, { ...position, partition: 1 }]);
   const rejected = new Map([

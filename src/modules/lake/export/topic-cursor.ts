@@ -1,7 +1,4 @@
-/**
- * Where the export of a topic stands: the next offset of each partition, and what was lost on the way. Reads what comes next as
- * slices for the encoder.
- */
+/** Tracks each partition's next offset and lost ranges, and reads the following records as slices for the encoder. */
 import { RecordBatch } from '../../../kafka-protocol/record-batch.ts';
 import { assert } from '../../../std/assert.ts';
 import type { OffsetRange, RecordSlice } from './encoder.ts';
@@ -14,31 +11,31 @@ export interface PartitionPosition {
   readonly logStartOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
-  /** The leader's epoch; -1 if it runs a version that does not say. */
+  /** The leader epoch, or -1 if the leader runs an older version. */
   readonly epoch: number;
-  /** Records below were in the lake once; undefined if none ever was. */
+  /** Records below it have been exported. Undefined if none ever were. */
   readonly exportedOffset?: number | undefined;
 }
 
-/** A topic as its exporter reads it, wherever its partitions are. */
+/** The exporter's view of a topic, whose partitions may be on any broker. */
 export interface RecordSource {
   readonly topic: string;
   readonly topicId: string;
-  /** False: it was deleted, although this broker may not know of it yet. Undefined: that can not be told now. */
+  /** Checks against current metadata, since this broker's may be stale. Undefined if that is not possible now. */
   exists(): Promise<boolean | undefined>;
-  /** Of the partitions whose leaders answer now. */
+  /** Omits partitions whose leaders do not respond. */
   positions(): Promise<readonly PartitionPosition[]>;
-  /** Of a restored cluster: from which offset on each partition has records that the lost one did not write. */
+  /** In a restored cluster, each partition's first offset that was written after the restore. */
   ownSince(): Promise<ReadonlyMap<number, number>>;
-  /** Of the partitions whose leaders answer now: the given offset, or a lower one from which a recovery lost the records. */
+  /** For each reachable partition, the given offset, or a lower one from which a recovery lost the records. */
   keptUpTo(next: ReadonlyMap<number, NextOffset>): Promise<ReadonlyMap<number, number>>;
-  /** Whole batches back to back, the first one holds `from` unless compaction removed it; undefined if nobody can tell them now. */
+  /** Whole batches, starting with the one containing `from` or the next after compaction. Undefined if unavailable. */
   read(partition: number, from: number, maxBytes: number): Promise<Uint8Array | undefined>;
-  /** Records below the offsets are in the lake. */
+  /** Tells the partitions that the records below these offsets are exported. */
   noteExported(next: ReadonlyMap<number, number>): Promise<void>;
 }
 
-/** Partitions are read in turns of so much, so that a long one does not keep the others waiting. */
+/** Partitions are read round-robin in pieces of this size, so that a large backlog does not starve the others. */
 const TURN_BYTES = 1024 * 1024;
 
 export class TopicCursor {
@@ -46,10 +43,10 @@ export class TopicCursor {
   readonly first: ReadonlyMap<number, number>;
   readonly next: Map<number, NextOffset>;
   lost: readonly PartitionRange[];
-  /** By partition, how many of the offsets that were passed are no records. */
+  /** By partition, how many of the offsets read so far have no record. */
   readonly withoutRows: Map<number, number>;
 
-  /** Goes on behind a watermark. */
+  /** Resumes at a watermark. */
   constructor({ first, next, lost, withoutRows }: Pick<ExportWatermark, 'first' | 'next' | 'lost' | 'withoutRows'>) {
     this.first = first;
     this.next = new Map(next);
@@ -74,7 +71,7 @@ export class TopicCursor {
     return new TopicCursor(this);
   }
 
-  /** Skips what is gone, and gives the number of records of that. Those that are among the `rejected` by partition are not lost. */
+  /** Skips deleted offsets and returns how many records are lost. Those in `rejected` are not lost. */
   skipLost(
     positions: readonly PartitionPosition[],
     rejected: ReadonlyMap<number, readonly OffsetRange[]> = new Map(),
@@ -99,7 +96,7 @@ export class TopicCursor {
     );
   }
 
-  /** Reads on, up to `maxBytes` and one batch more, and up to the ends in `positions`. Moves behind what it gives. */
+  /** Reads towards the ends in `positions` and advances the cursor. May exceed `maxBytes` by one batch. */
   async take(
     source: RecordSource,
     positions: readonly PartitionPosition[],
@@ -115,7 +112,7 @@ export class TopicCursor {
         const { partition, endOffset } = position;
         const from = this.#offsetOf(partition);
         const batches = await source.read(partition, from, Math.min(TURN_BYTES, leftBytes));
-        // Away, or deleted meanwhile: the next positions tell.
+        // The partition is unavailable or the records were deleted. The next cycle finds out which.
         if (batches === undefined) continue;
         const { next, withoutRows, hasGaps } = passed(batches, from);
         leftBytes -= batches.length;
@@ -137,20 +134,20 @@ export class TopicCursor {
   }
 }
 
-/** A gap is the work of compaction: the log refuses to read across any other. */
+/** Any gap comes from compaction, because the log does not read across other gaps. */
 function passed(batches: Uint8Array, from: number): { next: NextOffset; withoutRows: number; hasGaps: boolean } {
   let next: NextOffset | undefined;
   let withoutRows = 0;
   let hasGaps = false;
   for (let at = 0; at < batches.length; ) {
     const batch = RecordBatch.at(batches, at);
-    assert(batch !== undefined, 'A topic is read in whole batches');
+    assert(batch !== undefined, 'A read must return whole batches');
     const expected = next?.offset ?? from;
     hasGaps ||= batch.baseOffset > expected;
     withoutRows += offsetsWithoutRecords(batch, expected);
     next = { offset: batch.lastOffset + 1, epoch: batch.leaderEpoch };
     at += batch.sizeBytes;
   }
-  assert(next !== undefined && next.offset > from, `Reading a topic at offset ${from} gives that offset`);
+  assert(next !== undefined && next.offset > from, `A read at offset ${from} must advance past it`);
   return { next, withoutRows, hasGaps };
 }

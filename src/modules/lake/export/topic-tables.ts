@@ -1,7 +1,4 @@
-/**
- * The table of a topic, and the one beside it for what does not fit, as their exporter has them open: where they stand, and how an export
- * goes on from there.
- */
+/** Opens a topic's table and dead-letter table, and works out from their watermarks where the export resumes. */
 
 import type { AppendOutcome, ExportTable, TableMaintenance } from '../../../iceberg/export-table.ts';
 import type { RowCount } from '../../../iceberg/row-count.ts';
@@ -44,16 +41,16 @@ export interface OpenedTable {
   readonly maintenance: TableMaintenance;
 }
 
-/** The table of a topic, or the one beside it for what does not fit. */
+/** The main table or the dead-letter table. */
 export type TableKind = 'records' | 'rejects';
 
-/** Whose tables an exporter may write to. */
+/** Determines which tables an exporter may write to. */
 export interface TableOwnership {
-  /** This one. */
+  /** This cluster's id. */
   readonly clusterId: string;
-  /** Why it writes to none any more: another cluster took over. Undefined: it does. */
+  /** Set if another cluster has taken over, so that this one must not write. */
   refusal(): string | undefined;
-  /** The cluster that this one was restored from; undefined: none. */
+  /** The cluster that this one was restored from, if any. */
   predecessor(): { readonly clusterId: string; readonly isTakenOver: boolean } | undefined;
 }
 
@@ -63,9 +60,9 @@ export interface TopicTablesOptions {
   readonly partitionCount: () => number;
   readonly settings: () => ExportSettings;
   readonly openTable: (kind: TableKind) => Promise<OpenedTable>;
-  /** For rows that a lost cluster exported beyond what this one has; a new table gets these columns. */
+  /** Opens the table for the rows of lost records, or creates it with these columns. */
   readonly openSuperseded: (kind: TableKind, columns: readonly Field[]) => Promise<ExportTable>;
-  /** None if there is no such table. */
+  /** Empty if the table does not exist. */
   readonly readFiles: (kind: TableKind) => AsyncIterable<LiveFile>;
   readonly countRows: (kind: TableKind) => Promise<RowCount>;
   readonly encoder: Encoder;
@@ -74,9 +71,9 @@ export interface TopicTablesOptions {
   readonly log: Log;
 }
 
-/** What to do about a table that was dropped. */
+/** Advice for a dropped table. */
 export function remakeHint(topic: string): string {
-  return `\`${flotillaCommand('lake', 'rewind', { operand: topic }, '--to', 'earliest', '--yes')}\` exports again what the topic still has`;
+  return `run \`${flotillaCommand('lake', 'rewind', { operand: topic }, '--to', 'earliest', '--yes')}\` to export the topic's remaining records again`;
 }
 
 export class TopicTables {
@@ -84,7 +81,7 @@ export class TopicTables {
   readonly #counters: ExportCounters;
   readonly #opened = new Map<TableKind, OpenedTable>();
   readonly #keepers = new Map<TableKind, TableKeeper>();
-  /** A file that has left the rejects since the last {@link begin}. To find that out again takes all their manifests. */
+  /** The dead-letter file replaced since the last {@link begin}. Checking that again would read all manifests. */
   #justFinished: string | undefined;
 
   constructor(options: TopicTablesOptions, counters: ExportCounters) {
@@ -106,7 +103,7 @@ export class TopicTables {
     return opened;
   }
 
-  /** They may have been dropped: they are opened again when they are needed. */
+  /** Closes tables that may have been dropped. They are reopened on demand. */
   forget(kinds: readonly TableKind[] = ['records', 'rejects']): void {
     for (const kind of kinds) {
       this.#opened.delete(kind);
@@ -114,13 +111,16 @@ export class TopicTables {
     }
   }
 
-  /** What fails here is done later, or by somebody else. */
+  /** Runs one maintenance step on each table. Failed work is retried later. */
   async keep(): Promise<void> {
     for (const keeper of this.#keepers.values()) {
       try {
         await keeper.keep();
       } catch (error) {
-        this.#options.log.warn({ table: this.location, error: String(error) }, 'A table could not be maintained now');
+        this.#options.log.warn(
+          { table: this.location, error: String(error) },
+          'Table maintenance failed and will be retried',
+        );
       }
     }
   }
@@ -130,7 +130,7 @@ export class TopicTables {
     await this.#keepers.get('rejects')!.mergeFiles();
   }
 
-  /** Behind the watermark of the table, if it has one for this topic. Undefined: another exporter is at it. */
+  /** Starts a run at the topic's watermark, if there is one. Undefined if another exporter is active. */
   async begin(positions: readonly PartitionPosition[]): Promise<ExportRun | undefined> {
     const { source, encoder, clock, random, settings, readFiles } = this.#options;
     const table = await this.reconcile(positions);
@@ -141,7 +141,7 @@ export class TopicTables {
       this.forget();
       throw new ExportError(
         'gone',
-        `${table.location} has nothing of this topic any more: ${remakeHint(source.topic)}`,
+        `${table.location} no longer has this topic's records: ${remakeHint(source.topic)}`,
       );
     }
     const cursor = watermark === undefined ? TopicCursor.atStart(positions) : new TopicCursor(watermark);
@@ -166,13 +166,13 @@ export class TopicTables {
       cursor,
       completeUntilMs,
     );
-    // What does not fit depends on the columns, which may have changed since an exporter that ended refused some records.
+    // In JSON mode, load pending rejects up front: the schema may have changed so that their records now fit.
     return mode === 'raw' || (await run.openRejects()) ? run : undefined;
   }
 
   /**
-   * Finishes what a replay left, and follows a take-over or a recovery. That must precede every new watermark, which
-   * would erase their traces. Gives the table, or undefined if another exporter is at it.
+   * Finishes an interrupted replay, and handles a take-over or recovery. This must precede any new watermark, which
+   * would erase their traces. Returns undefined if another exporter is active.
    */
   async reconcile(positions: readonly PartitionPosition[]): Promise<ExportTable | undefined> {
     this.checkOwner();
@@ -186,25 +186,25 @@ export class TopicTables {
     return (await this.#followRecovery(table, positions)) === 'overtaken' ? undefined : table;
   }
 
-  /** An old cluster that came back must not write beside its heir. */
+  /** A cluster that was taken over must not write alongside its successor. */
   checkOwner(): void {
     const refusal = this.#options.ownership.refusal();
     if (refusal !== undefined) throw new ExportError('foreign', refusal);
   }
 
-  /** What a partition without a leader has is not known, and its first records would count as lost later. */
+  /** A leaderless partition's log start is unknown, so the offsets before it would later count as lost. */
   checkWhole(positions: readonly PartitionPosition[]): void {
     if (positions.length !== this.#options.partitionCount()) throw leaderless();
   }
 
-  /** The table of a cluster that is gone for good becomes that of this one, without what this one does not have. */
+  /** Adopts the table of a cluster that this one took over from, and sets aside the rows of lost records. */
   async #takeOver(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
     const before = this.#lostWatermark(table);
     if (before === undefined) return 'appended';
     const ownSince = await this.#options.source.ownSince();
     if (positions.some(({ partition }) => !ownSince.has(partition))) throw leaderless();
     const heir = { positions, ownSince, earlier: earlierIn(before) };
-    // Else they would keep the new records at their offsets out of the table.
+    // Rejects of lost records must not keep new records at the same offsets out of the table.
     if ((await this.#options.countRows('rejects')).rows > 0) {
       const { table: rejects } = await this.open('rejects');
       await rejects.refresh();
@@ -218,7 +218,7 @@ export class TopicTables {
   async #followRecovery(table: ExportTable, positions: readonly PartitionPosition[]): Promise<AppendOutcome> {
     const before = this.readWatermark(table);
     if (before === undefined) return 'appended';
-    // The rejects are ahead of the table if an exporter ended between the two, so they alone may have lost records.
+    // The dead-letter table can be ahead of the main table, so it alone may have lost records.
     for (const kind of ['rejects', 'records'] as const) {
       const watermark = kind === 'records' ? before : await this.#rejectsWatermark();
       if (watermark?.topicId !== before.topicId || watermark.clusterId !== before.clusterId) continue;
@@ -271,7 +271,7 @@ export class TopicTables {
       ...heir,
       clusterId,
       exporterId: toHex(random.bytes(8)),
-      // Of an earlier topic of that name nothing is superseded.
+      // Rows of an earlier topic with the same name are never superseded.
       ownSince: before.topicId === source.topicId ? heir.ownSince : new Map(),
     });
     const rows = new SupersededRows({
@@ -286,12 +286,12 @@ export class TopicTables {
     const superseded = Object.fromEntries(succession.superseded);
     log.info(
       { table: table.location, of: before.clusterId, superseded },
-      'The table continues without the rows of lost records',
+      'The export continues without the rows of lost records',
     );
     return outcome;
   }
 
-  /** What a replay left to do between the two tables; it may have been done, by whoever was at it. */
+  /** The second commit of a replay, which replaces the dead-letter file. Idempotent. */
   async finishReplay({ file, rest, records }: ReplayedFile): Promise<void> {
     const { maintenance } = await this.open('rejects');
     const by = rest.map((each) => ({ ...each, partition: [], columns: new Map(), splitOffsets: [] }));
@@ -299,7 +299,7 @@ export class TopicTables {
     this.#justFinished = file;
   }
 
-  /** For a table that was looked at just now. */
+  /** `table` must be freshly loaded. */
   async newIdentity(table: ExportTable): Promise<ExporterIdentity> {
     const { ownership, source, random, log } = this.#options;
     const { clusterId } = ownership;
@@ -308,25 +308,24 @@ export class TopicTables {
     if (before === undefined) return { ...identity, earlier: [], earlierRejects: [] };
     const { earlier, earlierRejects } = before;
     if (before.topicId === source.topicId) return { ...identity, earlier, earlierRejects };
-    // Of two topics that had this name one after the other, only the later one still exists.
+    // The table belongs to another incarnation of the topic. Ours is the later one only if it still exists.
     const exists = await source.exists();
-    if (exists === undefined)
-      throw new ExportError('unavailable', 'Whether the topic still exists can not be told now');
+    if (exists === undefined) throw new ExportError('unavailable', 'Cannot check whether the topic still exists');
     if (!exists) {
       throw new ExportError(
         'foreign',
-        'The topic was deleted and created anew, and this broker does not know of it yet',
+        "The topic was deleted and created again, but this broker's metadata is not up to date yet",
       );
     }
     log.info(
       { event: 'export-topic-recreated', topic: source.topic },
-      'The records of a new topic follow those of an earlier one in its table',
+      'The topic was created again. Its records are appended after those of the deleted topic',
     );
     const unpassed = await this.#unpassedRejects(before);
     return { ...identity, earlier: exportedRows(before), earlierRejects: [...earlierRejects, ...unpassed] };
   }
 
-  /** Where there may be rejects that the table of a deleted topic never got to: its exporter ended between the two tables. */
+  /** Ranges in which a deleted topic may have left pending rejects, if its exporter stopped between the commits. */
   async #unpassedRejects({ topicId, next }: ExportWatermark): Promise<readonly PartitionRange[]> {
     const refused = await this.#rejectsWatermark();
     if (refused?.topicId !== topicId) return [];
@@ -335,26 +334,26 @@ export class TopicTables {
       .filter(({ from, to }) => from < to);
   }
 
-  /** Undefined for a table that has nothing of this topic. */
+  /** Undefined if this topic was never exported to the table. */
   readWatermark(table: ExportTable): ExportWatermark | undefined {
     const watermark = this.#readAnyWatermark(table);
     return watermark?.topicId === this.#options.source.topicId ? watermark : undefined;
   }
 
-  /** Of this topic, or of an earlier one. */
+  /** Also returns the watermark of an earlier topic with the same name. */
   #readAnyWatermark({ watermark: properties, location }: ExportTable): ExportWatermark | undefined {
     const { clusterId } = this.#options.ownership;
     if (properties === undefined) return undefined;
     const watermark = decodeWatermark(properties);
     if (watermark === undefined) {
-      throw new ExportError('foreign', `The watermark of ${location} can not be read by this version`);
+      throw new ExportError('foreign', `This version cannot read the watermark of ${location}`);
     }
     if (watermark.clusterId !== clusterId) {
       const isRestored = this.#options.ownership.predecessor()?.clusterId === watermark.clusterId;
-      const remedy = isRestored ? 'say that that one is gone for good (flotilla backup take-over), ' : '';
+      const remedy = isRestored ? 'take over if that cluster is gone for good (flotilla backup take-over), ' : '';
       throw new ExportError(
         'foreign',
-        `${location} has the records of cluster ${watermark.clusterId}, and this is ${clusterId}: ${remedy}give iceberg.namespace another name, or drop the table`,
+        `${location} belongs to cluster ${watermark.clusterId}, but this is cluster ${clusterId}: ${remedy}change iceberg.namespace, or drop the table`,
       );
     }
     return watermark;
@@ -362,5 +361,5 @@ export class TopicTables {
 }
 
 function leaderless(): ExportError {
-  return new ExportError('unavailable', 'Some partitions have no leader now');
+  return new ExportError('unavailable', 'Some partitions have no leader');
 }

@@ -1,11 +1,11 @@
 /**
- * Data files that no append was given, so that nothing refers to them, now or later. Nobody waits for their removal: who may write to a bucket
- * may not be allowed to delete there, and exports all the same.
+ * Deletes data files that no snapshot can ever refer to. It works in the background, because the export must continue
+ * even without permission to delete.
  */
 import type { DataFile } from '../../../iceberg/data-file.ts';
 import type { ExportTable } from '../../../iceberg/export-table.ts';
 
-/** An outage can make many. More than these stay for whoever removes orphaned files. */
+/** An outage can produce many files. Those beyond this limit are left to orphan file cleanup. */
 const FILES_MAX = 10_000;
 
 export class UnusedFiles {
@@ -17,7 +17,7 @@ export class UnusedFiles {
     this.remove();
   }
 
-  /** Tries again what failed before. */
+  /** Also retries earlier failures. */
   remove(): void {
     if (this.#isRemoving || this.#files.length === 0) return;
     this.#isRemoving = true;

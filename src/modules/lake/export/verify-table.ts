@@ -1,6 +1,6 @@
 /**
- * Compares a table with what was exported: every offset between the first one and the watermark is there once, in the table or among its
- * rejects, or is known to be lost or to have no record, or somebody else deleted its row. Rows of earlier topics of the same name are there besides.
+ * Verifies a table against its watermark. Each exported offset must be in the table or its dead-letter table exactly
+ * once, unless it is known to be lost, empty or deleted. Earlier topics with the same name add their own rows.
  */
 
 import type { VerifiedPartition } from '../../../admin-api/lake.ts';
@@ -18,7 +18,7 @@ export type VerifiedWatermark = Pick<
 export interface VerifiedFiles {
   readonly rows: AsyncIterable<LiveFile>;
   readonly rejects: AsyncIterable<LiveFile>;
-  /** Rows that others took out of the files of both tables; asked behind the last file, as they may be at it. */
+  /** Rows that other engines removed from both tables. Called after the scan, to include concurrent removals. */
   readonly countRemoved: () => Promise<number>;
 }
 
@@ -75,7 +75,7 @@ export async function verifyTable(
   });
 }
 
-/** Some offsets never had a row. Which ones, nobody knows, so none is named if there are no others. */
+/** Only the number of empty offsets is known, so gaps are reported only if more than that are missing. */
 function lessMissing(compared: Comparison, withoutRows: number): Comparison {
   const missing = Math.max(0, compared.missing - withoutRows);
   return { ...compared, missing, gaps: missing === 0 ? [] : compared.gaps };

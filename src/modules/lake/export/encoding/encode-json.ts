@@ -1,4 +1,4 @@
-/** JSON tables: a row has the fields of the record's value, and beside them what the record has. */
+/** JSON mode: a row has the record's own columns, and one column for each field of its value. */
 import type { EncodeResult, EncodeTask } from '../encoder.ts';
 import { JsonColumns } from './json-columns.ts';
 import { RecordColumns } from './record-columns.ts';
@@ -10,7 +10,7 @@ export function encodeJson(task: EncodeTask): EncodeResult {
   const { schema, partitionSpec } = task;
   const ofRecord = new RecordColumns(schema, 'json');
   const ofValue = new JsonColumns(schema, ofRecord.leafCount);
-  if (ofRecord.columns.length === 0) throw unsupported('The table has none of the columns that every record has');
+  if (ofRecord.columns.length === 0) throw unsupported('The table has none of the _kafka_* columns');
 
   const columns = [...ofRecord.columns, ...ofValue.columns];
   const output = new TaskOutput({ columns, sortedBy: ofRecord.sortedBy, partitionSpec });
@@ -21,7 +21,7 @@ export function encodeJson(task: EncodeTask): EncodeResult {
         output.reject(rejectOf(record, { partition, offset, timestampMs, reason }));
         return;
       }
-      // What follows is only read for the columns that the table needs.
+      // Once a schema change is needed, the remaining records are only scanned for more changes.
       if (ofValue.needsChanges) return;
       const file = output.fileFor(timestampMs);
       ofRecord.write(file, partition, offset, timestampMs, record);

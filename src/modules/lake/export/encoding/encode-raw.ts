@@ -1,4 +1,4 @@
-/** Raw tables: a row has what the record has. */
+/** Raw mode: a row has the record's key and value as bytes. */
 import type { EncodeResult, EncodeTask } from '../encoder.ts';
 import { RecordColumns } from './record-columns.ts';
 import { unsupported } from './table-columns.ts';

@@ -1,4 +1,4 @@
-/** The file of records that did not fit their table, with the reasons. */
+/** Writes a data file for the dead-letter table. */
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import { ParquetWriter } from '../../../../parquet/parquet-writer.ts';
 import type { EncodedFile, Reject } from '../encoder.ts';
@@ -10,7 +10,7 @@ import { encodedFile, PARTITION_KEY } from './task-output.ts';
 export function encodeRejects(schema: TableSchema, rejects: readonly Reject[]): EncodedFile {
   const columns = rejectsColumns().map(({ name, type, required }) => {
     const field = schema.fields.find((candidate) => candidate.name === name);
-    if (field === undefined) throw new Error(`The table of rejects has no column ${name}`);
+    if (field === undefined) throw new Error(`The dead-letter table has no column ${name}`);
     return expectColumn(field, { type: type as 'int', nullable: !required });
   });
   const [partitionId, offsetId] = columns.map(({ id }) => id);

@@ -55,7 +55,7 @@ describe('raw tables', () => {
   const gzip: BatchOptions = { compression: { codec: 1, compress: (bytes) => gzipSync(bytes) } };
   const zstd: BatchOptions = { compression: { codec: 4, compress: pageCompression.compress } };
 
-  it('have exactly the records that were asked for, however batches, slices and pieces are cut', async () => {
+  it('have exactly the requested records, however batches, slices and pieces are split', async () => {
     const batch = fc.record({ count: fc.integer({ min: 1, max: 20 }), codec: fc.constantFrom({}, gzip, zstd) });
     const log = fc.array(batch, { minLength: 1, maxLength: 8 });
     await fc.assert(
@@ -142,7 +142,7 @@ describe('raw tables', () => {
     expect((await partitions('year')).map((pair) => pair[1])).toEqual([-1, 0, -1, 0, -1, 244_983, 54]);
   });
 
-  it('skip control batches, leave out what was rejected, and take the time of the append', async () => {
+  it('skip control batches and earlier rejects, and use LogAppendTime', async () => {
     const control = encodeRecordBatch(records(1), { baseOffset: 3, isControl: true, isTransactional: true });
     const data = RecordBatch.at(encodeRecordBatch(records(4), { baseOffset: 4 }))!;
     const stamp = { baseOffset: 4, leaderEpoch: 1, maxTimestamp: 5000, logAppendTime: true };
@@ -170,7 +170,7 @@ describe('raw tables', () => {
     ]);
   });
 
-  it('give a batch that its producer wrote unreadably as one reject, and go on', async () => {
+  it('turn an undecodable batch into one reject, and continue', async () => {
     const broken = encodeRecordBatch(records(3), {
       ...gzip,
       compression: { codec: 1, compress: () => text('no gzip') },
@@ -183,7 +183,7 @@ describe('raw tables', () => {
     expect((await encode(slices, { rejected: new Set(rejects.map(rejectFingerprint)) })).rejects).toEqual([]);
   });
 
-  it('have up to so many headers of a record, and a record with more is a reject with all of them', async () => {
+  it('limit the number of headers, and keep all of them in the reject of a record with more', async () => {
     const headers = Array.from({ length: HEADERS_MAX + 1 }, (_, index) => ({ key: `${index % 7}`, value: null }));
     const [most, tooMany] = [headers.slice(1), headers];
     const batch = encodeRecordBatch([most, tooMany, []].map((headers, timestamp) => ({ timestamp, headers })));
@@ -206,11 +206,11 @@ describe('raw tables', () => {
     }
   });
 
-  it('are not written from damaged or missing bytes', async () => {
+  it('are not written from corrupt or missing data', async () => {
     const [first, second] = [encodeRecordBatch(records(3)), encodeRecordBatch(records(3), { baseOffset: 3 })];
     const damaged = Uint8Array.from(second);
     damaged[damaged.length - 3]! ^= 1;
-    await expect(encode([slice(0, 6, first, damaged)])).rejects.toThrow('batch at offset 3 of partition 0 is damaged');
+    await expect(encode([slice(0, 6, first, damaged)])).rejects.toThrow('batch at offset 3 of partition 0 is corrupt');
     await expect(encode([slice(0, 6, first)])).rejects.toThrow('Offset 3 of partition 0 is missing');
     await expect(encode([slice(0, 6, second)])).rejects.toThrow('Offset 0 of partition 0 is missing');
     await expect(encode([slice(0, 6, first, second.subarray(0, -1))])).rejects.toThrow(
@@ -221,7 +221,7 @@ describe('raw tables', () => {
     );
   });
 
-  it('ask for smaller tasks where times are spread over too many files', async () => {
+  it('request smaller tasks if timestamps span too many files', async () => {
     const batch = encodeRecordBatch(records(FILES_MAX + 1, (index) => index * DAY_MS));
     const task = (to: number): EncodeTask => {
       return {
@@ -236,7 +236,7 @@ describe('raw tables', () => {
     expect(filesOf(await encoder.encode(task(FILES_MAX))).files).toHaveLength(FILES_MAX);
   });
 
-  it('are written with the ids of their schema, and refused where a column does not take records', async () => {
+  it('use the field ids of their schema, and fail on incompatible columns', async () => {
     const batch = encodeRecordBatch(records(1));
     const change = (change: (field: Field) => Field, ...more: Field[]): Partial<EncodeTask> => {
       return { schema: { ...rawSchema, fields: [...rawSchema.fields.map(change), ...more].reverse() } };
@@ -249,7 +249,7 @@ describe('raw tables', () => {
     expect([...files[0]!.columns.keys()].sort()).toEqual([101, 102, 103, 104, 105, 8, 9].sort());
     expect(rowsOf(files[0]!)[0]).toMatchObject({ offset: 0, value: text('value 0') });
     for (const [name, update, message] of [
-      ['offset', { type: 'string' }, 'Column offset is a string and must be a long'],
+      ['offset', { type: 'string' }, 'Column offset has type string but must be long'],
       ['key', { required: true }, 'Column key is required, but not every record has one'],
       ['key', { name: 'owner', required: true }, 'Column owner is required, but records have no value for it'],
     ] as const) {
@@ -263,7 +263,7 @@ describe('raw tables', () => {
 });
 
 describe('merge()', () => {
-  it('makes one file in the order of partitions and offsets, with the columns of the schema of now', async () => {
+  it('writes one file, sorted by partition and offset, with the current schema', async () => {
     const parts = [0, 1, 2].map((part) => encodeRecordBatch(records(10), { baseOffset: part * 10 }));
     const encoded: EncodedFile[] = [];
     for (const part of [2, 0, 1]) {
@@ -290,7 +290,7 @@ describe('merge()', () => {
     });
   });
 
-  it('widens columns, and refuses files of two partitions', async () => {
+  it('widens columns, and rejects files of different partitions', async () => {
     const fields: Field[] = [...initialColumns('json'), { id: 20, name: 'n', required: false, type: 'int' }];
     const schema: TableSchema = { type: 'struct', 'schema-id': 1, fields };
     const batch = encodeRecordBatch([
@@ -306,7 +306,7 @@ describe('merge()', () => {
     expect(rowsOf(merged).map((row) => row.n)).toEqual([-5, -5]);
     expect(merged.columns.get(20)!.lowerBound).toEqual(Uint8Array.of(251, 255, 255, 255, 255, 255, 255, 255));
     await expect(encoder.merge(schema, files.map(contentOf))).rejects.toThrow(
-      'Files of partitions [0] and [1] can not be merged',
+      'Files of partitions [0] and [1] cannot be merged',
     );
   });
 });

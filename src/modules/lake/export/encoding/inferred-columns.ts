@@ -1,4 +1,4 @@
-/** Chooses the types of columns that a table does not have yet, from all values that the records of a task have for them. */
+/** Infers the types of new columns from all of their values in a task. */
 import { fieldPaths, type TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { ColumnChange } from '../encoder.ts';
 import { columnPrefix } from './initial-columns.ts';
@@ -8,7 +8,7 @@ import { recordColumnNames } from './record-columns.ts';
 
 export const COLUMNS_MAX = 1000;
 const NAME_BYTES_MAX = 255;
-/** Engines that follow the Java library refuse a table that has one of them. */
+/** Engines based on the Java library reject a table with one of these column names. */
 const ICEBERG_NAMES = new Set([
   '_file',
   '_pos',
@@ -21,13 +21,13 @@ const ICEBERG_NAMES = new Set([
   ...['hour', 'day', 'month', 'year'].map((unit) => `${columnPrefix('json')}timestamp_${unit}`),
 ]);
 
-/** What the values of a field were so far, as bits. */
+/** Bit flags for the kinds of values seen in a field. */
 const Seen = {
   boolean: 1,
   long: 2,
-  /** A number that no long is. */
+  /** A number that does not fit a long. */
   double: 4,
-  /** A whole number that a double would round. */
+  /** An integer that a double would round. */
   exact: 8,
   text: 16,
 } as const;
@@ -39,11 +39,11 @@ interface NewField {
 
 export class InferredColumns {
   readonly #columnCount: number;
-  /** Names that are taken, in lower case: many engines do not tell cases apart. */
+  /** Existing names by their lower-case form, because many engines ignore case. */
   readonly #taken: ReadonlyMap<string, string>;
   readonly #fields = new Map<string, NewField>();
   readonly #wider = new Map<string, ColumnChange>();
-  /** Of the current record. */
+  /** Changes for the current record. */
   #staged: NewField[] = [];
   #stagedWider: ColumnChange[] = [];
 
@@ -52,7 +52,6 @@ export class InferredColumns {
     this.#taken = takenNames(schema);
   }
 
-  /** What the table needs for the records so far. */
   get changes(): readonly ColumnChange[] {
     const added = [...this.#fields.values()].map(({ name, seen }): ColumnChange => ({ name, type: typeOf(seen) }));
     return [...this.#wider.values(), ...added];
@@ -68,7 +67,7 @@ export class InferredColumns {
     if (this.#stagedWider.length > 0) this.#stagedWider = [];
   }
 
-  /** Takes in a value of the current record for a field without a column. Gives the reason if there can not be one. */
+  /** Stages a value of a field that has no column yet. Returns a reason if the column cannot be added. */
   stage(name: string, kind: number, bytes: Uint8Array, start: number, end: number): string | undefined {
     const lowerCase = name.toLowerCase();
     const other = this.#taken.get(lowerCase) ?? this.#fields.get(lowerCase)?.name ?? this.#stagedName(lowerCase);
@@ -89,7 +88,7 @@ export class InferredColumns {
     this.#stagedWider.push({ name, type });
   }
 
-  /** Ends a record that fits. */
+  /** Keeps the staged changes, once the whole record fits. */
   commit(): void {
     for (const change of this.#stagedWider) this.#wider.set(change.name, change);
     for (const { name, seen } of this.#staged) {
@@ -137,7 +136,7 @@ function seenOf(kind: number, bytes: Uint8Array, start: number, end: number): nu
   }
 }
 
-/** A string column takes everything, so it is the type where values have nothing else in common. */
+/** Falls back to string, which accepts any value. */
 function typeOf(seen: number): ColumnChange['type'] {
   if (seen === Seen.boolean) return 'boolean';
   if ((seen & (Seen.text | Seen.boolean)) !== 0) return 'string';

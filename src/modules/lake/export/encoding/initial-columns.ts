@@ -1,13 +1,13 @@
-/** The columns that a new table begins with. A JSON table gets those of its records' fields as they come. */
+/** The columns of a new table. A JSON table gets more as fields appear. */
 import type { Field } from '../../../../iceberg/table-schema.ts';
 import type { TableMode } from '../encoder.ts';
 
-/** In front of the columns of the record itself. Behind a mere underscore some would have names that Iceberg keeps for itself. */
+/** The prefix of the record's own columns. A bare underscore would collide with Iceberg's reserved names. */
 export function columnPrefix(mode: TableMode): string {
   return mode === 'raw' ? '' : '_kafka_';
 }
 
-/** Ids as Iceberg's catalogs give them: a struct's fields behind all columns. A catalog may give others, and those count. */
+/** Ids follow the catalogs' order, with nested fields last. If a catalog assigns others, those apply. */
 export function initialColumns(mode: TableMode): readonly Field[] {
   const prefix = columnPrefix(mode);
   const columns: Omit<Field, 'id'>[] = [
@@ -27,7 +27,7 @@ export function initialColumns(mode: TableMode): readonly Field[] {
       type: {
         type: 'list',
         'element-id': headers + 1,
-        // Optional inside too: some engines can not insert an empty list otherwise.
+        // Some engines cannot insert an empty list unless the elements are optional too.
         'element-required': false,
         element: {
           type: 'struct',
@@ -41,7 +41,7 @@ export function initialColumns(mode: TableMode): readonly Field[] {
   ];
 }
 
-/** Of the table beside it, for records that do not fit. */
+/** The columns of the dead-letter table. */
 export function rejectsColumns(): readonly Field[] {
   return [
     { id: 1, name: 'partition', required: true, type: 'int' },

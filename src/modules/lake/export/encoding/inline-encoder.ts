@@ -1,4 +1,4 @@
-/** An encoder without a thread, for the simulation and for the thread itself. */
+/** Encodes on the calling thread. Used by the simulation and inside the worker. */
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { EncodedFile, EncodeResult, Encoder, EncodeTask, PickedRows, Reject } from '../encoder.ts';
 import { encodeJson } from './encode-json.ts';

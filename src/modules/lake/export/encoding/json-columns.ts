@@ -1,8 +1,6 @@
 /**
- * Brings the fields of JSON objects into a table's columns. A record is staged first and written when all of it fits, because pages can
- * not be taken back.
- *
- * A string column takes every value: strings as they are, anything else as its JSON text.
+ * Writes the fields of JSON objects to a table's columns. A record is staged first and written only if all of it fits,
+ * because writes to pages cannot be undone. A string column stores non-strings as JSON text.
  */
 import { type Field, type TableSchema, typeName } from '../../../../iceberg/table-schema.ts';
 import type { Column } from '../../../../parquet/columns.ts';
@@ -15,7 +13,7 @@ import { parseDate, parseTime } from './json-time.ts';
 import { recordColumnNames } from './record-columns.ts';
 import { columnOf } from './table-columns.ts';
 
-/** What is to be written for a field. `later`: it fits once the column has the type that was asked for. */
+/** How to write a field. `later` means that the column must be widened first. */
 const Write = {
   nothing: 0,
   boolean: 1,
@@ -40,41 +38,41 @@ const KIND_NAMES: Readonly<Record<number, string>> = {
   [JsonKind.array]: 'an array',
 };
 const FLOAT_MAX = 2 ** 128 - 2 ** 104;
-/** Of a value or a name in the reason of a reject. */
+/** Limits a value quoted in a reject's reason. */
 const QUOTED_CHARACTERS_MAX = 100;
-/** What the serializers of schema registries put in front of the JSON: a zero and the schema's id. */
+/** Schema registry serializers prefix the JSON with a zero byte and the schema id. */
 const SCHEMA_ID_BYTES = 5;
 
 interface Target {
   readonly name: string;
-  /** As a field's name is written in JSON. */
+  /** JSON-escaped, without quotes. */
   readonly nameBytes: Uint8Array;
   readonly type: string;
   readonly leaf: number;
   readonly required: boolean;
-  /** Number of the last record that had it, and which of its fields that was: of two with one name the last counts. */
+  /** The last record with this field, and the field's index in it. If a name is duplicated, the last one wins. */
   record: number;
   field: number;
 }
 
 export class JsonColumns {
-  /** Of the fields, in the order of the schema. */
+  /** The columns for JSON fields, in schema order. */
   readonly columns: readonly Column[];
   readonly #targets = new Map<string, Target>();
   readonly #required: readonly Target[];
   readonly #inferred: InferredColumns;
   readonly #scanner = new JsonObjectScanner();
-  /** By their place in the last record: most records have the same fields in the same order. */
+  /** Targets by their index in the last record. Most records have the same fields in the same order. */
   readonly #order: (Target | undefined)[] = [];
   #record = 0;
-  /** The staged record: per field what is written where. */
+  /** The staged record. The arrays below are indexed by field. */
   #bytes: Uint8Array = new Uint8Array(0);
   #writes = new Uint8Array(64);
   #leaves = new Int32Array(64);
   #numbers = new Float64Array(64);
   readonly #bigs: bigint[] = [];
 
-  /** `firstLeaf` is the number of the first leaf that is not a column of the record itself. */
+  /** `firstLeaf` is the index of the first leaf after the record's own columns. */
   constructor(schema: TableSchema, firstLeaf: number) {
     const ofRecords = recordColumnNames('json');
     const columns: Column[] = [];
@@ -97,7 +95,7 @@ export class JsonColumns {
     this.#inferred = new InferredColumns(schema);
   }
 
-  /** What the table lacks for the records so far; if it is anything, they can not be written. */
+  /** The schema changes needed before the records so far can be written. */
   get changes(): readonly ColumnChange[] {
     return this.#inferred.changes;
   }
@@ -106,7 +104,7 @@ export class JsonColumns {
     return !this.#inferred.isEmpty;
   }
 
-  /** Prepares a record for {@link write}, or gives the reason why it does not fit. Without a value all fields are null. */
+  /** Prepares a record for {@link write}, or returns why it does not fit. A tombstone has null in all fields. */
   stage(value: Uint8Array | null): string | undefined {
     this.#record++;
     this.#inferred.begin();
@@ -176,7 +174,7 @@ export class JsonColumns {
     return write === Write.nothing ? misfit(target, kind, this.#bytes, start, end) : undefined;
   }
 
-  /** How a value is written to its column; nothing if it does not fit. */
+  /** Returns a {@link Write} value, which is `nothing` if the value does not fit. */
   #writeOf(field: number, kind: number, target: Target, start: number, end: number): number {
     const { type } = target;
     if (type === 'string') return kind === JsonKind.escapedString ? Write.escapedText : Write.text;
@@ -224,7 +222,6 @@ export class JsonColumns {
     return Write.bigLong;
   }
 
-  /** The value of a field that is a string. */
   #stringOf(field: number): string {
     return JSON.parse(textOf(this.#bytes, this.#scanner.starts[field]! - 1, this.#scanner.ends[field]! + 1)) as string;
   }
@@ -254,7 +251,7 @@ export class JsonColumns {
   }
 }
 
-/** Undefined for a type that no JSON value has. */
+/** Undefined for a type that cannot be written from JSON. */
 function writableColumn(field: Field): Column | undefined {
   const column = columnOf(field);
   return column?.type === 'list' || column?.type === 'binary' ? undefined : column;

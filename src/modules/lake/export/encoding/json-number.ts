@@ -1,4 +1,4 @@
-/** Numbers as they are written in JSON, exact where a column is: `JSON.parse` would round ids of 64 bits. */
+/** Parses JSON numbers exactly. `JSON.parse` would round 64-bit ids. */
 const DIGITS_EXACT = 15;
 /** Powers of ten that a double holds exactly. */
 const POWERS = Array.from({ length: 23 }, (_, exponent) => 10 ** exponent);
@@ -12,7 +12,7 @@ export function textOf(bytes: Uint8Array, start: number, end: number): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString();
 }
 
-/** A whole number of digits and a sign: a number if that is exact, else a bigint. */
+/** Returns a number if that is exact, otherwise a bigint. */
 export function parseInteger(bytes: Uint8Array, start: number, end: number): number | bigint {
   const isNegative = bytes[start] === MINUS;
   const first = isNegative ? start + 1 : start;
@@ -26,7 +26,7 @@ export function parseInteger(bytes: Uint8Array, start: number, end: number): num
   return isNegative ? -value : value;
 }
 
-/** Infinite where a double ends. */
+/** Returns an infinity on overflow. */
 export function parseDecimal(bytes: Uint8Array, start: number, end: number): number {
   const isNegative = bytes[start] === MINUS;
   let value = 0;
@@ -41,7 +41,7 @@ export function parseDecimal(bytes: Uint8Array, start: number, end: number): num
     if (byte < 0x30 || byte > 0x39 || ++digits > DIGITS_EXACT) return Number(textOf(bytes, start, end));
     value = value * 10 + byte - 0x30;
   }
-  // Both are exact, so that the one division rounds as it should.
+  // Both operands are exact, so the division rounds correctly.
   value /= POWERS[end - point]!;
   return isNegative ? -value : value;
 }
@@ -50,7 +50,7 @@ export function isInt64(value: bigint): boolean {
   return value >= INT64_MIN && value <= INT64_MAX;
 }
 
-/** Whether a double is this whole number, or it was written from a double (JavaScript prints 2^64 as 18446744073709552000). */
+/** Whether a double equals this integer or prints as it. JavaScript prints 2^64 as 18446744073709552000. */
 export function isDouble(value: bigint): boolean {
   const number = Number(value);
   return Number.isFinite(number) && (BigInt(number) === value || String(number) === String(value));

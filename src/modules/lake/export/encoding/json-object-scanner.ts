@@ -1,6 +1,6 @@
 /**
- * Finds the fields of a JSON object in its bytes, without an object or a string for any of them. It takes what `JSON.parse` takes, and
- * numbers are left as they are written: 64-bit ids stay exact.
+ * Locates the fields of a JSON object without allocating for them. It accepts the same syntax as `JSON.parse`, but
+ * leaves numbers unparsed so that 64-bit ids stay exact.
  */
 import { isUtf8 } from 'node:buffer';
 
@@ -19,12 +19,9 @@ export const JsonKind = {
 } as const;
 export type JsonKind = (typeof JsonKind)[keyof typeof JsonKind];
 
-/**
- * The bytes are no JSON object. Thrown as it is: with the stack of an `Error`, a topic without JSON would cost more to reject than one with it
- * to read.
- */
+/** The bytes are not a JSON object. Not an `Error`, whose stack trace would cost more than parsing a record. */
 export class JsonFault {
-  /** A sentence about the bytes. */
+  /** Stored as the reject's reason. */
   readonly message: string;
 
   constructor(message: string) {
@@ -47,7 +44,6 @@ const OPEN_ARRAY = 0x5b;
 const CLOSE_ARRAY = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
-/** Stands for the end of the bytes. */
 const END = -1;
 
 const LITERALS = [
@@ -57,7 +53,7 @@ const LITERALS = [
 ];
 
 export class JsonObjectScanner {
-  /** Fields of the last object. What follows is by their number; names and strings are without their quotes. */
+  /** The number of fields in the last object. The arrays are indexed by field, and their ranges exclude quotes. */
   count = 0;
   nameStarts = new Int32Array(FIELDS_FIRST);
   nameEnds = new Int32Array(FIELDS_FIRST);
@@ -66,7 +62,7 @@ export class JsonObjectScanner {
   ends = new Int32Array(FIELDS_FIRST);
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
-  /** All bytes of strings together: below 0x80 they are ASCII. */
+  /** The bitwise OR of all string bytes. Below 0x80, all are ASCII. */
   #seen = 0;
 
   /** Throws {@link JsonFault} unless `bytes` from `start` on are one object. */
@@ -111,7 +107,7 @@ export class JsonObjectScanner {
     }
   }
 
-  /** Goes behind the value that begins here with `first`. */
+  /** Skips the value that starts with the byte `first`. */
   #value(first: number, depth: number): JsonKind {
     switch (first) {
       case QUOTE:
@@ -225,7 +221,7 @@ export class JsonObjectScanner {
     return kind;
   }
 
-  /** At least one. */
+  /** Requires at least one digit. */
   #digits(): void {
     const bytes = this.#bytes;
     const start = this.#at;
@@ -235,7 +231,7 @@ export class JsonObjectScanner {
     if (at === start) throw this.#fault();
   }
 
-  /** The next byte that is no white space, which stays the next one. */
+  /** Skips white space, and returns the next byte without consuming it. */
   #next(): number {
     const bytes = this.#bytes;
     let at = this.#at;

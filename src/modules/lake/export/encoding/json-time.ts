@@ -1,20 +1,20 @@
-/** Dates and times as they are written in JSON: RFC 3339, `2026-01-31` and `2026-01-31T12:00:00.123456+01:00`. */
+/** Parses RFC 3339 dates and times, such as `2026-01-31` and `2026-01-31T12:00:00.123456+01:00`. */
 const DAY_MS = 86_400_000;
 const DATE = /^(\d{4})-(\d\d)-(\d\d)$/;
 const TIME = /^(\d{4}-\d\d-\d\d)[Tt ](\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:[Zz]|([+-])(\d\d):(\d\d))$/;
 
-/** Days since 1970; undefined if it is no date. */
+/** Days since 1970, or undefined if invalid. */
 export function parseDate(text: string): number | undefined {
   const match = DATE.exec(text);
   if (match === null) return undefined;
   const [year, month, day] = match.slice(1).map(Number);
   const date = new Date(0);
-  // Not `Date.UTC`, which takes the year 1 for 1901.
+  // `Date.UTC` would read the year 1 as 1901.
   date.setUTCFullYear(year!, month! - 1, day!);
   return date.getUTCMonth() === month! - 1 && date.getUTCDate() === day ? date.getTime() / DAY_MS : undefined;
 }
 
-/** Microseconds since 1970; undefined if it is no time, or does not say in which zone. */
+/** Microseconds since 1970. Undefined if invalid or without a time zone. */
 export function parseTime(text: string): number | bigint | undefined {
   const match = TIME.exec(text);
   if (match === null) return undefined;

@@ -29,7 +29,7 @@ function encode(schema: TableSchema, values: readonly (string | Uint8Array | nul
   return encoder.encode({ mode: 'json', schema, partitionSpec: 'none', slices, rejected: new Set() });
 }
 
-/** Rows without the columns of the record itself, strings as strings, and the reasons of the rejects. */
+/** Returns the JSON columns of the rows, with strings decoded, and the reasons of the rejects. */
 async function write(columns: Readonly<Record<string, string>>, values: readonly (string | Uint8Array | null)[]) {
   const result = await encode(schemaOf(columns), values);
   if (result.kind !== 'files') throw new Error(`Got ${JSON.stringify(result)}`);
@@ -69,7 +69,7 @@ describe('JsonObjectScanner', () => {
     });
   }
 
-  it('takes what JSON.parse takes, also of damaged text, and finds the same fields', () => {
+  it('agrees with JSON.parse on validity and fields, including for mutated text', () => {
     const space = fc.constantFrom(0, 1, '\t', ' \r\n');
     const damage = fc.tuple(
       fc.nat(),
@@ -86,7 +86,7 @@ describe('JsonObjectScanner', () => {
           const at = change[0] % text.length;
           text = text.slice(0, at) + change[1] + text.slice(at + 1);
         }
-        // Without halves of characters, which UTF-8 has not.
+        // Replace lone surrogates, which UTF-8 cannot encode.
         text = Buffer.from(text).toString();
         let expected: unknown;
         try {
@@ -166,7 +166,7 @@ describe('JSON tables', () => {
     expect(rows).toEqual([['{"a": [1, 9007199254740993]}'], ['true']]);
   });
 
-  it('take dates and times where the table has columns for them', async () => {
+  it('parse dates and times for columns of those types', async () => {
     const times = {
       '1970-01-02T00:00:00Z': 86_400_000_000,
       '2026-12-22T22:00:00.123456789+01:30': Date.UTC(2026, 11, 22, 20, 30) * 1000 + 123_456,
@@ -182,7 +182,7 @@ describe('JSON tables', () => {
     expect(rows.map(([, day]) => day)).toEqual([1, 20_809, -1, -719_162, 2_932_896]);
   });
 
-  it('give what does not fit as rejects with a reason, and ask for no columns of theirs', async () => {
+  it('reject records that do not fit with a reason, and add no columns for them', async () => {
     const columns = { amount: 'long', share: 'double', flag: 'boolean', day: 'date', at: 'timestamptz' };
     const cases = {
       '{"amount":"5","new":1}': 'amount is a string, the column is long',
@@ -210,7 +210,7 @@ describe('JSON tables', () => {
     expect(rows).toEqual([[5]]);
   });
 
-  it('ask for smaller tasks where too many records do not fit', async () => {
+  it('request smaller tasks if there are too many rejects', async () => {
     const values = Array.from({ length: REJECTS_MAX + 1 }, () => '1');
     expect(await encode(schemaOf({}), values)).toEqual({ kind: 'split' });
   });

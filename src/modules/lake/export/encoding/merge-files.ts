@@ -1,6 +1,6 @@
 /**
- * Makes one file of several, or of some rows of one: row for row in their common order, column for column by field id, so that no more than one column is
- * uncompressed at a time.
+ * Merges files, or copies some rows of one. Rows keep their sort order. Columns are matched by field id and copied one
+ * by one, so only one is uncompressed at a time.
  */
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import { assembleFile, type RowGroup } from '../../../../parquet/assemble-file.ts';
@@ -13,10 +13,10 @@ import { decompressPage, pageCompression } from './page-codec.ts';
 import { columnOf } from './table-columns.ts';
 import { encodedFile, PARTITION_KEY } from './task-output.ts';
 
-/** Rows of one file that follow each other in the new one. */
+/** Rows of one input file that are consecutive in the output. */
 interface Run {
   readonly file: number;
-  /** Rows before them that are in no other run. */
+  /** Input rows to drop before the run. */
   readonly skipped: number;
   rowCount: number;
 }
@@ -25,7 +25,7 @@ export function mergeFiles(schema: TableSchema, contents: readonly Uint8Array[])
   const readers = contents.map((content) => new ParquetReader(content, decompressPage));
   const [partition = '[]', ...others] = new Set(readers.map(({ metadata }) => metadata.get(PARTITION_KEY)));
   if (others.length > 0)
-    throw new Error(`Files of partitions ${[partition, ...others].join(' and ')} can not be merged`);
+    throw new Error(`Files of partitions ${[partition, ...others].join(' and ')} cannot be merged`);
   return writeRuns({ schema, partition }, readers, runsOf(readers, readers[0]?.sortedBy ?? []));
 }
 
@@ -45,7 +45,7 @@ export function pickRows(schema: TableSchema, content: Uint8Array, { runs, ids }
 interface Target {
   readonly schema: TableSchema;
   readonly partition: string;
-  /** What a leaf is in the files; those that it does not know are in none. */
+  /** Maps an output leaf id to its id in the input files. */
   readonly sourceOf?: (id: number) => number;
 }
 
@@ -94,7 +94,7 @@ function writeRuns(
   return encodedFile(merged, JSON.parse(partition) as EncodedFile['partition']);
 }
 
-/** The order of the merged rows: files that are sorted by the same columns are merged by them, others follow each other. */
+/** Merge-sorts the files if they have the same sort columns, and concatenates them otherwise. */
 function runsOf(readers: readonly ParquetReader[], sortedBy: readonly number[]): Run[] {
   const isSorted = readers.every((reader) => String(reader.sortedBy) === String(sortedBy)) && sortedBy.length === 2;
   if (!isSorted) return readers.map(({ rowCount }, file) => ({ file, skipped: 0, rowCount }));
@@ -117,7 +117,7 @@ function runsOf(readers: readonly ParquetReader[], sortedBy: readonly number[]):
   return runs;
 }
 
-/** Where one file is in the order of partitions and offsets. */
+/** Iterates over the partitions and offsets of one file. */
 class SortCursor {
   readonly file: number;
   partition = 0;
@@ -145,7 +145,7 @@ function compareCursors(a: SortCursor, b: SortCursor): number {
   return a.partition - b.partition || a.offset - b.offset;
 }
 
-/** Cuts the rows into groups of the usual size, as if all rows were of one size. */
+/** Splits the runs into row groups of the default size, assuming rows of equal size. */
 function rowGroupsOf(runs: readonly Run[], readers: readonly ParquetReader[]): Run[][] {
   const uncompressedBytes = readers.reduce((sum, reader) => sum + reader.uncompressedBytes, 0);
   const rowCount = readers.reduce((sum, reader) => sum + reader.rowCount, 0);

@@ -1,13 +1,10 @@
-/**
- * Compression of Parquet's pages: zstd, which Node has from 22.15 on and an optional package brings before that. Without either it
- * is gzip, which every reader knows too.
- */
+/** Compresses Parquet pages with zstd, from Node 22.15+ or an optional package. The fallback is gzip. */
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
 import { Codec, decompress } from '../../../../kafka-protocol/compression.ts';
 import type { PageCompression, PageDecompress } from '../../../../parquet/format.ts';
 
-/** Higher ones cost more than they save of these pages. */
+/** Higher levels cost more than they save on these pages. */
 const ZSTD_LEVEL = 1;
 const GZIP_LEVEL = 1;
 

@@ -1,4 +1,4 @@
-/** The columns that tables of both modes have: where a record is in its topic, its time, key and headers, and in raw tables its value. */
+/** A record's own columns: partition, offset, timestamp, key, headers and, in raw mode, value. */
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
 import type { RecordCursor } from '../../../../kafka-protocol/record-cursor.ts';
 import type { ColumnWriter } from '../../../../parquet/column-writer.ts';
@@ -19,28 +19,28 @@ const EXPECTED = {
   value: { type: 'binary', nullable: true },
 } as const;
 
-/** The names that columns of records have in tables of `mode`. A JSON table has the fields of the value beside them, hence the prefix. */
+/** In JSON mode the names have a prefix, so that they do not collide with the value's fields. */
 export function recordColumnNames(mode: TableMode): readonly string[] {
   return mode === 'raw' ? NAMES : NAMES.filter((name) => name !== 'value').map((name) => columnPrefix(mode) + name);
 }
 
 export class RecordColumns {
-  /** Those of them that the table has, in the order of its schema. */
+  /** The record columns that the table has, in schema order. */
   readonly columns: readonly Column[];
   readonly leafCount: number;
   /** Ids of the columns that order the rows of a file. */
   readonly sortedBy: readonly number[];
-  /** Numbers of their leaves; −1 where the table has none. */
+  /** Leaf indexes, or −1 if the table lacks the column. */
   readonly #partition: number;
   readonly #offset: number;
   readonly #timestamp: number;
   readonly #key: number;
   readonly #value: number;
-  /** The keys; the values are behind them. */
+  /** The leaf of the header keys. The next leaf has the values. */
   readonly #headers: number;
   readonly #emptyHeaders: number;
 
-  /** Throws a `TableError` if a column of the table can not take what records have. */
+  /** Throws a `TableError` if a column is incompatible. */
   constructor(schema: TableSchema, mode: TableMode) {
     const names = recordColumnNames(mode);
     const columns: Column[] = [];
@@ -70,7 +70,7 @@ export class RecordColumns {
     this.#emptyHeaders = columns.find(({ type }) => type === 'list')?.required ? 0 : 1;
   }
 
-  /** Writes them for the current row of `writer`, whose first columns they are. */
+  /** Writes to the current row of `writer`, whose first columns must be {@link columns}. */
   write(writer: ParquetWriter, partition: number, offset: number, timestampMs: number, record: RecordCursor): void {
     if (this.#partition !== -1) writer.leaf(this.#partition).int(partition);
     if (this.#offset !== -1) writer.leaf(this.#offset).long(offset);
@@ -102,7 +102,7 @@ export class RecordColumns {
   }
 }
 
-/** Whatever the producer sent is UTF-8 in the end, by way of a string: readers fail on anything else. */
+/** Replaces invalid UTF-8, on which readers fail. */
 function writeText(column: ColumnWriter, repetition: number, bytes: Uint8Array, start: number, end: number): void {
   let at = start;
   while (at < end && bytes[at]! < 0x80) at++;

@@ -1,4 +1,4 @@
-/** What a table's schema is in a Parquet file. */
+/** Maps a table schema to Parquet columns. */
 import { TableError } from '../../../../iceberg/table-error.ts';
 import { type Field, type FieldType, isList, isStruct, typeName } from '../../../../iceberg/table-schema.ts';
 import type { Column, ListColumn, ValueColumn, ValueType } from '../../../../parquet/columns.ts';
@@ -15,7 +15,7 @@ const VALUE_TYPES: ReadonlySet<unknown> = new Set<ValueType>([
   'binary',
 ]);
 
-/** Undefined for a type that nothing here writes (`decimal(9,2)`, a map, …): such a column is left out of files and reads as null. */
+/** Undefined for unsupported types such as decimals and maps. Files omit these columns, so they read as null. */
 export function columnOf(field: Field): Column | undefined {
   const { id, name, required, type } = field;
   if (isValueType(type)) return { id, name, required, type };
@@ -39,17 +39,17 @@ export interface ExpectedColumn {
   readonly nullable: boolean;
 }
 
-/** The column that `field` is, if it can take what `expected` says; else a {@link TableError}. */
+/** Throws a {@link TableError} unless `field` has the expected type and nullability. */
 export function expectColumn(field: Field, { type, nullable }: ExpectedColumn): Column {
   const column = columnOf(field);
   if (column?.type !== type) {
-    throw unsupported(`Column ${field.name} is a ${typeName(field.type)} and must be a ${type}`);
+    throw unsupported(`Column ${field.name} has type ${typeName(field.type)} but must be ${type}`);
   }
   if (nullable && column.required) throw unsupported(`Column ${field.name} is required, but not every record has one`);
   return column;
 }
 
-/** Headers of records: a list of structs with a key and a value. Further fields of the struct stay null. */
+/** Headers are a list of structs with a key and a value. Other fields of the struct stay null. */
 export function expectHeaders(field: Field): ListColumn {
   const column = expectColumn(field, { type: 'list', nullable: false }) as ListColumn;
   const [key, value] = ['key', 'value'].map((name) => column.fields.find((inner) => inner.name === name));

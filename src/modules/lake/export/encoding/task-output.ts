@@ -1,6 +1,6 @@
 /**
- * What a task gives: a file for each value of the partition spec that its records have, and the rejects. A few small batches can hold a
- * lot of both, so there are limits; within them the memory is bounded too.
+ * Collects a task's output: one file per table partition, and the rejects. A few small batches can produce many of
+ * both, so limits bound the memory.
  */
 import type { ParquetFile } from '../../../../parquet/assemble-file.ts';
 import { type Column, leavesOf } from '../../../../parquet/columns.ts';
@@ -9,19 +9,19 @@ import type { EncodedFile, EncodeResult, PartitionSpec, Reject } from '../encode
 import { pageCompression } from './page-codec.ts';
 import { timeUnitOf } from './time-unit.ts';
 
-/** Each file is an upload and a line in a manifest, and a producer can give every record another day. */
+/** Each file costs an upload and a manifest entry, and a producer can give every record a different day. */
 export const FILES_MAX = 1000;
-/** Columns of all files together: each has its own buffers and pages. */
+/** Summed over all files, because each column has its own buffers and pages. */
 const FILE_COLUMNS_MAX = 50_000;
 export const REJECTS_MAX = 100_000;
 const REJECTED_BYTES_MAX = 128 * 2 ** 20;
-/** Uncompressed bytes of records that may wait in pages. */
+/** Uncompressed bytes that may be buffered in pages. */
 const WAITING_BYTES_MAX = 256 * 2 ** 20;
 
-/** In a file: its partition values as JSON, for whoever merges it with others. */
+/** The file metadata key for its partition values as JSON, which merges need. */
 export const PARTITION_KEY = 'flotilla.partition';
 
-/** The task is beyond the limits, and half of it may not be. A task of one record never is. */
+/** The task exceeds a limit and must be split. A single record never does. */
 export class TaskTooLarge extends Error {
   override name = 'TaskTooLarge';
 }
@@ -36,7 +36,7 @@ export class TaskOutput {
   readonly #options: TaskOutputOptions;
   readonly #filesMax: number;
   readonly #writers = new Map<number, ParquetWriter>();
-  /** The last one: most records have the same unit of time as the one before. */
+  /** The last time unit and its writer. Most records have the same unit as their predecessor. */
   #unit = Number.NaN;
   #writer: ParquetWriter | undefined;
   #waitingBytes = 0;
@@ -49,7 +49,6 @@ export class TaskOutput {
     this.#filesMax = Math.max(1, Math.min(FILES_MAX, byColumns));
   }
 
-  /** The file of a record with this time. */
   fileFor(timestampMs: number): ParquetWriter {
     const unit = timeUnitOf(this.#options.partitionSpec, timestampMs);
     if (unit !== this.#unit || this.#writer === undefined) {
@@ -59,13 +58,13 @@ export class TaskOutput {
     return this.#writer;
   }
 
-  /** Keeps copies of key, headers and value: they are views, behind which there may be much more. */
+  /** Copies the key, headers and value, which may be views of a much larger buffer. */
   reject({ key, headers, value, ...reject }: Reject): void {
     const sizeBytes = (key?.length ?? 0) + (headers?.length ?? 0) + (value?.length ?? 0);
     this.#rejectedBytes += sizeBytes;
     const isFull = this.#rejects.length === REJECTS_MAX || this.#rejectedBytes > REJECTED_BYTES_MAX;
     if (isFull && this.#rejects.length > 0) throw new TaskTooLarge();
-    // One buffer, not three: there may be many, and each costs more than what is in it.
+    // One buffer instead of three, because the overhead of each usually exceeds its content.
     const copy = new Uint8Array(sizeBytes);
     let at = 0;
     const keep = (bytes: Uint8Array | null): Uint8Array | null => {
@@ -77,7 +76,7 @@ export class TaskOutput {
     this.#rejects.push({ ...reject, key: keep(key), headers: keep(headers), value: keep(value) });
   }
 
-  /** To be called behind the records of a batch, with their uncompressed size. */
+  /** Call it after the records of a batch, with their uncompressed size. */
   endBatch(sizeBytes: number): void {
     this.#waitingBytes += sizeBytes;
     if (this.#waitingBytes < WAITING_BYTES_MAX) return;

@@ -1,6 +1,6 @@
 /**
- * An encoder whose work is done in a thread, and what that thread does. Record batches, files and rejected records travel as bytes; the rest
- * of a task and of its result is a few small objects.
+ * Both sides of the encoder that runs in a worker thread. Batches, files and rejected records are sent as bytes, and
+ * everything else as small objects.
  */
 import { TableError, type TableErrorKind } from '../../../../iceberg/table-error.ts';
 import type { TableSchema } from '../../../../iceberg/table-schema.ts';
@@ -33,15 +33,14 @@ type Answer =
       readonly rejects: readonly SentReject[];
       readonly skipped: number;
     }
-  /** That was asked for. */
   | { readonly kind: 'file'; readonly file: SentFile }
-  /** An error that the caller tells from others by its class. */
+  /** Sent explicitly, so that the error keeps its class across threads. */
   | { readonly kind: 'tableError'; readonly reason: TableErrorKind; readonly message: string };
 
 export class ThreadEncoder implements Encoder {
   readonly #thread: Thread;
 
-  /** The thread's program answers with {@link answerEncoder}. */
+  /** The thread must run {@link answerEncoder}. */
   constructor(thread: Thread) {
     this.#thread = thread;
   }
@@ -55,7 +54,7 @@ export class ThreadEncoder implements Encoder {
       },
       bytes: slices.flatMap(({ batches }) => batches),
     });
-    if (answer.kind === 'file') throw new Error('The thread answered another question');
+    if (answer.kind === 'file') throw new Error('The encoder thread sent an unexpected response');
     if (answer.kind !== 'files') return answer;
     return {
       ...answer,
@@ -82,7 +81,7 @@ export class ThreadEncoder implements Encoder {
 
   async #askForFile(question: Question, given: readonly Uint8Array[]): Promise<EncodedFile> {
     const { answer, bytes } = await this.#ask({ body: question, bytes: given });
-    if (answer.kind !== 'file') throw new Error('The thread answered another question');
+    if (answer.kind !== 'file') throw new Error('The encoder thread sent an unexpected response');
     return receiveFile(answer.file, bytes);
   }
 
@@ -94,7 +93,7 @@ export class ThreadEncoder implements Encoder {
   }
 }
 
-/** What the thread does for a message. */
+/** The worker's message handler. */
 export async function answerEncoder({ body, bytes }: ThreadMessage): Promise<ThreadMessage> {
   try {
     return await work(body as Question, new Pieces(bytes));
@@ -168,7 +167,6 @@ function receiveReject({ hasKey, hasHeaders, hasValue, ...reject }: SentReject, 
   return { ...reject, key: take(hasKey), headers: take(hasHeaders), value: take(hasValue) };
 }
 
-/** Takes bytes in the order in which they were put in. */
 class Pieces {
   readonly #bytes: readonly Uint8Array[];
   #next = 0;

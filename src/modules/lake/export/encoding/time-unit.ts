@@ -1,9 +1,9 @@
-/** Iceberg's partition values of a time: whole units since the beginning of 1970, rounded down before it too. */
+/** Iceberg's time transforms: whole units since 1970, rounded down for earlier times too. */
 import type { PartitionSpec } from '../encoder.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Hours since 1970 are 32-bit integers in a table: the year 246953. Later and earlier times count as the last and the first one. */
+/** Timestamps are clamped so that hours since 1970 fit a 32-bit integer. The limit is the year 246953. */
 const TIME_MS_MAX = (2 ** 31 - 1) * HOUR_MS;
 
 export function boundedTableTime(timestampMs: number): number {

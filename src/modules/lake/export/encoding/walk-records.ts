@@ -1,9 +1,8 @@
 /**
- * Goes through the records of a task, ordered by partition and offset, without an object per record.
+ * Visits a task's records by partition and offset, without allocating an object for each.
  *
- * Every offset of the slices is accounted for: it is a record that is visited, one that was rejected before, one of a control batch,
- * one that compaction removed, or part of a batch that nobody can read. Bytes that are damaged or missing are an error, so that they are read again
- * instead of being left out.
+ * Every offset is accounted for: it is visited, already rejected, in a control batch, compacted away, or in an
+ * undecodable batch. Corrupt or missing data throws, so that it is read again instead of being skipped.
  */
 import { canDecompress, decompress } from '../../../../kafka-protocol/compression.ts';
 import { ProtocolError } from '../../../../kafka-protocol/protocol-error.ts';
@@ -14,25 +13,25 @@ import type { EncodeTask, OffsetRange, RecordSlice, Reject } from '../encoder.ts
 import { rejectFingerprint } from '../reject-fingerprint.ts';
 import { boundedTableTime } from './time-unit.ts';
 
-/** The fields in front of a batch's own bytes. */
+/** The position of a batch's length field, and the bytes that the length excludes. */
 const LENGTH_FIELD = 8;
 const LENGTH_OVERHEAD_BYTES = 12;
 
-/** A batch may be larger inside than one that came uncompressed. */
+/** A compressed batch may expand beyond the limit for uncompressed ones. */
 const DECOMPRESSED_BYTES_MAX = 4 * BATCH_BYTES_MAX;
-/** Two bytes make a header, and a row with millions of them is more than some readers of the table can take. */
+/** A header can take just two bytes, and some readers fail on a row with millions of them. */
 export const HEADERS_MAX = 100_000;
 
 export interface RecordVisitor {
-  /** Key, value and headers are the cursor's, until the next call. */
+  /** The key, value and headers are valid until the next call. */
   visit(partition: number, offset: number, timestampMs: number, record: RecordCursor): void;
-  /** A batch that its producer wrote so that it can not be read, or a record that no table takes. */
+  /** Called for an undecodable batch, or a record with too many headers. */
   reject(reject: Reject): void;
-  /** Comes behind the records of a batch, with their uncompressed size. */
+  /** Called after the records of a batch, with their uncompressed size. */
   endBatch(sizeBytes: number): void;
 }
 
-/** Gives the number of offsets that belong to control batches. */
+/** Returns the number of offsets in control batches. */
 export function walkRecords(task: EncodeTask, visitor: RecordVisitor): number {
   const slices = [...task.slices].sort((a, b) => a.partition - b.partition || a.from - b.from);
   let controlOffsets = 0;
@@ -56,31 +55,31 @@ function walkSlice(slice: RecordSlice, rejected: EncodeTask['rejected'], visitor
     const end = batch.lastOffset + 1;
     if (end <= next) continue;
     if (batch.baseOffset > next) {
-      if (!slice.hasGaps) throw new Error(`Offset ${next} of partition ${partition} is missing in its slice`);
+      if (!slice.hasGaps) throw new Error(`Offset ${next} of partition ${partition} is missing from its slice`);
       next = batch.baseOffset;
       if (next >= to) break;
     }
     if (!batch.isCrcValid()) {
-      throw new Error(`The record batch at offset ${batch.baseOffset} of partition ${partition} is damaged`);
+      throw new Error(`The record batch at offset ${batch.baseOffset} of partition ${partition} is corrupt`);
     }
     const range = { from: next, to: Math.min(end, to) };
     next = range.to;
     if (batch.isControl) controlOffsets += range.to - range.from;
     else walkBatch(batch, { partition, range, rejected }, visitor);
   }
-  if (next < to) throw new Error(`Offset ${next} of partition ${partition} is missing in its slice`);
+  if (next < to) throw new Error(`Offset ${next} of partition ${partition} is missing from its slice`);
   return controlOffsets;
 }
 
 interface BatchPlace {
   readonly partition: number;
-  /** Offsets of the batch that are asked for. */
+  /** The requested offsets of the batch. */
   readonly range: OffsetRange;
   readonly rejected: EncodeTask['rejected'];
 }
 
 function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlace, visitor: RecordVisitor): void {
-  // Not the producer's fault: another broker, or this one in another environment, can read it.
+  // Not a reject: the batch is valid, and a broker with the codec can read it.
   if (!canDecompress(batch.codec)) throw new Error(`Compression codec ${batch.codec} is not available on this machine`);
   let records: Uint8Array;
   try {
@@ -120,7 +119,7 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
   visitor.endBatch(records.length);
 }
 
-/** Views on the record. */
+/** The result has views of the record, not copies. */
 export function rejectOf(
   { key, headerBytes, value }: RecordCursor,
   why: Omit<Reject, 'key' | 'headers' | 'value'>,
@@ -128,10 +127,10 @@ export function rejectOf(
   return { ...why, key, headers: headerBytes, value };
 }
 
-/** Compressed batches are stored as they came. They are read to their end before the first record counts, so that a batch is taken whole or not at all. */
+/** Compressed batches are stored unchecked. Validate all records first, so that a batch is never half exported. */
 function checkRecords(batch: RecordBatch, records: Uint8Array): void {
   const cursor = new RecordCursor(records, batch.recordCount);
-  // Compaction leaves deltas out. Where it has not, these checks allow only 0, 1, 2, …
+  // Compaction leaves gaps in the deltas. Otherwise these checks allow only 0, 1, 2, …
   let previous = -1;
   while (cursor.next()) {
     if (cursor.offsetDelta <= previous || cursor.offsetDelta > batch.lastOffsetDelta) {
@@ -144,9 +143,9 @@ function checkRecords(batch: RecordBatch, records: Uint8Array): void {
   }
 }
 
-/** Whole batches; those that go over several pieces are put together. */
+/** Yields whole batches, and joins those that span pieces. */
 function* batchesOf({ partition, batches }: RecordSlice): Generator<RecordBatch, void, undefined> {
-  /** Pieces that begin with a batch which does not end in them, and how many bytes there must be to go on. */
+  /** The pieces of an incomplete batch. Parsing resumes at `neededBytes`. */
   let waiting: Uint8Array[] = [];
   let waitingBytes = 0;
   let neededBytes = 0;
@@ -173,6 +172,6 @@ function batchAt(bytes: Uint8Array, position: number, partition: number): Record
   try {
     return RecordBatch.at(bytes, position);
   } catch (error) {
-    throw new Error(`The log of partition ${partition} is damaged`, { cause: error });
+    throw new Error(`The log of partition ${partition} is corrupt`, { cause: error });
   }
 }
