@@ -1159,7 +1159,7 @@ export const CANARIES: readonly Canary[] = [
     bug: 'Whoever removes the backup of an old cluster does not look whether that one goes on meanwhile, and removes what it uploads',
     harness: 'backup',
     file: 'src/modules/remote/backup/old-backups.ts',
-    find: "      if (!(await this.#isOwn(folder, backup))) throw new Error('Another cluster has it now');\n",
+    find: "      if (!(await this.#isOwn(folder, backup))) throw new Error('Another cluster owns it now');\n",
     replace: '',
   },
   {

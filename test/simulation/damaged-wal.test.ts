@@ -82,7 +82,7 @@ describe('A damaged entry in the WAL that is met while the broker runs', () => {
     flipIn(leader, 20);
     behind.start();
     await time.runUntilTrue(() => failures.length > 0, 30_000);
-    expect(failures).toMatchObject([{ broker: leader, message: expect.stringMatching(/damaged.*Start the broker/) }]);
+    expect(failures).toMatchObject([{ broker: leader, message: expect.stringMatching(/corrupt.*Restart the broker/) }]);
     await restartAndHeal(leader);
   });
 
@@ -99,7 +99,7 @@ describe('A damaged entry in the WAL that is met while the broker runs', () => {
     group.applyReading = false;
     propose(1);
     await time.runUntilTrue(() => failures.length > 0, 30_000);
-    expect(failures).toMatchObject([{ broker: follower, message: expect.stringMatching(/damaged.*Start the broker/) }]);
+    expect(failures).toMatchObject([{ broker: follower, message: expect.stringMatching(/corrupt.*Restart the broker/) }]);
     await restartAndHeal(follower);
   });
 });

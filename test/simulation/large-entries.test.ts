@@ -106,11 +106,11 @@ describe('Requests between brokers', () => {
     for (const bytes of [10, 64 * KIB, 64 * KIB + 1, MESSAGE_BYTES_MAX / 2, 1_400 * KIB]) {
       expect(await ask(2, bytes)).toBe(2 * bytes);
     }
-    expect(await ask(2, 2_000 * KIB)).toMatch(/An answer of \d+ bytes has no room/);
-    expect(await ask(2, 4_000 * KIB)).toMatch(/A request of \d+ bytes has no room/);
+    expect(await ask(2, 2_000 * KIB)).toMatch(/no room for a response of \d+ bytes/);
+    expect(await ask(2, 4_000 * KIB)).toMatch(/no room for a request of \d+ bytes/);
     expect(await ask(3, 500 * KIB)).toBe(1_000 * KIB);
     expect(await ask(3, 700 * KIB)).toBe(1_400 * KIB);
-    expect(await ask(3, 1_400 * KIB)).toMatch(/A request of \d+ bytes has no room/);
+    expect(await ask(3, 1_400 * KIB)).toMatch(/no room for a request of \d+ bytes/);
     expect(brokers.map(({ driver }) => driver!.metrics.linksLost)).toEqual([0, 0, 0]);
   });
 });

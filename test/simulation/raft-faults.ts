@@ -112,12 +112,12 @@ export class RaftFaults {
   /** A process ended by itself: that of the damaged broker may. */
   brokerFailed(error: unknown, broker: SimulatedBroker): void {
     const { victim, random, time, log, fail } = this.#stage;
-    if (broker !== victim || !(error instanceof Error) || !/damage/i.test(`${error.name} ${error.message}`)) {
+    if (broker !== victim || !(error instanceof Error) || !/damage|corrupt/i.test(`${error.name} ${error.message}`)) {
       fail(error);
       return;
     }
     log(`broker ${broker.brokerId} stops: ${error.message}`);
-    if (/needs an empty data directory/.test(error.message)) this.#replaceStore(broker);
+    if (/Restart this broker with an empty data directory/.test(error.message)) this.#replaceStore(broker);
     else {
       // Found while running: the next start deals with it.
       broker.crash(random, false);

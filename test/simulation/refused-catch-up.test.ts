@@ -17,13 +17,13 @@ const COMMANDS = 120;
 /** The message of a piece with batches, changed by a wire; or by who sent it, so that the checksum of the piece holds. */
 const flaws: Record<string, { readonly reason: RegExp; change(piece: Uint8Array, batches: Uint8Array): void }> = {
   'a bit that flipped on its way': {
-    reason: /A catch-up piece fails its checksum/,
+    reason: /A snapshot piece has a checksum mismatch/,
     change: (piece) => {
       piece[piece.length - 3]! ^= 4;
     },
   },
   'a batch that the leader read damaged': {
-    reason: /A catch-up has a damaged batch: checksum/,
+    reason: /The snapshot has a corrupt batch: checksum/,
     change: (piece, batches) => {
       const bytes = batches.slice();
       bytes[bytes.length - 3]! ^= 4;
@@ -31,7 +31,7 @@ const flaws: Record<string, { readonly reason: RegExp; change(piece: Uint8Array,
     },
   },
   'another offset than the next': {
-    reason: /A catch-up goes on with offset/,
+    reason: /The snapshot continues at offset/,
     // Kafka's checksum does not cover it.
     change: (piece, batches) => {
       const bytes = batches.slice();
