@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A Flotilla cluster on this machine: see ./cluster.sh help. Installs and builds what is missing or out of date, then hands over.
+# Runs a Flotilla cluster on this machine; see ./cluster.sh help. Installs dependencies and builds first if needed.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -20,7 +20,7 @@ install() {
 
 build() {
   echo "Building ..." >&2
-  # The mark carries the time before the build: what changes during it is built again.
+  # Take the timestamp before the build, so that files changed during it trigger another build.
   mkdir -p "$root/dist"
   touch "$built.next"
   (cd "$root" && node_modules/.bin/tsc -p tsconfig.build.json >&2 && node dist/scripts/bundle.js >&2 && node dist/scripts/precompile.js >&2) || fail "The build failed"
@@ -32,7 +32,7 @@ up_to_date() {
     \( -name '*.ts' -o -name '*.cts' -o -name '*.tsx' -o -name '*.css' -o -name '*.html' -o -name '*.json' \) ! -name '*.test.ts' -newer "$built" -print -quit)" ]
 }
 
-# One at a time: a second cluster.sh waits for the first one's build. A dead holder's lock is taken over.
+# A second cluster.sh waits for the first one's build. It takes over the lock if the holder has died.
 with_lock() {
   local holder="$root/.flotilla-build" waited=0
   until mkdir "$holder" 2>/dev/null; do
@@ -59,7 +59,7 @@ prepare() {
   up_to_date || build
 }
 
-# A package from the registry has no sources: it comes built, and npm installed what it needs.
+# A package from the registry has no sources: it is prebuilt, and npm has installed its dependencies.
 if [ -d "$root/src" ]; then
   if needs_install || ! up_to_date; then with_lock prepare; fi
 fi

@@ -1,4 +1,4 @@
-/** Owns one broker's process as cluster.sh sees it: its pid file, its signals, whether it answers. */
+/** Manages one broker's process for cluster.sh: pid file, signals and health checks. */
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -23,11 +23,11 @@ export interface LiveBroker extends ProcessState {
   readonly pid: number;
 }
 
-/** What a broker says of itself (GET /status). */
+/** The response to GET /status. */
 export interface BrokerStatus {
   readonly nodeId: number;
   readonly clusterId: string;
-  /** Groups that it leads. */
+  /** The number of Raft groups that it leads. */
   readonly leaders: number;
   readonly ready: boolean;
   /** Why it is not ready. */
@@ -36,7 +36,7 @@ export interface BrokerStatus {
   readonly leaderless?: string;
 }
 
-/** Of pino. */
+/** pino's error level. */
 const ERROR_LEVEL = 50;
 
 export class BrokerProcess {
@@ -59,33 +59,33 @@ export class BrokerProcess {
     return state?.identity === recorded ? { pid, ...state } : undefined;
   }
 
-  /** True if the last process ended without being stopped by cluster.sh: killed, or failed. */
+  /** True if the last process was killed or crashed, rather than stopped by cluster.sh. */
   endedUnasked(): boolean {
     return this.#recorded() !== undefined && this.live() === undefined;
   }
 
-  /** Throws a sentence unless the broker runs; paused counts only if asked for. */
+  /** Throws unless the broker is running. A paused broker is accepted only with `paused`. */
   require(options: { paused?: boolean } = {}): LiveBroker {
     const live = this.live();
     if (live === undefined) throw new ClusterError(`Broker ${this.id} is not running`);
     if (live.stopped && options.paused !== true) {
-      throw new ClusterError(`Broker ${this.id} is paused; ./cluster.sh resume ${this.id} lets it go on`);
+      throw new ClusterError(`Broker ${this.id} is paused; run ./cluster.sh resume ${this.id} first`);
     }
     return live;
   }
 
-  /** Throws if another process has what the broker needs: its data directory, which a broker in another container may use, or a port. */
+  /** Throws if a port or the data directory is in use. A broker in another container may hold the directory. */
   async checkFree(): Promise<void> {
     await (await this.lockData())?.release();
     for (const port of Object.values(this.#files.ports(this.id))) {
       if (await canListen(port)) continue;
       throw new ClusterError(
-        `Port ${port}, which broker ${this.id} needs, is taken by ${portHolder(port) ?? 'another process'}. Stop that, or set FLOTILLA_PORT for this cluster`,
+        `Port ${port}, which broker ${this.id} needs, is taken by ${portHolder(port) ?? 'another process'}. Stop that process, or set FLOTILLA_PORT for this cluster`,
       );
     }
   }
 
-  /** Keeps brokers of other containers from the data directory; undefined if there is none yet. */
+  /** Locks the data directory against brokers in other containers. Undefined if it does not exist yet. */
   async lockData(): Promise<DirectoryLock | undefined> {
     const directory = this.#files.dataDirectory(this.id);
     if (!existsSync(directory)) return undefined;
@@ -93,11 +93,10 @@ export class BrokerProcess {
       return await DirectoryLock.acquire(directory);
     } catch (error) {
       if (!(error instanceof DirectoryLockedError)) throw error;
-      throw new ClusterError(`Broker ${this.id} runs, but was not started from here. ${error.message}`);
+      throw new ClusterError(`Broker ${this.id} is running, but was not started from here. ${error.message}`);
     }
   }
 
-  /** Starts the process, detached from this one. */
   spawn(): void {
     const log = openSync(this.#files.logFile(this.id), 'a');
     this.#logOffset = statSync(this.#files.logFile(this.id)).size;
@@ -122,18 +121,18 @@ export class BrokerProcess {
     }
   }
 
-  /** Whether the process that {@link spawn} started ended. */
+  /** Whether the process started by {@link spawn} has exited. */
   get failed(): boolean {
     return this.#exit !== undefined;
   }
 
-  /** Throws if the process that {@link spawn} started ended, with the last line of its log. */
+  /** Throws if the process started by {@link spawn} has exited, quoting the reason from its log. */
   checkAlive(): void {
     if (this.#exit === undefined) return;
     const line = this.#lastReason();
     const detail = line === undefined ? '' : `: ${line}`;
     throw new ClusterError(
-      `Broker ${this.id} ended while starting (${this.#exit})${detail}\nIts log is ${this.#files.logFile(this.id)}`,
+      `Broker ${this.id} exited during startup (${this.#exit})${detail}\nIts log is ${this.#files.logFile(this.id)}`,
     );
   }
 
@@ -142,7 +141,7 @@ export class BrokerProcess {
     process.kill(pid, signal);
   }
 
-  /** Waits until the process is gone; false if that takes too long. */
+  /** Returns false on timeout. */
   async waitForEnd(timeoutMs: number): Promise<boolean> {
     const end = performance.now() + timeoutMs;
     while (this.live() !== undefined) {
@@ -152,7 +151,7 @@ export class BrokerProcess {
     return true;
   }
 
-  /** Forgets the process, which ended because it was asked to. */
+  /** Removes the pid file after a requested stop. */
   forget(): void {
     rmSync(this.#files.pidFile(this.id), { force: true });
   }
@@ -161,7 +160,7 @@ export class BrokerProcess {
     return (await this.status())?.ready === true;
   }
 
-  /** Undefined if it does not answer in time, or a broker of another cluster does. */
+  /** Undefined if the broker does not respond in time, or if the port belongs to another cluster. */
   async status(): Promise<BrokerStatus | undefined> {
     const answer = await fetchText(this.#files.url(this.id, '/status'), this.#files.httpHeaders);
     if (answer?.status !== 200) return undefined;
@@ -169,7 +168,6 @@ export class BrokerProcess {
     return status.nodeId === this.id && status.clusterId === this.#clusterId() ? status : undefined;
   }
 
-  /** True if clients can connect. */
   acceptsConnections(): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect(this.#files.ports(this.id).kafka, '127.0.0.1');
@@ -183,7 +181,7 @@ export class BrokerProcess {
     });
   }
 
-  /** Waits until `condition` holds; false if that takes too long. Throws if the process ends meanwhile. */
+  /** Returns false on timeout. Throws if the process exits meanwhile. */
   async waitFor(condition: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
     const end = performance.now() + timeoutMs;
     for (;;) {
@@ -194,7 +192,7 @@ export class BrokerProcess {
     }
   }
 
-  /** Of the cluster that the broker's data belongs to; undefined before it is part of one. */
+  /** Read from the data directory. Undefined until the broker has joined a cluster. */
   #clusterId(): unknown {
     try {
       return parse(readFileSync(join(this.#files.dataDirectory(this.id), META_FILE), 'utf8'))['cluster.id'];
@@ -203,7 +201,7 @@ export class BrokerProcess {
     }
   }
 
-  /** Identity of the process as noted at its start. */
+  /** The process identity that was recorded at startup. */
   #recorded(): string | undefined {
     try {
       return readFileSync(this.#files.pidFile(this.id), 'utf8');
@@ -213,16 +211,16 @@ export class BrokerProcess {
     }
   }
 
-  /** The last line that the process logged since {@link spawn}, readable. */
+  /** Considers only what was logged since {@link spawn}. */
   #lastReason(): string | undefined {
     return lastReason(readFileSync(this.#files.logFile(this.id)).subarray(this.#logOffset).toString());
   }
 }
 
-/** What a broker's log says last of why it ended: an error, or plain text, as the sentence of one that does not start is; undefined if there is neither. */
+/** Why a broker exited: the last error or plain-text line in its log. Startup failures are plain text. */
 export function lastReason(log: string): string | undefined {
   for (const line of log.split('\n').reverse()) {
-    // Node writes its version below an error that nobody expected.
+    // Node prints its version after an uncaught error.
     if (line.trim() === '' || line.startsWith('Node.js v')) continue;
     try {
       const { level, msg } = JSON.parse(line) as { level?: number; msg?: string };

@@ -11,7 +11,7 @@ function newDirectory(): string {
   return join(parent, 'certs');
 }
 
-it('gives each broker a certificate for its own hosts, and clients one for none', () => {
+it('issues broker certificates with host names, and client certificates without', () => {
   const directory = newDirectory();
   const options = { brokers: ['one.example.org,10.0.0.1', '::1'], clients: ['alice'], directory };
   expect(makeCerts(options)).toContain('advertised.listeners=SSL://one.example.org:9092');
@@ -26,14 +26,14 @@ it('gives each broker a certificate for its own hosts, and clients one for none'
     expect(read(name).verify(read('ca.pem').publicKey)).toBe(true);
     expect(statSync(join(directory, name)).mode & 0o777).toBe(0o600);
   }
-  expect(() => makeCerts(options)).toThrow('has a CA already');
+  expect(() => makeCerts(options)).toThrow('already contains a CA');
 });
 
 it.each([
   [['one:9092'], ['alice'], 'Leave ports out'],
   [['one,'], ['alice'], 'neither a host name'],
   [['one'], ['../alice'], '--client'],
-])('refuses %s with %s, and writes nothing', (brokers, clients, words) => {
+])('rejects %s with %s, and writes nothing', (brokers, clients, words) => {
   const directory = newDirectory();
   expect(() => makeCerts({ brokers, clients, directory })).toThrow(words);
   expect(existsSync(directory)).toBe(false);

@@ -1,4 +1,4 @@
-/** `cluster.sh certs`: keys and certificates for trying TLS on several machines, before a real CA is asked for any. */
+/** `cluster.sh certs`: keys and certificates for trying TLS on several machines without a real CA. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
@@ -9,19 +9,19 @@ const HOST_NAME = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/i;
 const USER_NAME = /^\w[\w.@-]*$/;
 
 export interface CertsOptions {
-  /** Of each broker: all names and addresses under which it is reached, with commas between them. */
+  /** For each broker, its host names and addresses, separated by commas. */
   readonly brokers: readonly string[];
   readonly clients: readonly string[];
   readonly directory: string;
 }
 
-/** Writes the files, and gives what is to be said. */
+/** Writes the files and returns the instructions to print. */
 export function makeCerts(options: CertsOptions): string {
   const directory = resolve(options.directory);
   const brokers = options.brokers.map((names) => names.split(','));
   refuseNames(brokers.flat(), options.clients);
   if (existsSync(join(directory, 'ca.pem'))) {
-    throw new ClusterError(`${directory} has a CA already. Name another directory with --out, or delete that one`);
+    throw new ClusterError(`${directory} already contains a CA. Delete it, or choose another directory with --out`);
   }
   const authority = new TestAuthority();
   mkdirSync(directory, { recursive: true, mode: 0o700 });

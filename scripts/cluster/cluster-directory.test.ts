@@ -23,7 +23,7 @@ describe('clusterDirectory()', () => {
     expect(clusterDirectory({ ...environment, FLOTILLA_DIR: '/a' }, root)).toBe('/a');
   });
 
-  it('finds the cluster that an earlier version made in the package', () => {
+  it('finds a cluster that an earlier version created in the package', () => {
     makeInPackage();
     expect(clusterDirectory(environment, root)).toBe(join(root, '.flotilla'));
     expect(isInPackage(environment, root)).toBe(true);
@@ -34,17 +34,17 @@ describe('clusterDirectory()', () => {
 });
 
 describe('moveOutOfPackage()', () => {
-  it('moves that cluster home', () => {
+  it('moves the cluster to the home directory', () => {
     makeInPackage();
     expect(moveOutOfPackage(environment, root)).toContain(`to ${join(home, 'flotilla')}`);
     expect(existsSync(join(home, 'flotilla', 'cluster.json'))).toBe(true);
     expect(clusterDirectory(environment, root)).toBe(join(home, 'flotilla'));
   });
 
-  it('overwrites no other cluster, and says what to do', () => {
+  it('does not overwrite another cluster, and says what to do', () => {
     makeInPackage();
     mkdirSync(join(home, 'flotilla'), { recursive: true });
-    expect(moveOutOfPackage(environment, root)).toContain('set FLOTILLA_DIR to its new place');
+    expect(moveOutOfPackage(environment, root)).toContain('set FLOTILLA_DIR to the new location');
     expect(clusterDirectory(environment, root)).toBe(join(root, '.flotilla'));
   });
 });

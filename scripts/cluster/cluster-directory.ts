@@ -1,6 +1,7 @@
 /**
- * Where a cluster lives that FLOTILLA_DIR says nothing of: beside the sources in a clone, else in the user's home. An installed package is no place for data, as npm deletes it with the package at every
- * upgrade. Earlier versions kept it there; such a cluster is found, and moves home when it is started.
+ * The cluster directory when FLOTILLA_DIR is not set: beside the sources in a clone, otherwise in the user's home,
+ * because npm deletes an installed package's directory at every upgrade. A cluster that an earlier version created in
+ * the package is still found, and is moved at its next start.
  */
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -11,12 +12,11 @@ export function clusterDirectory(environment: NodeJS.ProcessEnv, root: string): 
   return isClone(root) || isInPackage(environment, root) ? join(root, '.flotilla') : homeClusterDirectory(environment);
 }
 
-/** Whether the cluster lies in an installed package. */
 export function isInPackage(environment: NodeJS.ProcessEnv, root: string): boolean {
   return !isSet(environment.FLOTILLA_DIR) && !isClone(root) && existsSync(join(root, '.flotilla', 'cluster.json'));
 }
 
-/** Moves the cluster that {@link isInPackage}, of which nothing runs. Returns what to tell the user. */
+/** The cluster must be stopped. Returns a message for the user. */
 export function moveOutOfPackage(environment: NodeJS.ProcessEnv, root: string): string {
   const from = join(root, '.flotilla');
   const to = homeClusterDirectory(environment);
@@ -24,9 +24,9 @@ export function moveOutOfPackage(environment: NodeJS.ProcessEnv, root: string): 
     if (existsSync(to)) throw new Error(`${to} exists`);
     mkdirSync(dirname(to), { recursive: true });
     renameSync(from, to);
-    return `The cluster moved from ${from} to ${to}: npm deletes what lies in a package when it is upgraded`;
+    return `Moved the cluster from ${from} to ${to}, because npm deletes a package's directory on upgrade`;
   } catch (error) {
-    return `The cluster in ${from} will be deleted when npm upgrades the package. Stop it, move that directory, and set FLOTILLA_DIR to its new place. It could not be moved to ${to}: ${(error as Error).message}`;
+    return `The cluster in ${from} will be deleted when npm upgrades the package. Stop it, move that directory, and set FLOTILLA_DIR to the new location. It could not be moved to ${to}: ${(error as Error).message}`;
   }
 }
 

@@ -1,4 +1,4 @@
-/** Why a command did not do what it says; the message is the sentence to print. */
+/** An expected failure of a command. The message is printed for the user. */
 export class ClusterError extends Error {
   override name = 'ClusterError';
 }

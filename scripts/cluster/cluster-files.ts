@@ -1,7 +1,4 @@
-/**
- * Owns where a cluster lives: its directory (FLOTILLA_DIR), its ports (FLOTILLA_PORT), what was decided at its first start
- * (cluster.json), and the properties of each broker.
- */
+/** A local cluster's directory (FLOTILLA_DIR), ports (FLOTILLA_PORT), manifest and broker properties. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +15,7 @@ export const NODES_DEFAULT = LOCAL_NODES_DEFAULT;
 export const NODES_MAX = LOCAL_NODES_MAX;
 const HOST = '127.0.0.1';
 
-/** What cluster.sh itself decides for each broker. */
+/** Properties that cluster.sh sets for each broker, and users cannot override. */
 const OWN_PROPERTIES = new Set([
   'node.id',
   'listeners',
@@ -33,12 +30,12 @@ const OWN_PROPERTIES = new Set([
 /** cluster.json */
 interface Manifest {
   readonly nodes: number;
-  /** At the first start, if brokers were added since. */
+  /** The broker count at the first start, if it has changed since. */
   readonly firstNodes?: number;
   readonly port: number;
-  /** KEY=VALUE of all starts so far. */
+  /** The KEY=VALUE arguments of all starts so far. */
   readonly properties: Readonly<Record<string, string>>;
-  /** Clients log in over TLS. */
+  /** Clients authenticate with SASL over TLS. */
   readonly secure?: boolean;
 }
 
@@ -54,7 +51,7 @@ export class ClusterFiles {
   readonly port: number;
   readonly properties: Readonly<Record<string, string>>;
   readonly #firstNodes: number;
-  /** Undefined: the cluster is open to everybody on this machine. */
+  /** Undefined if the cluster has no authentication. */
   readonly secure: SecureCluster | undefined;
 
   private constructor(directory: string, manifest: Manifest) {
@@ -70,7 +67,6 @@ export class ClusterFiles {
     return clusterDirectory(environment, REPOSITORY);
   }
 
-  /** The cluster that exists; undefined if there is none. */
   static find(environment: NodeJS.ProcessEnv): ClusterFiles | undefined {
     const directory = ClusterFiles.directoryOf(environment);
     const path = join(directory, 'cluster.json');
@@ -79,7 +75,7 @@ export class ClusterFiles {
     const port = portIn(environment);
     if (port !== undefined && port !== manifest.port) {
       throw new ClusterError(
-        `The cluster in ${directory} has its ports from ${manifest.port} on, but FLOTILLA_PORT is ${port}; for a second cluster set FLOTILLA_DIR too`,
+        `The ports of the cluster in ${directory} start at ${manifest.port}, but FLOTILLA_PORT is ${port}; for a second cluster set FLOTILLA_DIR too`,
       );
     }
     return new ClusterFiles(directory, manifest);
@@ -89,11 +85,11 @@ export class ClusterFiles {
     const files = ClusterFiles.find(environment);
     if (files !== undefined) return files;
     throw new ClusterError(
-      `There is no cluster in ${ClusterFiles.directoryOf(environment)}; ./cluster.sh start makes one`,
+      `There is no cluster in ${ClusterFiles.directoryOf(environment)}; create one with ./cluster.sh start`,
     );
   }
 
-  /** The cluster as it shall be from this start on; nothing is written yet. */
+  /** Computes the cluster's configuration for this start, without writing anything. */
   static plan(
     environment: NodeJS.ProcessEnv,
     wish: {
@@ -106,12 +102,12 @@ export class ClusterFiles {
     const existing = ClusterFiles.find(environment);
     if (existing !== undefined && wish.nodes !== undefined && wish.nodes < existing.nodes && !wish.mayShrink) {
       throw new ClusterError(
-        `The cluster in ${existing.directory} has ${existing.nodes} brokers, and it can only get more, unless it runs and flotilla decommission has removed the last ones; ./cluster.sh wipe deletes it with its data`,
+        `The cluster in ${existing.directory} has ${existing.nodes} brokers. To shrink it, keep it running and first remove the highest-numbered brokers with flotilla decommission; ./cluster.sh wipe deletes it with its data`,
       );
     }
     if (existing !== undefined && wish.secure === true && existing.secure === undefined) {
       throw new ClusterError(
-        `The cluster in ${existing.directory} was made without --secure, so it has no users; ./cluster.sh wipe deletes it with its data`,
+        `The cluster in ${existing.directory} was created without --secure, so it has no users; ./cluster.sh wipe deletes it with its data`,
       );
     }
     return new ClusterFiles(ClusterFiles.directoryOf(environment), {
@@ -130,13 +126,13 @@ export class ClusterFiles {
     return Array.from({ length: this.nodes }, (_, i) => i + 1);
   }
 
-  /** Also of brokers that have left the cluster, whose directories stay until it is wiped. */
+  /** Includes brokers that have left the cluster, whose directories remain until it is wiped. */
   get storedIds(): number[] {
     const all = Array.from({ length: NODES_MAX }, (_, i) => i + 1);
     return all.filter((id) => id <= this.nodes || existsSync(this.propertiesFile(id)));
   }
 
-  /** Brokers that voted on metadata at first: 1, 3 or 5. Those that are added find the cluster there. */
+  /** The 1, 3 or 5 initial metadata voters. Brokers added later join through them. */
   get voters(): number[] {
     return [1, 2, 3, 4, 5].slice(0, this.#firstNodes >= 5 ? 5 : this.#firstNodes >= 3 ? 3 : 1);
   }
@@ -159,7 +155,6 @@ export class ClusterFiles {
     return `http://${HOST}:${this.ports(id).http}${path}`;
   }
 
-  /** What the brokers want to be shown over HTTP. */
   get httpHeaders(): Record<string, string> {
     const token = this.properties['http.token'];
     return token === undefined ? {} : { authorization: `Bearer ${token}` };
@@ -185,7 +180,6 @@ export class ClusterFiles {
     return join(this.brokerDirectory(id), 'broker.pid');
   }
 
-  /** Throws unless `id` is one of this cluster's brokers. */
   checkId(id: number): void {
     if (id > this.nodes) {
       throw new ClusterError(
@@ -201,7 +195,7 @@ export class ClusterFiles {
     for (const id of this.ids) {
       mkdirSync(this.brokerDirectory(id), { recursive: true });
       const text = `${stringify(this.#brokerProperties(id), { lineWidth: null })}\n`;
-      // Passwords may be in it.
+      // The file may contain passwords.
       writeFileSync(this.propertiesFile(id), text, { mode: 0o600 });
     }
     const { nodes, port, properties } = this;
@@ -241,9 +235,9 @@ export function parseProperties(args: readonly string[]): Record<string, string>
     if (match === null) throw new ClusterError(`"${arg}" is not KEY=VALUE`);
     const [, key, value] = match as unknown as [string, string, string];
     if (key === 'http.security.protocol') {
-      throw new ClusterError(`${key} is not possible here: cluster.sh asks the brokers over plain HTTP`);
+      throw new ClusterError(`${key} is not supported here: cluster.sh queries the brokers over plain HTTP`);
     }
-    if (OWN_PROPERTIES.has(key)) throw new ClusterError(`${key} is set by cluster.sh itself, for each broker`);
+    if (OWN_PROPERTIES.has(key)) throw new ClusterError(`${key} is set by cluster.sh and cannot be overridden`);
     properties[key] = value;
   }
   return properties;
@@ -259,7 +253,7 @@ export function parseNodes(text: string): number {
 
 export function parseId(text: string): number {
   const id = Number(text);
-  if (!Number.isInteger(id) || id < 1) throw new ClusterError(`"${text}" is not the number of a broker`);
+  if (!Number.isInteger(id) || id < 1) throw new ClusterError(`"${text}" is not a broker id`);
   return id;
 }
 

@@ -36,7 +36,7 @@ const plan = (nodes?: number, properties: Record<string, string> = {}) =>
   ClusterFiles.plan(environment, { nodes, properties });
 
 describe('ClusterFiles', () => {
-  it('gives each broker properties that it can start with', () => {
+  it('writes valid properties for each broker', () => {
     for (const [nodes, voters, replicas] of [
       [1, 1, 1],
       [2, 1, 2],
@@ -54,7 +54,7 @@ describe('ClusterFiles', () => {
         expect(config['raft.listener'].port).toBe(21_500 + id - 1);
         expect(config['http.listener'].port).toBe(21_600 + id - 1);
         expect(config['controller.quorum.voters']).toHaveLength(voters);
-        // A broker that keeps running while the cluster grows follows the number of brokers.
+        // The default replication factor follows the broker count, without a restart.
         for (const name of REPLICATION_FACTORS) {
           expect([replicationFactor(config, name, nodes), replicationFactor(config, name, 7)]).toEqual([replicas, 3]);
         }
@@ -64,7 +64,7 @@ describe('ClusterFiles', () => {
     }
   });
 
-  it('keeps properties for later starts, and lets later ones win over earlier ones and defaults', () => {
+  it('keeps properties across starts, with later values overriding earlier ones and defaults', () => {
     plan(3, { 'log.level': 'debug', 'default.replication.factor': '1' }).write();
     plan(undefined, { 'log.level': 'warn' }).write();
     const files = ClusterFiles.open(environment);
@@ -72,26 +72,26 @@ describe('ClusterFiles', () => {
     expect(properties).toMatchObject({ 'log.level': 'warn', 'default.replication.factor': '1' });
   });
 
-  it('gets more brokers and never fewer, and has one range of ports for life', () => {
+  it('can grow but not shrink, and keeps its port range', () => {
     plan(1).write();
     expect(plan().nodes).toBe(1);
     plan(3).write();
-    expect(() => plan(1)).toThrow('has 3 brokers, and it can only get more');
+    expect(() => plan(1)).toThrow('has 3 brokers. To shrink it, keep it running');
     const { config } = parseBrokerConfig(readFileSync(plan().propertiesFile(3), 'utf8'));
     expect(config['controller.quorum.voters']).toHaveLength(1);
     environment.FLOTILLA_PORT = '21450';
-    expect(() => plan()).toThrow('has its ports from 21400 on, but FLOTILLA_PORT is 21450');
+    expect(() => plan()).toThrow('start at 21400, but FLOTILLA_PORT is 21450');
     environment.FLOTILLA_PORT = undefined;
     expect(plan().port).toBe(21_400);
   });
 
-  it('keeps its first voters when brokers have left', () => {
+  it('keeps its initial voters after brokers have left', () => {
     plan(5).write();
     ClusterFiles.plan(environment, { nodes: 4, properties: {}, mayShrink: true }).write();
     expect(plan()).toMatchObject({ ids: [1, 2, 3, 4], voters: [1, 2, 3, 4, 5], storedIds: [1, 2, 3, 4, 5] });
   });
 
-  it('makes a secure cluster once, with keys and passwords for its owner only', () => {
+  it('creates a secure cluster once, with keys and passwords that only the owner can read', () => {
     const secure = () => ClusterFiles.plan(environment, { nodes: undefined, properties: {}, secure: true });
     const files = secure();
     files.write();
@@ -114,22 +114,22 @@ describe('ClusterFiles', () => {
 
     environment.FLOTILLA_DIR = join(directory, 'open');
     plan().write();
-    expect(secure).toThrow('was made without --secure');
+    expect(secure).toThrow('was created without --secure');
   });
 
-  it('writes nothing before it is asked to, and says where there is no cluster', () => {
+  it('writes nothing while planning, and names the directory when there is no cluster', () => {
     plan(3);
     expect(existsSync(join(directory, 'c'))).toBe(false);
     expect(() => ClusterFiles.open(environment)).toThrow(`There is no cluster in ${join(directory, 'c')}`);
   });
 
-  it('refuses numbers, ports and properties that make no sense', () => {
+  it('rejects invalid numbers, ports and properties', () => {
     expect(() => plan(3).checkId(4)).toThrow('There is no broker 4');
     expect(() => parseNodes('0')).toThrow('--nodes 0');
     expect(() => parseNodes('101')).toThrow('1 to 100');
     expect(() => parseId('1.5')).toThrow('"1.5"');
     expect(() => parseProperties(['a'])).toThrow('"a" is not KEY=VALUE');
-    expect(() => parseProperties(['log.dirs=/tmp'])).toThrow('log.dirs is set by cluster.sh itself');
+    expect(() => parseProperties(['log.dirs=/tmp'])).toThrow('log.dirs is set by cluster.sh and cannot be overridden');
     expect(parseProperties(['a.b=c=d', 'e='])).toEqual({ 'a.b': 'c=d', e: '' });
     environment.FLOTILLA_PORT = 'x';
     expect(() => plan()).toThrow('FLOTILLA_PORT=x');
@@ -137,7 +137,7 @@ describe('ClusterFiles', () => {
 });
 
 describe('BrokerProcess', () => {
-  it('takes no other process for its own when a pid was reused', () => {
+  it('ignores another process that has reused the pid', () => {
     const files = plan(1);
     files.write();
     const broker = new BrokerProcess(files, 1);
@@ -153,14 +153,14 @@ describe('BrokerProcess', () => {
     expect(broker.endedUnasked()).toBe(false);
   });
 
-  it('sees a process run, freeze and end', async () => {
+  it('detects whether a process is running, paused or gone', async () => {
     const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], { stdio: 'ignore' });
     const pid = child.pid as number;
     const files = plan(1);
     files.write();
     writeFileSync(files.pidFile(1), inspectProcess(pid)?.identity as string);
     const broker = new BrokerProcess(files, 1);
-    // The process is a copy of this one's shell until it has started for good.
+    // Until exec completes, the child is still a copy of its parent.
     while (broker.require().rssBytes <= 2 ** 20) await new Promise((resolve) => setTimeout(resolve, 1));
     broker.signal('SIGSTOP');
     while (broker.live()?.stopped !== true) await new Promise((resolve) => setTimeout(resolve, 1));
@@ -186,13 +186,13 @@ describe('BrokerProcess beside another cluster', () => {
     return new BrokerProcess(files, 1);
   };
 
-  it('does not start where a port is taken, and says by whom', async () => {
+  it('does not start if a port is taken, and names the process', async () => {
     await expect(brokerWith('kafka').checkFree()).rejects.toThrow(
       `Port ${environment.FLOTILLA_PORT}, which broker 1 needs, is taken by process ${process.pid} (`,
     );
   });
 
-  it('takes no other broker for ready', async () => {
+  it('does not count a broker of another cluster as ready', async () => {
     const broker = brokerWith('http');
     expect(await broker.isReady()).toBe(false);
     const data = join(directory, 'c', 'broker-1', 'data');
@@ -203,24 +203,24 @@ describe('BrokerProcess beside another cluster', () => {
     expect(await broker.isReady()).toBe(true);
   });
 
-  it('does not start, or delete, what a broker in another container uses', async () => {
+  it('does not use or delete a data directory that a broker in another container holds', async () => {
     const files = plan(1);
     files.write();
     const lock = await DirectoryLock.acquire(files.dataDirectory(1));
     await expect(new BrokerProcess(files, 1).checkFree()).rejects.toThrow(
-      'Broker 1 runs, but was not started from here',
+      'Broker 1 is running, but was not started from here',
     );
     await lock.release();
     await (await new BrokerProcess(files, 1).lockData())?.release();
   });
 });
 
-describe('what people read', () => {
-  it('says why a broker ended: its last error, or the sentence of one that does not start, which comes after errors that it logged', () => {
+describe('human-readable output', () => {
+  it('finds why a broker exited: its last logged error, or a startup failure printed after it', () => {
     const line = (level: number, msg: string) => JSON.stringify({ level, msg });
-    const damaged = line(50, 'A flush in the WAL is damaged');
-    expect(lastReason([line(50, 'old'), damaged, line(30, 'Member of the cluster')].join('\n'))).toBe(
-      'A flush in the WAL is damaged',
+    const damaged = line(50, 'A flush in the WAL is corrupt');
+    expect(lastReason([line(50, 'old'), damaged, line(30, 'Joined the cluster')].join('\n'))).toBe(
+      'A flush in the WAL is corrupt',
     );
     expect(lastReason(`${damaged}\nThis broker needs an empty data directory\n`)).toBe(
       'This broker needs an empty data directory',
@@ -250,7 +250,7 @@ describe('what people read', () => {
     ]);
   });
 
-  it('turns a JSON log line into words and leaves others alone', () => {
+  it('formats JSON log lines and leaves other lines unchanged', () => {
     expect(readable('{"level":40,"time":0,"pid":1,"hostname":"h","peer":2,"msg":"Link is down"}')).toBe(
       '00:00:00.000 warn  Link is down peer=2',
     );

@@ -1,4 +1,4 @@
-/** The process of a cluster's console. It ends by itself when the cluster's directory no longer names it. */
+/** The console process of a local cluster. It exits when the pid file no longer names it. */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { ConsoleBundle, ConsoleOptions } from '../../src/cli/console.ts';

@@ -1,4 +1,4 @@
-/** Owns the console of a cluster as cluster.sh sees it. Nothing that goes wrong with it fails a command. */
+/** Manages the console process for cluster.sh. A console failure never fails a command. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { type ClusterFiles, REPOSITORY } from './cluster-files.ts';
 import { inspectProcess } from './process-identity.ts';
 
 const PROGRAM = join(REPOSITORY, 'dist', 'scripts', 'cluster', 'console-main.js');
-/** The last of the 300 ports that a cluster may use, so that it takes none from the next cluster. */
+/** The last of the cluster's 300 ports, so that it cannot collide with the next cluster. */
 const PORT_OFFSET = 299;
 const START_TIMEOUT_MS = 15_000;
 const ANSWER_TIMEOUT_S = 15;
@@ -32,12 +32,12 @@ export class ConsoleProcess {
     return inspectProcess(pid)?.identity === identity ? { pid, url } : undefined;
   }
 
-  /** Unless it runs. Gives its address, or says where to look. */
+  /** Starts the console unless it is running. Returns its URL, or a pointer to its log on failure. */
   async start(): Promise<string> {
     return this.live()?.url ?? this.#spawn().catch(() => `did not start, see ${this.#logFile}`);
   }
 
-  /** It keeps nothing that would have to be finished. */
+  /** SIGKILL is safe, because the console has no state to save. */
   stop(): void {
     const live = this.live();
     if (live !== undefined) process.kill(live.pid, 'SIGKILL');
@@ -69,7 +69,7 @@ export class ConsoleProcess {
     try {
       const signal = AbortSignal.timeout(START_TIMEOUT_MS);
       const [url] = await Promise.race([once(child, 'message', { signal }), once(child, 'exit')]);
-      if (typeof url !== 'string') throw new Error('The console ended');
+      if (typeof url !== 'string') throw new Error('The console exited');
       writeFileSync(this.#pidFile, `${inspectProcess(child.pid!)?.identity}\n${url}`);
       return url;
     } finally {

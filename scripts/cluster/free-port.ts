@@ -1,12 +1,12 @@
-/** Ports for a cluster beside the user's. */
+/** Finds ports for an extra cluster that does not collide with the user's. */
 import { createServer } from 'node:net';
 
 const PORT_FIRST = 21_092;
 const PORT_STEP = 1000;
-/** Where Linux begins to give ports to clients: one of them could take a broker's between its kill and its start. */
+/** The start of Linux's ephemeral port range, where a client could take a broker's port during a restart. */
 export const CLIENT_PORT_FIRST = 32_768;
 
-/** A FLOTILLA_PORT from which on all ports of `nodes` brokers are free; rejects if there is none. */
+/** A FLOTILLA_PORT for which all ports of `nodes` brokers are free. Rejects if there is none. */
 export async function findFreePort(nodes: number): Promise<number> {
   for (let port = PORT_FIRST; port + PORT_STEP <= CLIENT_PORT_FIRST; port += PORT_STEP)
     if (await isFree(port, nodes)) return port;
@@ -22,7 +22,6 @@ async function isFree(port: number, nodes: number): Promise<boolean> {
   return true;
 }
 
-/** Whether nobody listens on this port of 127.0.0.1 at the moment. */
 export function canListen(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

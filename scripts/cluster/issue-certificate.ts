@@ -1,6 +1,4 @@
-/**
- * Makes X.509 certificates (RFC 5280) with keys on the curve P-256, for clusters on one machine and for tests. A real cluster gets its certificates from the CA of its operators.
- */
+/** Issues X.509 certificates (RFC 5280) with P-256 keys, for local clusters and tests only. */
 import {
   createHash,
   createPrivateKey,
@@ -13,7 +11,7 @@ import {
 import { isIPv4, isIPv6 } from 'node:net';
 import { childrenOf, readBer } from '../../src/node/key-stores/ber.ts';
 
-/** PEM texts. */
+/** Both in PEM format. */
 export interface Issued {
   readonly certificate: string;
   readonly key: string;
@@ -22,13 +20,13 @@ export interface Issued {
 export interface CertificateOptions {
   /** From the most general attribute to the name: `[['O', 'Example'], ['CN', 'alice']]`. */
   readonly subject: readonly (readonly [attribute: keyof typeof ATTRIBUTES, value: string])[];
-  /** Host names and addresses that it proves. */
+  /** Subject alternative names: host names and IP addresses. */
   readonly hosts?: readonly string[];
-  /** Undefined: it signs itself and is a CA. */
+  /** Undefined for a self-signed CA. */
   readonly issuer?: Issued;
   /** With an issuer, makes an intermediate CA. */
   readonly isCa?: boolean;
-  /** It does not serve as a client's certificate. */
+  /** Omits the clientAuth key usage. */
   readonly isServerOnly?: boolean;
   readonly validFromMs: number;
   readonly validToMs: number;
@@ -56,7 +54,6 @@ export function issueCertificate(options: CertificateOptions): Issued {
   return { certificate: pem('CERTIFICATE', signWith(issuer?.key ?? key, signed)), key };
 }
 
-/** A revocation list of a CA. */
 export function issueRevocationList(
   issuer: Issued,
   revoked: readonly Issued[],
@@ -92,7 +89,7 @@ function extensions(options: CertificateOptions, publicKeyInfo: Buffer): Buffer[
   const critical = der(0x01, Buffer.from([0xff]));
   const extension = (id: string, value: Buffer, ...flags: Buffer[]) =>
     sequence(objectId(id), ...flags, der(0x04, value));
-  // Bits from the left: 0 signs, 5 signs certificates, 6 signs revocation lists.
+  // Key usage bits from the left: 0 digitalSignature, 5 keyCertSign, 6 cRLSign.
   const usage = isCa ? Buffer.from([1, 0b0000_0110]) : Buffer.from([7, 0b1000_0000]);
   return [
     extension('2.5.29.19', isCa ? sequence(critical) : sequence(), critical),
@@ -134,7 +131,7 @@ function ipv6Bytes(text: string): Buffer {
   return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex');
 }
 
-/** Two digits of the year until 2049, four from then on. */
+/** UTCTime (two-digit year) until 2049, GeneralizedTime after that. */
 function time(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replace(/\.\d+|\D/g, '');
   return digits < '2050' ? der(0x17, Buffer.from(`${digits.slice(2)}Z`)) : der(0x18, Buffer.from(`${digits}Z`));

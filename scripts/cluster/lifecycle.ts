@@ -1,4 +1,4 @@
-/** The commands that change what runs: start, kill, pause, resume, restart, stop, wipe. Each throws a ClusterError when it did not do what it says. */
+/** The commands start, kill, pause, resume, restart, stop and wipe. Each throws a ClusterError on failure. */
 import { existsSync, rmdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { DOCTOR } from '../../src/admin-api/doctor.ts';
@@ -19,15 +19,15 @@ const READY_TIMEOUT_MS = 60_000;
 const LEVEL_TIMEOUT_S = 30;
 const STOP_TIMEOUT_MS = 30_000;
 const KILL_TIMEOUT_MS = 10_000;
-/** An election takes less; after that the brokers that are not running are what is missing. */
+/** Longer than an election. A group that is still leaderless after this needs the brokers that are not running. */
 const LEADERLESS_MS = 5_000;
 
 export async function start(options: {
   nodes: number | undefined;
   properties: Readonly<Record<string, string>>;
-  /** The feature level stays where it is, so that an older version can still open the data. */
+  /** Do not raise the feature level, so that an older version can still open the data. */
   keepsLevel: boolean;
-  /** Clients log in over TLS; of a new cluster only. */
+  /** Require SASL over TLS. Applies only to a new cluster. */
   secure: boolean;
   hasConsole: boolean;
 }): Promise<void> {
@@ -44,7 +44,7 @@ export async function start(options: {
   }
   const missing = all.filter((broker) => broker.live() === undefined);
   if (missing.length < all.length && Object.keys(options.properties).length > 0) {
-    throw new ClusterError('Properties are given, but brokers are running that would not take them; stop them first');
+    throw new ClusterError('Properties cannot be changed while brokers are running; stop them first');
   }
   for (const broker of missing) await broker.checkFree();
   if (missing.length > 0 || wish.mayShrink) files.write();
@@ -53,10 +53,10 @@ export async function start(options: {
     await startBrokers(missing);
     await waitUntilReady(all, 'in the cluster');
   } catch (error) {
-    // Half a cluster helps nobody. One that is only late stays, so that one can look at it.
+    // Do not leave half a cluster running after a failure. A merely slow one stays up for inspection.
     if (missing.some((broker) => broker.failed)) {
       await stopBrokers(missing.filter((broker) => broker.live() !== undefined));
-      // What it failed with, a bad property perhaps, shall not make every later start fail too.
+      // Roll back the properties, so that a bad one does not break every later start.
       before.write();
     }
     throw error;
@@ -73,7 +73,7 @@ export async function start(options: {
   if (!options.keepsLevel) await raiseLevel(files);
 }
 
-/** Those above `nodes`, if all of them are stopped and the cluster has forgotten them. */
+/** The ids above `nodes`, provided that all these brokers are stopped and unregistered. */
 async function retiredBrokers(nodes: number | undefined): Promise<number[]> {
   const files = ClusterFiles.find(process.env);
   if (files === undefined || nodes === undefined || nodes >= files.nodes) return [];
@@ -96,7 +96,7 @@ async function raiseLevel(files: ClusterFiles): Promise<void> {
   const { before, now, refusal } = await withClient(connectionTo(files), raiseFeatureLevel);
   if (refusal !== undefined) print(`  The feature level stays at ${now}: ${refusal}\n`);
   else if (now > before) {
-    print(`  The feature level was raised from ${before} to ${now}: older versions cannot open this data any more\n`);
+    print(`  The feature level was raised from ${before} to ${now}: older versions can no longer open this data\n`);
   }
 }
 
@@ -113,11 +113,13 @@ export async function restart(id: number): Promise<void> {
   await startBrokers([broker]);
   progress(`Waiting for broker ${id} ...`);
   if (!(await broker.waitFor(() => broker.acceptsConnections(), READY_TIMEOUT_MS))) {
-    throw new ClusterError(`Broker ${id} runs but accepted no connection within ${READY_TIMEOUT_MS / 1000} s`);
+    throw new ClusterError(
+      `Broker ${id} is running but did not accept a connection within ${READY_TIMEOUT_MS / 1000} s`,
+    );
   }
   const state = hasQuorum(files)
     ? await waitForWhatCanBe(broker, files)
-    : 'accepts connections, and waits for a quorum of the cluster';
+    : 'accepts connections, and is waiting for a quorum';
   progress('');
   print(`Broker ${id} ${state} ${style('dim', `(${seconds(performance.now() - begin)})`)}`);
 }
@@ -130,7 +132,7 @@ async function leavePackage(): Promise<void> {
   for (const lock of locks) await lock.release();
 }
 
-/** Waits until the broker is ready, or until what is missing can only come with brokers that do not run. Says which. */
+/** Waits until the broker is ready, or is blocked only by brokers that are not running. Returns its state as text. */
 async function waitForWhatCanBe(broker: BrokerProcess, files: ClusterFiles): Promise<string> {
   let leaderlessSince: number | undefined;
   let last: BrokerStatus | undefined;
@@ -149,7 +151,7 @@ async function waitForWhatCanBe(broker: BrokerProcess, files: ClusterFiles): Pro
   const what = last?.leaderless;
   if (what === undefined) return 'is ready';
   const absent = absentBrokers(files);
-  return `serves what it can: ${what.charAt(0).toLowerCase()}${what.slice(1)} has no known leader while ${brokers(absent)} ${absent.length === 1 ? 'is' : 'are'} not running`;
+  return `is partly available: ${what.charAt(0).toLowerCase()}${what.slice(1)} has no known leader while ${brokers(absent)} ${absent.length === 1 ? 'is' : 'are'} not running`;
 }
 
 function absentBrokers(files: ClusterFiles): number[] {
@@ -161,7 +163,7 @@ export async function kill(ids: readonly number[]): Promise<void> {
   for (const broker of chosen) broker.signal('SIGKILL');
   for (const broker of chosen) {
     if (!(await broker.waitForEnd(KILL_TIMEOUT_MS))) {
-      throw new ClusterError(`Broker ${broker.id} got SIGKILL but is still there`);
+      throw new ClusterError(`Broker ${broker.id} is still running after SIGKILL`);
     }
   }
   print(`${capital(brokers(ids))} killed`);
@@ -182,7 +184,7 @@ export function resume(ids: readonly number[]): void {
   print(`${capital(brokers(ids))} resumed`);
 }
 
-/** Without ids: all that run. */
+/** Stops all running brokers if `ids` is empty. */
 export async function stop(ids: readonly number[]): Promise<void> {
   if (ids.length > 0) {
     await stopBrokers(choose(ids, { paused: true }));
@@ -202,26 +204,26 @@ export async function wipe(): Promise<void> {
     throw new ClusterError('Nothing was deleted');
   }
   const running = runningBrokers(files);
-  // Nothing of theirs is kept, so nothing needs to be finished.
+  // The data is about to be deleted, so no graceful shutdown is needed.
   for (const broker of running) broker.signal('SIGKILL');
   for (const broker of running) {
     if (!(await broker.waitForEnd(KILL_TIMEOUT_MS))) {
-      throw new ClusterError(`Broker ${broker.id} got SIGKILL but is still there; nothing was deleted`);
+      throw new ClusterError(`Broker ${broker.id} is still running after SIGKILL; nothing was deleted`);
     }
   }
-  // The locks end with this process.
+  // The locks are released when this process exits.
   await lockAll(files);
   new ConsoleProcess(files).wipe();
   for (const id of files.storedIds) rmSync(files.brokerDirectory(id), { recursive: true, force: true });
   if (files.secure !== undefined) rmSync(files.secure.directory, { recursive: true, force: true });
   rmSync(join(files.directory, 'cluster.json'), { force: true });
   removeIfEmpty(files.directory);
-  print(`The cluster in ${files.directory} is deleted`);
+  print(`Deleted the cluster in ${files.directory}`);
 }
 
 async function startBrokers(all: readonly BrokerProcess[]): Promise<void> {
   for (const broker of all) broker.spawn();
-  // A process that could not even be spawned says so in the next turn.
+  // A spawn failure is reported in the next turn of the event loop.
   await new Promise((resolve) => setImmediate(resolve));
   for (const broker of all) broker.checkAlive();
 }
@@ -249,7 +251,7 @@ async function waitUntilReady(all: readonly BrokerProcess[], what: string): Prom
 async function stopBrokers(all: readonly BrokerProcess[]): Promise<void> {
   for (const broker of all) {
     broker.signal('SIGTERM');
-    // A paused process takes the signal only when it goes on.
+    // A paused process handles the signal only after it is resumed.
     if (broker.live()?.stopped === true) broker.signal('SIGCONT');
   }
   progress('Stopping ...');
@@ -264,7 +266,7 @@ async function stopBrokers(all: readonly BrokerProcess[]): Promise<void> {
   }
 }
 
-/** The brokers with these ids, all checked before anything is done to one. */
+/** Validates all ids first, so that a command does not stop halfway. */
 function choose(ids: readonly number[], options: { paused?: boolean } = {}): BrokerProcess[] {
   const files = ClusterFiles.open(process.env);
   return ids.map((id) => {
@@ -279,13 +281,12 @@ function runningBrokers(files: ClusterFiles): BrokerProcess[] {
   return files.ids.map((id) => new BrokerProcess(files, id)).filter((broker) => broker.live() !== undefined);
 }
 
-/** The data directories that there are. Throws if a broker that cannot be seen from here uses one. */
+/** Locks all existing data directories. Throws if a broker in another container holds one. */
 async function lockAll(files: ClusterFiles): Promise<DirectoryLock[]> {
   const locks = await Promise.all(files.storedIds.map((id) => new BrokerProcess(files, id).lockData()));
   return locks.filter((lock) => lock !== undefined);
 }
 
-/** Whether enough metadata voters run for the cluster to answer. */
 function hasQuorum(files: ClusterFiles): boolean {
   const running = files.voters.filter((id) => new BrokerProcess(files, id).live()?.stopped === false);
   return running.length > files.voters.length / 2;
@@ -296,8 +297,7 @@ function printCluster(
   { started, durationMs, consoleAddress }: { started: number; durationMs: number; consoleAddress: string | undefined },
 ): void {
   const subject = files.nodes === 1 ? 'A cluster of 1 broker' : `A cluster of ${files.nodes} brokers`;
-  const news =
-    started === 0 ? 'was up already' : started === files.nodes ? 'is up' : `is up again (${started} started)`;
+  const news = started === 0 ? 'is already up' : started === files.nodes ? 'is up' : `is up again (${started} started)`;
   const directory = relative(process.cwd(), files.directory);
   const rows = [
     ['bootstrap servers', files.bootstrapServers],
@@ -328,7 +328,7 @@ function removeIfEmpty(directory: string): void {
   try {
     rmdirSync(directory);
   } catch (error) {
-    // Something else lies there; it is not ours to delete.
+    // Keep a directory that contains other files.
     if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error;
   }
 }

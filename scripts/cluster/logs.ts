@@ -1,4 +1,4 @@
-/** `logs N`: follows a broker's log; JSON lines become readable on a terminal and stay as they are in a pipe. */
+/** `logs N`: follows a broker's log. JSON lines are formatted on a terminal and unchanged in a pipe. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -15,10 +15,10 @@ const LEVELS: Readonly<Record<number, readonly [name: string, color: 'dim' | 'gr
   50: ['error', 'red'],
   60: ['fatal', 'red'],
 };
-/** What every line has and nobody reads. */
+/** Fields that are not printed as name=value. */
 const HIDDEN = new Set(['level', 'time', 'msg', 'pid', 'hostname', 'v', 'name']);
 
-/** Ends when the reader does. */
+/** Runs until interrupted or until standard output is closed. */
 export async function logs(id: number): Promise<void> {
   const files = ClusterFiles.open(process.env);
   files.checkId(id);
@@ -31,13 +31,12 @@ export async function logs(id: number): Promise<void> {
   for await (const line of createInterface({ input: tail.stdout })) print(isTerminal ? readable(line) : line);
 }
 
-/** One line of the log as people read it. */
 export function readable(line: string): string {
   let fields: Record<string, unknown>;
   try {
     fields = JSON.parse(line) as Record<string, unknown>;
   } catch {
-    // What Node prints itself.
+    // Not JSON, such as Node's own output.
     return line;
   }
   const [level, color] = LEVELS[Number(fields.level)] ?? [`${fields.level}`, 'dim'];

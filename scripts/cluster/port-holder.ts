@@ -1,11 +1,11 @@
-/** Which process listens on a port of this machine: from /proc where there is one, from lsof elsewhere. */
+/** Finds the process that listens on a local port, from /proc if available and otherwise from lsof. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
-/** /proc/net/tcp's state of a socket that listens. */
+/** The state of a listening socket in /proc/net/tcp. */
 const LISTEN = '0A';
 
-/** In words, with its command line; undefined if it cannot be told, as of another user's processes. */
+/** The pid and command line as text. Undefined if unknown, as for another user's process. */
 export function portHolder(port: number): string | undefined {
   const pid = existsSync('/proc/net/tcp') ? pidInProc(port) : pidInLsof(port);
   if (pid === undefined) return undefined;
@@ -31,7 +31,7 @@ function openFilesOf(pid: string): string[] {
   try {
     return readdirSync(directory).map((fd) => linkIn(`${directory}/${fd}`));
   } catch {
-    // It ended, or belongs to another user.
+    // The process has exited, or belongs to another user.
     return [];
   }
 }
@@ -56,7 +56,7 @@ function commandOf(pid: string): string {
   return outputOf('ps', ['-o', 'command=', '-p', pid]);
 }
 
-/** Empty if the command failed, or is not there. */
+/** Empty if the command fails or is not installed. */
 function outputOf(command: string, args: readonly string[]): string {
   try {
     return execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();

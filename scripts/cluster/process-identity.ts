@@ -1,12 +1,9 @@
-/**
- * Which process a pid means. A pid alone means nothing after it was reused, so a process is its pid together with its start
- * time: from /proc where there is one, from ps elsewhere.
- */
+/** Pids are reused, so a process is identified by pid and start time, from /proc if available and otherwise ps. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 
 export interface ProcessState {
-  /** Equal for two looks at the same process, different for any other. */
+  /** Stable for one process, and different for any other. */
   readonly identity: string;
   readonly stopped: boolean;
   readonly rssBytes: number;
@@ -29,7 +26,7 @@ function inspectProc(pid: number): ProcessState | undefined {
     // No such process: the usual case.
     return undefined;
   }
-  // The name, in parentheses, may hold anything.
+  // The name in parentheses may contain any character.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const [state, threads, startTicks] = [fields[0] ?? '', Number(fields[17]), fields[19] ?? ''];
   // While a killed process has other threads left, its files are open and locked.

@@ -1,4 +1,4 @@
-/** `scrub`: every broker reads all its partition files at full speed and compares them with the other replicas; one row a replica. */
+/** `scrub`: all brokers read their partition files at full speed and compare them with the other replicas. */
 import { get } from 'node:http';
 import type { ScrubReport, ScrubRow } from '../../src/broker/partition/scrub/scrubber.ts';
 import { brokers, type Column, print, progress, style, table } from '../../src/cli/terminal.ts';
@@ -8,7 +8,7 @@ import { ClusterFiles } from './cluster-files.ts';
 
 type Row = ScrubRow & { readonly broker: number };
 
-/** What was found is also what was repaired, unless the state says otherwise. */
+/** Corruption that was found has been repaired, unless RESULT says otherwise. */
 const COLUMNS: readonly Column<Row>[] = [
   { title: 'PARTITION', text: (row) => row.name },
   { title: 'BROKER', align: 'right', text: (row) => `${row.broker}` },
@@ -21,14 +21,14 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'RESULT', text: resultOf, format: (row) => (isClean(row) ? 'green' : isWhole(row) ? 'yellow' : 'red') },
 ];
 
-/** Fails if anything was found, repaired or not, or if a broker could not be asked. */
+/** Exits with 1 if any corruption was found, even if repaired, or if a broker could not be checked. */
 export async function scrub(options: { json: boolean }): Promise<void> {
   const files = ClusterFiles.open(process.env);
   const living = files.ids.filter((id) => {
     const live = new BrokerProcess(files, id).live();
     return live !== undefined && !live.stopped;
   });
-  if (living.length === 0) throw new ClusterError('No broker runs');
+  if (living.length === 0) throw new ClusterError('No broker is running');
   progress(`Reading all partition files of ${brokers(living)} ...`);
   const rows: Row[] = [];
   await Promise.all(
@@ -67,14 +67,14 @@ function resultOf(row: ScrubRow): string {
 function summaryOf(rows: readonly Row[], notAsked: number): string {
   const bad = rows.filter((row) => !isClean(row));
   const repaired = bad.filter(isWhole);
-  const asked = notAsked === 0 ? '' : `; ${notAsked} of the brokers could not be asked`;
-  return `${rows.length - bad.length} of ${rows.length} replicas intact, ${repaired.length} repaired, ${bad.length - repaired.length} not${asked}`;
+  const asked = notAsked === 0 ? '' : `; ${notAsked} of the brokers could not be checked`;
+  return `${rows.length - bad.length} of ${rows.length} replicas intact, ${repaired.length} repaired, ${bad.length - repaired.length} not repaired${asked}`;
 }
 
-/** Answered when all is read, however long that takes. */
+/** There is no timeout: the broker responds only after it has read everything. */
 function reportOf(files: ClusterFiles, broker: number): Promise<ScrubReport> {
   return new Promise((resolve, reject) => {
-    const failed = (reason: string): void => reject(new ClusterError(`Broker ${broker} did not answer: ${reason}`));
+    const failed = (reason: string): void => reject(new ClusterError(`Scrub failed on broker ${broker}: ${reason}`));
     get(files.url(broker, '/scrub/now'), { headers: files.httpHeaders }, (response) => {
       let body = '';
       response.setEncoding('utf8');

@@ -1,6 +1,6 @@
 /**
- * What `start --secure` gives a cluster besides its brokers: a CA of its own, a certificate for them, two users, and files with which their clients log in. It is made once and stays until the cluster is
- * wiped.
+ * What `start --secure` adds to a cluster: a CA, a broker certificate, two users and their client properties. These are
+ * created once and kept until the cluster is wiped.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ export class SecureCluster {
     return join(this.#directory, `${ADMIN}.properties`);
   }
 
-  /** Does nothing if it was done before. `bootstrapServers`: for the files of clients. */
+  /** Does nothing if the files exist. `bootstrapServers` goes into the client properties. */
   create(bootstrapServers: string): void {
     if (existsSync(this.#file('passwords.json'))) return;
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
@@ -45,14 +45,14 @@ export class SecureCluster {
     writeFileSync(this.#file('passwords.json'), `${JSON.stringify(passwords, null, 2)}\n`, PRIVATE);
   }
 
-  /** Of each broker, in the place of those for an open cluster. */
+  /** These override the properties of a plaintext cluster. */
   brokerProperties(kafkaPort: number): Record<string, string> {
     const users = Object.entries(this.#passwords()).map(
       ([name, password]) => `${MECHANISM}=[name=${name},password=${password}]`,
     );
     return {
       listeners: `SASL_SSL://127.0.0.1:${kafkaPort}`,
-      // A name, as some clients do not look for addresses in certificates.
+      // Use a host name, because some clients do not check IP addresses in certificates.
       'advertised.listeners': `SASL_SSL://localhost:${kafkaPort}`,
       'ssl.keystore.location': this.#file('broker.pem'),
       'ssl.truststore.location': this.#file('ca.pem'),
@@ -68,7 +68,7 @@ export class SecureCluster {
     return existsSync(this.#file('acls.created'));
   }
 
-  /** Lets the user write and read all topics, in any group and transaction. Once: what is changed later stays. */
+  /** Grants the user access to all topics, groups and transactional ids. Runs once, so later ACL changes are kept. */
   async allowUser(client: KafkaClient): Promise<void> {
     const rule = {
       principal: `User:${USER}`,
@@ -88,12 +88,12 @@ export class SecureCluster {
     writeFileSync(this.#file('acls.created'), '');
   }
 
-  /** [client, what to type]; lines after the first continue it. */
+  /** Connection instructions for each client. A text may have several lines. */
   instructions(bootstrapServers: string): [client: string, text: string][] {
     const brokers = bootstrapServers.split(',').map((server) => `'${server}'`);
     const login = `{ mechanism: '${MECHANISM.toLowerCase()}', username: '${USER}', password: '${this.#passwords()[USER]}' }`;
     return [
-      ['users', `${USER} writes and reads, ${ADMIN} may do everything; passwords are in ${this.#directory}`],
+      ['users', `${USER} can produce and consume, ${ADMIN} is a super user; passwords are in ${this.#directory}`],
       [
         'kafkajs',
         `new Kafka({ brokers: [${brokers.join(', ')}], sasl: ${login},\n  ssl: { ca: [readFileSync('${this.#file('ca.pem')}')] } })`,
@@ -138,12 +138,12 @@ export class SecureCluster {
   }
 }
 
-/** Kept with the properties that the user gave. Without a token, /metrics would name topics and groups to anybody. */
+/** Stored with the user's properties. Without a token, /metrics would reveal topic and group names to anyone. */
 export function secureProperties(): Record<string, string> {
   return { 'http.token': newPassword() };
 }
 
-/** Nothing in it that a properties file or a shell would read otherwise. */
+/** Hex, so that it needs no escaping in a properties file or a shell. */
 function newPassword(): string {
   return randomBytes(15).toString('hex');
 }

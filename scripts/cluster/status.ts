@@ -1,4 +1,4 @@
-/** `status`: one row a broker, for people or as JSON. */
+/** `status`: one row per broker, as a table or as JSON. */
 
 import { type Column, print, style, table } from '../../src/cli/terminal.ts';
 import { sizeText } from '../../src/std/size-text.ts';
@@ -12,14 +12,14 @@ export interface BrokerRow {
   readonly id: number;
   readonly pid: number | null;
   readonly alive: boolean;
-  /** starting: alive, but serves nothing (yet), e.g. for want of a quorum. dead: ended by itself or by kill. */
+  /** `starting`: alive but not ready, for example without a quorum. `dead`: crashed or killed. */
   readonly state: State;
   readonly rssBytes: number | null;
   /** Ports. */
   readonly kafka: number;
   readonly raft: number;
   readonly http: number;
-  /** Groups led; null if the broker does not answer. */
+  /** The number of Raft groups that it leads. Null if the broker does not respond. */
   readonly leaders: number | null;
 }
 

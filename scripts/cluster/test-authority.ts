@@ -1,4 +1,4 @@
-/** A CA for trying things out. Its key is never written, so nobody can make more certificates later. */
+/** A test CA. Its key is never saved, so no more certificates can be issued later. */
 import { type CertificateOptions, type Issued, issueCertificate } from './issue-certificate.ts';
 
 const DAY_MS = 86_400_000;
