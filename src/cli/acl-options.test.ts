@@ -8,7 +8,7 @@ const short = (options: Parameters<typeof creationsOf>[0]) =>
   ]);
 
 describe('creationsOf()', () => {
-  test('gives a producer and a consumer what they need', () => {
+  test('grants the operations that a producer and a consumer need', () => {
     expect(short({ user: 'a', producer: true, topic: ['t'] }).map(([, acl]) => acl)).toEqual([
       '3 4 2/3 t',
       '3 8 2/3 t',
@@ -21,7 +21,7 @@ describe('creationsOf()', () => {
     ]);
   });
 
-  test('takes operations in every spelling', () => {
+  test('accepts operation names in any spelling', () => {
     const operation = ['describe-configs', 'ALTER_CONFIGS', 'IdempotentWrite'];
     expect(short({ user: '*', cluster: true, operation, deny: true, prefixed: true })).toEqual([
       ['User:*', '2 10 4/3 kafka-cluster'],
@@ -34,7 +34,7 @@ describe('creationsOf()', () => {
     [{ topic: ['t'], operation: ['read'] }, '--user'],
     [{ user: 'a', operation: ['read'] }, '--topic'],
     [{ user: 'a', topic: ['t'] }, '--operation'],
-    [{ user: 'a', topic: ['t'], operation: ['fly'] }, 'no operation "fly"'],
+    [{ user: 'a', topic: ['t'], operation: ['fly'] }, 'Unknown operation "fly"'],
     [{ user: 'a', topic: ['t'], consumer: true }, '--group'],
     [{ user: 'a', topic: ['t'], cluster: true, producer: true }, 'CLUSTER'],
   ])('says what is missing: %j', (options, sentence) => {
@@ -43,7 +43,7 @@ describe('creationsOf()', () => {
 });
 
 describe('filtersOf()', () => {
-  test('takes anything for what is not said', () => {
+  test('matches anything for omitted options', () => {
     expect(filtersOf({ user: 'a' })).toEqual([
       {
         principalFilter: 'User:a',
@@ -57,7 +57,7 @@ describe('filtersOf()', () => {
     ]);
   });
 
-  test('finds what add made of the same options', () => {
+  test('matches the ACLs that add creates from the same options', () => {
     const options = { user: 'a', producer: true, topic: ['t', 'u'] };
     expect(filtersOf(options).map(({ operation, resourceNameFilter }) => [operation, resourceNameFilter])).toEqual(
       creationsOf(options).map(({ operation, resourceName }) => [operation, resourceName]),

@@ -1,4 +1,4 @@
-/** What the options of `flotilla acls` mean: which ACLs to make, or which to find. */
+/** Turns the options of `flotilla acls` into ACLs to create, or into filters. */
 import {
   ANY,
   CLUSTER_NAME,
@@ -21,9 +21,9 @@ export interface AclOptions {
   readonly group?: readonly string[];
   readonly transactionalId?: readonly string[];
   readonly cluster?: boolean;
-  /** Names are the beginning of names. */
+  /** Resource names are prefixes. */
   readonly prefixed?: boolean;
-  /** All that programs of this kind need. */
+  /** Shorthands for all operations that such a client needs. */
   readonly producer?: boolean;
   readonly consumer?: boolean;
 }
@@ -38,7 +38,7 @@ interface Resource {
 
 type OperationName = keyof typeof OPERATION;
 
-/** As the tools of Kafka have it. */
+/** The same as in kafka-acls.sh. */
 const PRODUCER: Readonly<Record<number, readonly OperationName[]>> = {
   [RESOURCE_TYPE.topic]: ['write', 'describe', 'create'],
   [RESOURCE_TYPE.transactionalId]: ['write', 'describe'],
@@ -48,16 +48,16 @@ const CONSUMER: Readonly<Record<number, readonly OperationName[]>> = {
   [RESOURCE_TYPE.group]: ['read'],
 };
 
-/** Throws a sentence about what is missing. */
+/** Throws if a required option is missing. */
 export function creationsOf(options: AclOptions): Creation[] {
   const { user, host = '*', deny = false } = options;
-  if (user === undefined) throw new Error('Give --user NAME, or --user "*" for everybody');
+  if (user === undefined) throw new Error('Specify --user NAME, or --user "*" for all users');
   const resources = resourcesOf(options);
-  if (resources.length === 0) throw new Error('Give --topic, --group, --transactional-id or --cluster');
+  if (resources.length === 0) throw new Error('Specify --topic, --group, --transactional-id or --cluster');
   if (options.consumer === true && (options.topic === undefined || options.group === undefined)) {
-    throw new Error('A consumer needs both: --topic and --group');
+    throw new Error('--consumer requires both --topic and --group');
   }
-  if (options.producer === true && options.topic === undefined) throw new Error('A producer needs a --topic');
+  if (options.producer === true && options.topic === undefined) throw new Error('--producer requires --topic');
   return resources.flatMap(({ type, name }) =>
     operationsOn(options, type).map((operation) => ({
       resourceType: type,
@@ -71,7 +71,7 @@ export function creationsOf(options: AclOptions): Creation[] {
   );
 }
 
-/** What is not said may be anything. */
+/** An omitted option matches anything. */
 export function filtersOf(options: AclOptions): Filter[] {
   const { user, host, deny, prefixed } = options;
   const resources = resourcesOf(options);
@@ -126,7 +126,7 @@ function operationsOn({ operation = [], producer, consumer }: AclOptions, type: 
     ...(consumer === true ? (CONSUMER[type] ?? []) : []).map((name) => OPERATION[name]),
   ]);
   if (codes.size > 0) return [...codes];
-  throw new Error(`Say what may be done with the ${codeName(RESOURCE_TYPE, type)}: --operation OPERATION,...`);
+  throw new Error(`Specify the operations on the ${codeName(RESOURCE_TYPE, type)}: --operation OPERATION,...`);
 }
 
 function codeOfAny(name: string | undefined): number {
@@ -140,5 +140,5 @@ function codeOf(name: string): number {
   const found = names.find((each) => plain(each) === plain(name));
   if (found !== undefined) return OPERATION[found];
   const known = names.map((each) => codeName(OPERATION, OPERATION[each]).toLowerCase().replace('_', '-'));
-  throw new Error(`There is no operation "${name}", only ${known.join(', ')}`);
+  throw new Error(`Unknown operation "${name}". Allowed: ${known.join(', ')}`);
 }

@@ -1,4 +1,3 @@
-/** `flotilla acls`: who may do what. */
 import type { Command } from 'commander';
 import { type Acl, findAcls, namedAcl } from '../client/acls.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
@@ -24,30 +23,30 @@ const COLUMNS: readonly Column<Acl>[] = [
 ];
 
 export function addAclCommands(program: Command): void {
-  const acls = program.command('acls').description('who may do what in a cluster with an authorizer');
+  const acls = program.command('acls').description('manage ACLs');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(acls.command(name).description(description))
-      .option('--user <NAME>', 'whose; "*": everybody')
-      .option('--topic <NAME,...>', 'on these topics; "*": on all', commaList)
-      .option('--group <NAME,...>', 'on these groups', commaList)
-      .option('--transactional-id <ID,...>', 'on these transactional ids', commaList)
-      .option('--cluster', 'on the cluster itself')
-      .option('--prefixed', 'on everything whose name begins like that')
-      .option('--operation <OPERATION,...>', 'such as read, write, describe, all', commaList)
+      .option('--user <NAME>', 'user name, or "*" for all')
+      .option('--topic <NAME,...>', 'topics, or "*" for all', commaList)
+      .option('--group <NAME,...>', 'consumer groups', commaList)
+      .option('--transactional-id <ID,...>', 'transactional ids', commaList)
+      .option('--cluster', 'the cluster resource')
+      .option('--prefixed', 'treat resource names as prefixes')
+      .option('--operation <OPERATION,...>', 'operations, such as read, write, describe or all', commaList)
       .option('--producer', 'all operations that a producer needs on its topics')
       .option('--consumer', 'all operations that a consumer needs on its topics and its group')
-      .option('--host <ADDRESS>', 'from this address, or a network such as 10.0.0.0/8')
-      .option('--deny', 'what is not allowed, whatever else is');
+      .option('--host <ADDRESS>', 'client address, or a network such as 10.0.0.0/8')
+      .option('--deny', 'deny instead of allow; a denial takes precedence');
 
-  command('list', 'the ACLs that there are, or those that the options describe')
-    .option('--json', 'as JSON', false)
+  command('list', 'list ACLs, optionally filtered')
+    .option('--json', 'print JSON', false)
     .action((options: ConnectionOptions & AclOptions & { json: boolean }) =>
       withClient(options, async (client) => show(options, await list(client, options), COLUMNS)),
     );
-  command('add', 'allows something, or denies it').action((options: ConnectionOptions & AclOptions) =>
+  command('add', 'add ACLs that allow or deny operations').action((options: ConnectionOptions & AclOptions) =>
     withClient(options, (client) => add(client, creationsOf(options))),
   );
-  command('remove', 'removes all ACLs that the options describe').action((options: ConnectionOptions & AclOptions) =>
+  command('remove', 'remove all ACLs that match the options').action((options: ConnectionOptions & AclOptions) =>
     withClient(options, (client) => remove(client, options)),
   );
 }
@@ -74,11 +73,12 @@ async function remove(client: KafkaClient, options: AclOptions): Promise<void> {
   const isEverything = filters.some(
     ({ resourceTypeFilter, principalFilter }) => resourceTypeFilter === ANY && principalFilter === null,
   );
-  if (isEverything) throw new Error('Say whose ACLs, or on what: --user, --topic, --group, --cluster');
+  if (isEverything)
+    throw new Error('Specify which ACLs to remove: --user, --topic, --group, --transactional-id or --cluster');
   const { filterResults } = await client.ask({ api: deleteAclsApi, body: { filters } });
   for (const { errorCode, errorMessage } of filterResults) expectNone('ACLs', errorCode, errorMessage);
   const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls.map(namedAcl));
-  if (removed.length === 0) throw new Error('There are no such ACLs');
+  if (removed.length === 0) throw new Error('No ACLs match these options');
   print('Removed:');
   show({ json: false }, sorted(removed), COLUMNS);
 }

@@ -9,8 +9,8 @@ import { print, printError, progress } from './terminal.ts';
 const LOOK_MS = 500;
 
 /**
- * Reports the progress of the cluster's restore, or of one topic's. Resolves when all replicas have their records; once
- * clients are served, it does not wait for brokers that are offline.
+ * Reports the progress of a cluster or topic restore, and resolves when all replicas have their records. Once clients
+ * are being served, it does not wait for offline brokers.
  */
 export async function untilRestored(client: KafkaClient, json: boolean, topic?: string): Promise<void> {
   let said = '';
@@ -19,16 +19,16 @@ export async function untilRestored(client: KafkaClient, json: boolean, topic?: 
     const status = await (topic === undefined
       ? runCommand(client, RESTORE.status, {})
       : runCommand(client, RESTORE.topicStatus, { topic }));
-    if (!('brokers' in status)) throw new Error('The controller knows of no restore. Run the command again');
+    if (!('brokers' in status)) throw new Error('The controller has no restore in progress. Run the command again');
     const { isComplete, isServing = false, brokers } = status;
     if (isComplete) break;
     const left = brokers.reduce((sum, { replicas = 0 }) => sum + replicas, 0);
     if (!json && isServing && !wasServing) {
       progress('');
-      print('Clients can use it now. Brokers read from the backup what they have not copied yet');
+      print('Clients can use it now. Records that are not copied yet are served from the backup');
     }
     wasServing ||= isServing;
-    if (!json) progress(`${left} replicas ${isServing ? 'copy' : 'wait for'} their records`);
+    if (!json) progress(`${left} replicas are ${isServing ? 'copying' : 'waiting for'} their records`);
     const problems = brokers.filter(({ problem }) => problem !== undefined);
     const text = problems.map(({ broker, problem }) => `Broker ${broker}: ${problem}`).join('\n');
     if (text !== said && text !== '') printError(text);

@@ -1,4 +1,3 @@
-/** `flotilla backup`: the backup of the whole cluster in an object store. */
 import type { Command } from 'commander';
 import type {
   BackedUpTopic,
@@ -20,41 +19,40 @@ import { type Column, print, progress, style, table } from './terminal.ts';
 
 type Shown = ConnectionOptions & { readonly json: boolean };
 
-/** Rounds that are made until one has every partition. */
+/** How many recovery points to try for one in which no partition lags. */
 const ROUNDS_MAX = 3;
 const LINES_MAX = 20;
 const UPLOAD_WAIT_MS = 10_000;
 
 export function addBackupCommands(program: Command): void {
-  const backup = program.command('backup').description('the backup of the whole cluster');
+  const backup = program.command('backup').description('manage the cluster backup');
   const command = (name: string, description: string): Command =>
-    addConnectionOptions(backup.command(name).description(description)).option('--json', 'as JSON', false);
+    addConnectionOptions(backup.command(name).description(description)).option('--json', 'print JSON', false);
 
-  command('now', 'makes a point with everything that was acknowledged until now; exit code 1 if something is missing')
+  command('now', 'create a recovery point with all records acknowledged so far; exit code 1 if any are missing')
     .option('--wait <SECONDS>', 'how long to wait for the uploads', positiveNumber, 600)
     .action((options: Shown & { wait: number }) => withClient(options, (client) => now(client, options)));
   command(
     'status',
-    'how old the newest point is, and what it lacks; exit code 1 while the backup does not go on',
+    'show the age of the newest recovery point and what it lacks; exit code 1 if the backup is failing',
   ).action((options: Shown) => withClient(options, (client) => status(client, options)));
-  command('verify', 'looks whether everything is there that a point names; exit code 1 if not')
-    .option('--point <NUMBER>', 'another one than the newest', wholeNumber(1))
-    .option('--deep', 'reads everything, and compares checksums', false)
+  command('verify', 'check that a recovery point is complete; exit code 1 if not')
+    .option('--point <NUMBER>', 'recovery point to check (default: the newest)', wholeNumber(1))
+    .option('--deep', 'read all data and verify checksums', false)
     .action((options: Shown & { point?: number; deep: boolean }) =>
       withClient(options, (client) => verify(client, options)),
     );
-  command('topics', 'what the newest point has of each topic')
-    .option('--deleted', 'topics that were deleted and can come back, with the command that does it', false)
+  command('topics', 'list the topics in the newest recovery point')
+    .option('--deleted', 'list deleted topics that can be restored, with the command for each', false)
     .action((options: Shown & { deleted: boolean }) =>
       withClient(options, (client) => (options.deleted ? deletedTopics(client, options) : topics(client, options))),
     );
-  command('take-over', 'a restored cluster takes the place of the one that wrote the backup, which is gone for good')
-    .option('--instead-of <ID>', 'another cluster that took over before, and is gone, too')
+  command('take-over', 'make this restored cluster permanently replace the one that wrote the backup')
+    .option('--instead-of <ID>', 'id of a cluster that took over earlier and is also permanently lost')
     .action((options: Shown & { insteadOf?: string }) => withClient(options, (client) => takeOver(client, options)));
-  command(
-    'reopen',
-    'this cluster goes on although another one took over: it takes records again, and backs itself up anew',
-  ).action((options: Shown) => withClient(options, (client) => reopen(client, options)));
+  command('reopen', 'accept records again after another cluster took over, and start a new backup').action(
+    (options: Shown) => withClient(options, (client) => reopen(client, options)),
+  );
 }
 
 async function now(client: KafkaClient, options: Shown & { wait: number }): Promise<void> {
@@ -67,7 +65,7 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
       if (!options.json) progress(`Uploading the older records of ${answer.incomplete.length} partitions`);
       await untilUploaded(client, endMs);
     }
-    // Whatever is left is reported with the point that there is.
+    // On timeout, report the current recovery point and what it lacks.
     if (nodeClock.monotonicMs() < endMs) answer = await onePoint(client, endMs);
   }
   progress('');
@@ -78,14 +76,14 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
   else {
     const what = isWhole ? 'has everything' : 'lacks records that were';
     print(
-      `Point ${point!.number} ${what} acknowledged before ${timeOf(point!.startedMs)}: ${sizeOf(point!)}. Took ${seconds.toFixed(1)} s`,
+      `Recovery point ${point!.number} ${what} acknowledged before ${timeOf(point!.startedMs)}: ${sizeOf(point!)}. Took ${seconds.toFixed(1)} s`,
     );
     printMissing(answer);
   }
   if (!isWhole) process.exitCode = 1;
 }
 
-/** Older records are uploaded between rounds, and the next point names them. */
+/** Older records are uploaded between rounds, and become part of the next recovery point. */
 async function untilUploaded(client: KafkaClient, endMs: number): Promise<void> {
   const untilMs = Math.min(endMs, nodeClock.monotonicMs() + UPLOAD_WAIT_MS);
   do await client.pause();
@@ -97,10 +95,10 @@ async function onePoint(client: KafkaClient, endMs: number): Promise<BackupStatu
   while (!answer.isDone) {
     if (nodeClock.monotonicMs() > endMs) {
       throw new Error(
-        `There is no new point yet: ${answer.problem?.message ?? 'uploads take longer; see flotilla backup status'}`,
+        `There is no new recovery point yet: ${answer.problem?.message ?? 'uploads are still running; see flotilla backup status'}`,
       );
     }
-    // Another broker that keeps the backup now begins anew.
+    // If the backup leader has changed, the new one starts over.
     answer = await runCommand(client, BACKUP.now, { broker: answer.broker, wanted: answer.wanted });
   }
   return answer;
@@ -114,11 +112,12 @@ async function status(client: KafkaClient, options: Shown): Promise<void> {
     print(
       `Recovery point: ${recoveryPointAgeMs === undefined ? 'unknown' : `${Math.ceil(recoveryPointAgeMs / 1000)} s`}`,
     );
-    if (point === undefined) print(problem === undefined ? `There is no point yet in ${address}` : `Place: ${address}`);
+    if (point === undefined)
+      print(problem === undefined ? `There is no recovery point yet in ${address}` : `Location: ${address}`);
     else {
       print(`Newest point:   ${point.number} of ${timeOf(point.startedMs)}, ${sizeOf(point)}`);
       if (oldest !== undefined) print(`Oldest point:   ${oldest.number} of ${timeOf(oldest.startedMs)}`);
-      print(`Place:          ${address}`);
+      print(`Location:       ${address}`);
     }
     for (const { clusterId, reason } of takenOver) print(`Taken over:     cluster ${clusterId}. ${reason}`);
     printMissing(answer);
@@ -132,7 +131,7 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
   const names = await runCommand(client, BACKUP.verify, { number });
   const flaws = [...names.flaws];
   let readBytes = 0;
-  // Damage is looked for in what is there.
+  // Verify checksums only if no object is missing.
   for (let next: number | undefined = options.deep && flaws.length === 0 ? 0 : undefined; next !== undefined; ) {
     const part: VerifiedPoint = await runCommand(client, BACKUP.verify, { number: names.number, next });
     flaws.push(...part.flaws);
@@ -142,20 +141,20 @@ async function verify(client: KafkaClient, options: Shown & { point?: number; de
   const isWhole = flaws.length === 0;
   if (options.json) print(JSON.stringify({ ...names, flaws, readBytes }));
   else if (isWhole) {
-    const how = options.deep ? `read (${sizeText(readBytes)}) and whole` : 'there with their sizes';
-    print(`Point ${names.number}: ${names.partitions} partitions in ${names.objects} objects are ${how}`);
+    const how = options.deep ? `intact (${sizeText(readBytes)} read)` : 'present with the expected sizes';
+    print(`Recovery point ${names.number}: ${names.partitions} partitions in ${names.objects} objects are ${how}`);
   } else {
     for (const { topic, partition, from, to, problem } of flaws.slice(0, LINES_MAX)) {
-      const what = from === undefined ? 'all of it' : `offsets ${from} to ${to! - 1}`;
+      const what = from === undefined ? 'whole partition' : `offsets ${from} to ${to! - 1}`;
       print(`${topic}-${partition}, ${what}: ${problem}`);
     }
     print(
       style(
         'red',
-        `Point ${names.number} can not be restored as a whole: ${flaws.length} places are missing or damaged`,
+        `Recovery point ${names.number} cannot be fully restored: ${flaws.length} parts are missing or corrupt`,
       ),
     );
-    print('Brokers upload again what they have of it: flotilla backup verify tells when the newest point is whole');
+    print('Brokers will upload these again if they still have them. Run flotilla backup verify later to check');
   }
   if (!isWhole) process.exitCode = 1;
 }
@@ -164,15 +163,18 @@ async function takeOver(client: KafkaClient, { insteadOf, json }: Shown & { inst
   const answer = await runCommand(client, RESTORE.takeOver, { insteadOf });
   const { clusterId, address, sinceMs } = answer;
   if (json) return print(JSON.stringify(answer));
-  print(`This cluster took over from cluster ${clusterId} at ${timeOf(sinceMs)}, which takes no records any more`);
-  print(`Its backup in ${address} goes once it is not needed: flotilla backup status`);
+  print(
+    `This cluster took over from cluster ${clusterId} at ${timeOf(sinceMs)}. That cluster no longer accepts records`,
+  );
+  print(`Its backup in ${address} will be deleted when it is no longer needed: see flotilla backup status`);
 }
 
 async function reopen(client: KafkaClient, { json }: Shown): Promise<void> {
   const answer = await runCommand(client, BACKUP.reopen, {});
   if (json) print(JSON.stringify(answer));
-  else if (answer.sinceMs === undefined) print('No other cluster took over from this one: it takes records');
-  else print(`This cluster goes on since ${timeOf(answer.sinceMs)}: it takes records, and uploads everything again`);
+  else if (answer.sinceMs === undefined) print('No other cluster took over from this one: it already accepts records');
+  else
+    print(`This cluster was reopened at ${timeOf(answer.sinceMs)}: it accepts records, and uploads everything again`);
 }
 
 const TOPIC_COLUMNS: readonly Column<BackedUpTopic>[] = [
@@ -190,7 +192,7 @@ async function topics(client: KafkaClient, { json }: Shown): Promise<void> {
   const answer = await runCommand(client, BACKUP.topics, {});
   if (json) return print(JSON.stringify(answer));
   print(table(TOPIC_COLUMNS, answer.topics));
-  print(`\nPoint ${answer.number} of ${timeOf(answer.startedMs)}`);
+  print(`\nRecovery point ${answer.number} of ${timeOf(answer.startedMs)}`);
 }
 
 async function deletedTopics(client: KafkaClient, { json }: Shown): Promise<void> {
@@ -202,13 +204,13 @@ async function deletedTopics(client: KafkaClient, { json }: Shown): Promise<void
     after = answer.next;
   } while (after !== undefined);
   found.sort((some, other) => other.point - some.point);
-  // A broker that had not heard of the last point may have noted the one before, too.
+  // A topic can be listed twice: a broker that missed the last recovery point may have recorded the previous one.
   const latest = found.filter(({ topicId }, at) => found.findIndex((other) => other.topicId === topicId) === at);
   if (json) return print(JSON.stringify(latest.map((topic) => ({ ...topic, command: restoreCommand(topic) }))));
-  if (found.length === 0) print('No topic was deleted for as long as the backup remembers (backup.keep.deleted.ms)');
+  if (found.length === 0) print('No topic was deleted within backup.keep.deleted.ms');
   else print(table(DELETED_COLUMNS, latest));
   for (const { name, startedMs, incomplete, partitions: all } of latest.filter((topic) => topic.incomplete > 0)) {
-    const what = `${incomplete} of ${all} partitions lack records, which were not uploaded when it was deleted`;
+    const what = `${incomplete} of ${all} partitions lack records that were not uploaded before the deletion`;
     print(style('yellow', `${name} of ${timeOf(startedMs)}: ${what}`));
   }
 }
@@ -222,7 +224,7 @@ function printMissing({ behind, incomplete, lost = [] }: BackupStatus): void {
   if (lost.length > 0) {
     const names = lost.slice(0, LINES_MAX).map(({ topic, partition }) => `${topic}-${partition}`);
     print(
-      `${style('red', 'Except')} for the newest records of ${names.join(', ')}${lost.length > LINES_MAX ? ', …' : ''}, whose majority is lost for good: flotilla recover`,
+      `${style('red', 'Except')} for the newest records of ${names.join(', ')}${lost.length > LINES_MAX ? ', …' : ''}, whose majority is permanently lost: run flotilla recover`,
     );
   }
   for (const { topic, partition, reason } of behind.slice(0, LINES_MAX)) {

@@ -1,4 +1,7 @@
-/** What `flotilla upgrade` knows of each broker, asked over the Kafka port. Brokers that are too old to say it are judged by what the cluster says of their replicas. */
+/**
+ * Each broker's state for `flotilla upgrade`, queried over the Kafka port. A broker that is too old to report its
+ * status counts as ready when all its replicas are in sync.
+ */
 
 import type { Finding } from '../admin-api/finding.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
@@ -8,19 +11,19 @@ import { VERSION } from '../std/version.ts';
 
 export interface BrokerView {
   readonly id: number;
-  /** Undefined: it is away, and no broker is new enough to say where it belongs. */
+  /** Undefined if the broker is offline and the others are too old to report its address. */
   readonly host: string | undefined;
   readonly isController: boolean;
-  /** Undefined: away, or too old to say it. */
+  /** Undefined if the broker is offline or too old to report it. */
   readonly version: string | undefined;
-  /** Another one after each start. */
+  /** Changes with every restart. */
   readonly session: number | undefined;
-  /** Undefined: it is ready. */
+  /** Why the broker is not ready. Undefined if it is. */
   readonly unready: string | undefined;
   readonly problems: readonly Finding[];
 }
 
-/** Leaves out those that are away and hold nothing. */
+/** Omits offline brokers that hold no replicas. */
 export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerView[]> {
   const { brokers, topics, controllerId } = await client.metadata(null);
   const visits = await visitBrokers(client, brokers);
@@ -39,20 +42,20 @@ export async function viewBrokers(client: KafkaClient): Promise<readonly BrokerV
         isController: id === controllerId,
         version: visit && versionOf(visit),
         session: visit?.status?.session,
-        unready: visit !== undefined && live.includes(id) ? unreadiness(visit, isBehind) : 'it is away',
+        unready: visit !== undefined && live.includes(id) ? unreadiness(visit, isBehind) : 'it is offline',
         problems: visit?.problems ?? [],
       };
     });
 }
 
-/** Builds between two releases share a number. */
+/** Builds between two releases share a version number, so the feature level tells them apart. */
 function versionOf({ status, highestLevel }: Visit): string | undefined {
   const isOtherBuild = status?.version === VERSION && highestLevel !== HIGHEST_FEATURE_LEVEL;
   return isOtherBuild ? `${VERSION} (feature level ${highestLevel})` : status?.version;
 }
 
 function unreadiness({ failure, status }: Visit, isBehind: boolean): string | undefined {
-  if (failure !== undefined) return 'it does not answer';
-  if (status === undefined) return isBehind ? 'its replicas are behind' : undefined;
+  if (failure !== undefined) return 'it is not responding';
+  if (status === undefined) return isBehind ? 'its replicas are out of sync' : undefined;
   return status.ready ? undefined : (status.reason ?? 'it is starting');
 }

@@ -5,7 +5,7 @@ const JAAS =
   'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="s3cret";';
 
 describe('parseClientProperties()', () => {
-  test('reads what the tools of Kafka take', () => {
+  test("reads the properties of Kafka's tools", () => {
     const { credentials, tls } = parseClientProperties(`
       security.protocol=SASL_PLAINTEXT
       sasl.mechanism=SCRAM-SHA-512
@@ -20,19 +20,22 @@ describe('parseClientProperties()', () => {
     ]);
   });
 
-  test('needs nothing for an open cluster', () => {
+  test('needs no properties for a plaintext cluster', () => {
     expect(parseClientProperties(`client.id=x\n${JAAS}`)).toEqual({ credentials: undefined, tls: undefined });
   });
 
   test.each([
-    ['security.protocol=TLS', 'security.protocol=TLS is not known'],
+    ['security.protocol=TLS', 'security.protocol=TLS is not supported'],
     ['security.protocol=SASL_SSL', 'sasl.mechanism is not set'],
-    ['security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI', 'GSSAPI is not known here'],
-    ['security.protocol=SASL_SSL\nsasl.mechanism=PLAIN', 'sasl.jaas.config is not set'],
-    [`security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n${JAAS.replace(';', '')}`, 'sasl.jaas.config: There is no ";"'],
+    ['security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI', 'GSSAPI is not supported'],
+    ['security.protocol=SASL_SSL\nsasl.mechanism=PLAIN', 'Set either sasl.jaas.config'],
+    [
+      `security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n${JAAS.replace(';', '')}`,
+      'sasl.jaas.config: It must end with ";"',
+    ],
     ['security.protocol=SSL\nssl.truststore.location=/no/such', '/no/such'],
     ['security.protocol=SSL\nssl.truststore.certificates=x', 'neither PEM'],
-  ])('refuses %j', (text, message) => {
+  ])('rejects %j', (text, message) => {
     expect(() => parseClientProperties(text)).toThrow(message);
     expect(() => parseClientProperties(text)).not.toThrow('s3cret');
   });

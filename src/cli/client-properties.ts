@@ -1,4 +1,4 @@
-/** A file of client properties, as Kafka's own tools or librdkafka take it: where the cluster is, how to log in, and whom to trust. Other properties are left alone. */
+/** Reads the bootstrap, SASL and TLS settings from Java or librdkafka client properties, and ignores the rest. */
 import { parseLines } from 'dot-properties';
 import { CLIENT_MECHANISMS, type Credentials } from '../client/log-in.ts';
 import { parseJaasConfig } from '../kafka-protocol/sasl/jaas-config.ts';
@@ -8,14 +8,14 @@ import { clientTlsOf } from '../node/tls/client-tls-properties.ts';
 import { Secret } from '../std/secret.ts';
 
 export interface ClientSecurity {
-  /** Undefined: brokers ask nobody who they are. */
+  /** Undefined without SASL. */
   readonly credentials?: Credentials | undefined;
-  /** Undefined: without TLS. */
+  /** Undefined without TLS. */
   readonly tls?: CheckedTls | undefined;
 }
 
 export interface ListenerSecurity extends Pick<ClientSecurity, 'tls'> {
-  /** Of SASL. Undefined: brokers ask nobody who they are. */
+  /** Undefined without SASL. */
   readonly mechanism?: string | undefined;
 }
 
@@ -30,22 +30,22 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['ssl.key.pem', 'ssl.keystore.key'],
   ['ssl.certificate.pem', 'ssl.keystore.certificate.chain'],
 ]);
-/** Passing over one of these would send a command to another cluster, or without TLS. */
+/** Ignoring a misspelling of these would send a command to the wrong cluster, or without TLS. */
 const DECISIVE = ['bootstrap.servers', 'security.protocol'];
 
 type Properties = Readonly<Record<string, string | undefined>>;
 
-/** Throws an error for people, which names the property and the file. */
+/** Errors name the property and the file. */
 export function readClientProperties(path: string): ClientSecurity {
   return readWith(path, parseClientProperties);
 }
 
-/** For a program that asks people who they are: the file needs no user, and one that it has is left alone. */
+/** For a program whose users log in themselves. Credentials in the file are ignored. */
 export function readListenerSecurity(path: string): ListenerSecurity {
   return readWith(path, (text) => listenerSecurityOf(propertiesOf(text)));
 }
 
-/** HOST:PORT with commas between them, given to `interpret`. Undefined if the file names no cluster. */
+/** Passes the comma-separated HOST:PORT list to `interpret`. Undefined if the file has none. */
 export function readBootstrapServers<T>(path: string, interpret: (servers: string) => T): T | undefined {
   return readWith(path, (text) => {
     const servers = (propertiesOf(text)['bootstrap.servers'] ?? '')
@@ -60,13 +60,13 @@ function propertiesOf(text: string): Properties {
   const properties: Record<string, string | undefined> = {};
   for (const line of parseLines(text)) {
     if (typeof line === 'string') continue;
-    // Text that was pasted from a web page has spaces and marks that nobody sees.
+    // Text pasted from a web page can contain invisible characters.
     const [name = '', value = ''] = line;
     const visible = name.replace(/[\p{Cf}\s]/gu, '');
     properties[ALIASES.get(visible) ?? visible] = value;
   }
   for (const name of DECISIVE.filter((each) => properties[each] === undefined)) {
-    // As in JSON, in a file of environment variables, or with a capital.
+    // Catches JSON keys, environment variable names and wrong case.
     const lookalike = new RegExp(`^\\W*(kafka_)?${name.replace('.', '.?')}\\W*$`, 'i');
     const written = Object.keys(properties).find((each) => lookalike.test(each));
     if (written !== undefined) throw new Error(`${written} is not a property. Write ${name}=VALUE, without quotes`);
@@ -92,7 +92,7 @@ export function parseClientProperties(text: string): ClientSecurity {
 function listenerSecurityOf(properties: Properties): ListenerSecurity {
   const protocol = properties['security.protocol']?.trim().toUpperCase() ?? 'PLAINTEXT';
   if (!PROTOCOLS.includes(protocol)) {
-    throw new Error(`security.protocol=${protocol} is not known. Allowed: ${PROTOCOLS.join(', ')}`);
+    throw new Error(`security.protocol=${protocol} is not supported. Allowed: ${PROTOCOLS.join(', ')}`);
   }
   return {
     mechanism: protocol.startsWith('SASL_') ? mechanismOf(properties) : undefined,
@@ -103,7 +103,7 @@ function listenerSecurityOf(properties: Properties): ListenerSecurity {
 function mechanismOf(properties: Properties): string {
   const mechanism = properties['sasl.mechanism']?.trim().toUpperCase() ?? '';
   if (!CLIENT_MECHANISMS.includes(mechanism)) {
-    const problem = mechanism === '' ? 'is not set' : `${mechanism} is not known here`;
+    const problem = mechanism === '' ? 'is not set' : `${mechanism} is not supported`;
     throw new Error(`sasl.mechanism ${problem}. Allowed: ${CLIENT_MECHANISMS.join(', ')}`);
   }
   return mechanism;
@@ -118,7 +118,7 @@ function credentialsOf(properties: Properties, mechanism: string): Credentials {
   if (!user || !password) {
     throw new Error(
       options === undefined
-        ? 'sasl.jaas.config is not set, and neither are both sasl.username and sasl.password'
+        ? 'Set either sasl.jaas.config, or both sasl.username and sasl.password'
         : 'sasl.jaas.config needs username="…" and password="…"',
     );
   }

@@ -1,4 +1,3 @@
-/** `flotilla cluster`: what its brokers say of it. */
 import type { Command } from 'commander';
 import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
@@ -16,7 +15,7 @@ interface Broker {
   readonly rack: string | null;
   readonly leaders: number;
   readonly replicas: number;
-  /** Of these, such as are behind or away. */
+  /** Replicas that are not in the ISR. */
   readonly outOfSync: number;
 }
 
@@ -35,21 +34,23 @@ const COLUMNS: readonly Column<Broker>[] = [
 ];
 
 export function addClusterCommands(program: Command): void {
-  const cluster = program.command('cluster').description('the cluster as a whole');
-  addConnectionOptions(cluster.command('status').description('brokers, and partitions that miss something'))
-    .option('--json', 'as JSON', false)
+  const cluster = program.command('cluster').description('inspect and manage the cluster');
+  addConnectionOptions(
+    cluster.command('status').description('list brokers, and count leaderless and under-replicated partitions'),
+  )
+    .option('--json', 'print JSON', false)
     .action((options: ConnectionOptions & { json: boolean }) =>
       withClient(options, (client) => status(client, options)),
     );
   addConnectionOptions(
     cluster
       .command('raise')
-      .description('raises the feature level to the highest that all brokers know; it never goes down'),
+      .description('raise the feature level to the highest that all brokers support; cannot be undone'),
   ).action((options: ConnectionOptions) => withClient(options, raise));
   addConnectionOptions(
-    cluster.command('unregister').description('forgets a broker that is gone for good and holds no replicas'),
+    cluster.command('unregister').description('unregister a broker that holds no replicas and will not return'),
   )
-    .argument('<BROKER>', 'its id', wholeNumber(0))
+    .argument('<BROKER>', 'broker id', wholeNumber(0))
     .action((brokerId: number, options: ConnectionOptions) =>
       withClient(options, async (client) => {
         await unregister(client, brokerId);
@@ -62,11 +63,11 @@ export function addClusterCommands(program: Command): void {
 async function raise(client: KafkaClient): Promise<void> {
   const { before, now, refusal } = await raiseFeatureLevel(client);
   if (refusal !== undefined) throw new Error(`The feature level stays at ${now}: ${refusal}`);
-  if (now === before) print(`The feature level is ${now}, the highest that the brokers know`);
-  else print(`The feature level was raised from ${before} to ${now}: older versions cannot open this data any more`);
+  if (now === before) print(`The feature level is ${now}, the highest that the brokers support`);
+  else print(`The feature level was raised from ${before} to ${now}: older versions can no longer open this data`);
 }
 
-/** Exit code 1 when a partition has no leader, so that a script can ask. */
+/** Exits with 1 if a partition has no leader, for use in scripts. */
 async function status(client: KafkaClient, options: { json: boolean }): Promise<void> {
   const { clusterId, controllerId, brokers, topics } = await client.ask({ api: metadataApi, body: { topics: null } });
   const { before: featureLevel, highest } = await readFeatureLevel(client);
@@ -103,9 +104,9 @@ async function status(client: KafkaClient, options: { json: boolean }): Promise<
   );
   if (featureLevel < highest) {
     print(
-      `Feature level ${featureLevel} of ${highest}: flotilla cluster raise, once no older version is needed any more`,
+      `Feature level ${featureLevel} of ${highest}: run flotilla cluster raise when you no longer need to roll back`,
     );
   }
-  if (leaderless > 0) print(style('red', `${leaderless} partitions have no leader: nothing is written to them`));
-  if (underReplicated > 0) print(style('yellow', `${underReplicated} partitions lack a replica in sync`));
+  if (leaderless > 0) print(style('red', `${leaderless} partitions have no leader and cannot accept writes`));
+  if (underReplicated > 0) print(style('yellow', `${underReplicated} partitions are under-replicated`));
 }

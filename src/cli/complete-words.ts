@@ -1,4 +1,4 @@
-/** What may stand in place of the last word of a command line: read from the program's own commands, or the cluster. */
+/** Completions for the last word of a command line, from the command definitions or from the cluster. */
 import { type Argument, Command, type Option } from 'commander';
 import { describeConfigs } from '../client/configs.ts';
 import { listGroups } from '../client/groups.ts';
@@ -13,16 +13,16 @@ export interface Candidate {
 interface Typed {
   command: Command;
   readonly operands: string[];
-  /** By the placeholders that they fill, such as TOPIC. */
+  /** Keyed by placeholder, such as TOPIC. */
   readonly values: Map<string, string>;
-  /** Its value comes next. */
+  /** The option whose value comes next. */
   option?: Option | undefined;
 }
 
-/** Somebody waits with a finger on the key. */
+/** Short, because the shell blocks until completion returns. */
 const TIMEOUT_SECONDS = 1;
 
-/** By placeholder. */
+/** Keyed by placeholder. */
 const FROM_CLUSTER: Readonly<Record<string, (client: KafkaClient, typed: Typed) => Promise<string[]>>> = {
   TOPIC: async (client) => (await client.metadata(null)).topics.flatMap((each) => (each.isInternal ? [] : each.name!)),
   GROUP: async (client) => (await listGroups(client)).map(({ group }) => group),
@@ -89,7 +89,7 @@ function placeholderOf(slot: Argument | Option): string {
   return placeholder === undefined || placeholder === 'NAME' ? slot.name().toUpperCase() : placeholder;
 }
 
-/** The cluster that the command itself would ask. */
+/** Queries the cluster that the typed command would connect to. */
 async function askCluster(placeholder: string, typed: Typed, words: string[]): Promise<string[]> {
   const ask = FROM_CLUSTER[placeholder];
   if (ask === undefined) return [];

@@ -1,6 +1,6 @@
 /**
- * `flotilla completion`: scripts for shells. They know no command: at each Tab they pass the words to `flotilla __complete`,
- * which prints one candidate a line, with its description behind a tab, or `:files`.
+ * Shell completion scripts. On each Tab they pass the typed words to `flotilla __complete`, which prints either
+ * `:files` or one candidate per line, followed by a tab and its description.
  */
 import { Argument, type Command } from 'commander';
 import { completeWords } from './complete-words.ts';
@@ -56,7 +56,7 @@ const INSTALLATION = `
 export function addCompletionCommands(program: Command): void {
   program
     .command('completion')
-    .description('prints the script with which a shell completes commands, topics and groups')
+    .description('print a shell completion script')
     .addArgument(new Argument('<SHELL>').choices(Object.keys(SCRIPTS)))
     .addHelpText('after', INSTALLATION)
     .action((shell: keyof typeof SCRIPTS) => print(SCRIPTS[shell]));

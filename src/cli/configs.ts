@@ -1,4 +1,3 @@
-/** `flotilla configs`: what is set for a topic, a broker or all brokers, and changes of it. */
 import type { Command } from 'commander';
 import {
   alterConfigs,
@@ -27,32 +26,32 @@ interface Changed extends ConfigChange {
 }
 
 export function addConfigCommands(program: Command): void {
-  const configs = program.command('configs').description('configs of topics and brokers');
+  const configs = program.command('configs').description('show and change topic and broker configs');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(
       configs
         .command(name)
         .description(description)
-        .option('--topic <TOPIC>', 'of a topic')
-        .option('--broker <BROKER>', 'of one broker', wholeNumber(0))
-        .option('--cluster', 'what is set for all brokers while they run')
-        .option('--json', 'as JSON', false),
+        .option('--topic <TOPIC>', 'configs of this topic')
+        .option('--broker <BROKER>', 'configs of this broker', wholeNumber(0))
+        .option('--cluster', 'dynamic configs shared by all brokers')
+        .option('--json', 'print JSON', false),
     );
   const changing = (name: string, description: string): Command =>
-    command(name, description).option('--dry-run', 'only ask whether the cluster would take it');
+    command(name, description).option('--dry-run', 'validate the change without applying it');
 
-  command('describe', 'configs that are set, or those named, and where their values come from')
+  command('describe', 'show the given configs, or all that are set, with their sources')
     .argument('[KEY...]')
-    .option('--all', 'also those that have their default')
+    .option('--all', 'include configs that have their default value')
     .action((keys: string[], options: ConfigOptions) =>
       withClient(options, (client) => describe(client, keys, options)),
     );
-  changing('set', 'changes configs, all or none')
+  changing('set', 'set configs atomically')
     .argument('<KEY=VALUE...>', '', collectConfig)
     .action((changes: ConfigChange[], options: ConfigOptions) =>
       withClient(options, (client) => change(client, changes, options)),
     );
-  changing('reset', 'takes configs back to their defaults')
+  changing('reset', 'reset configs to their defaults')
     .argument('<KEY...>')
     .action((keys: string[], options: ConfigOptions) => {
       const changes = keys.map((name) => ({ name, value: null }));
@@ -62,7 +61,7 @@ export function addConfigCommands(program: Command): void {
 
 function resourceOf({ topic, broker, cluster }: ConfigOptions): ConfigResource {
   if ([topic, broker, cluster].filter((given) => given !== undefined).length !== 1) {
-    throw new Error('Give one of --topic, --broker and --cluster');
+    throw new Error('Specify exactly one of --topic, --broker and --cluster');
   }
   return topic === undefined ? { kind: 'broker', name: `${broker ?? ''}` } : { kind: 'topic', name: topic };
 }
@@ -75,9 +74,11 @@ const CONFIGS: readonly Column<Config>[] = [
 
 async function describe(client: KafkaClient, keys: readonly string[], options: ConfigOptions): Promise<void> {
   const configs = await describeConfigs(client, resourceOf(options));
-  const others = options.cluster ? '--broker N --all shows what a broker goes by' : '--all shows every config';
+  const others = options.cluster
+    ? '--broker N --all shows the effective configs of a broker'
+    : '--all shows every config';
   const unknown = keys.find((key) => configs.every(({ name }) => name !== key));
-  if (unknown !== undefined) throw new Error(`There is no ${unknown} here: ${others}`);
+  if (unknown !== undefined) throw new Error(`Config ${unknown} was not found: ${others}`);
   const shown = configs.filter(({ name, source }) =>
     keys.length > 0 ? keys.includes(name) : options.all || source !== 'default',
   );
@@ -103,5 +104,5 @@ async function change(client: KafkaClient, changes: readonly ConfigChange[], opt
     return { name, before: config?.value ?? null, value: config?.isSensitive && value !== null ? '(secret)' : value };
   });
   show(options, changed, CHANGES);
-  if (options.dryRun && !options.json) print('\nDry run: the cluster would take this. Nothing was changed.');
+  if (options.dryRun && !options.json) print('\nDry run: the change is valid. Nothing was changed.');
 }

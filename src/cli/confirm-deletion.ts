@@ -4,9 +4,9 @@ import { confirm } from './terminal.ts';
 
 export type DeletionOptions = ConnectionOptions & { readonly yes: boolean };
 
-export const YES_OPTION = ['--yes', 'do not ask, even on a terminal', false] as const;
+export const YES_OPTION = ['--yes', 'do not ask for confirmation', false] as const;
 
-/** Asks a person at a terminal, and names the cluster: it may come from a file or a variable. Throws at a no. */
+/** Asks on a terminal, and throws if declined. Names the cluster, since that may come from a file or a variable. */
 export async function confirmDeletion(what: string, { bootstrapServer, yes }: DeletionOptions): Promise<void> {
   if (yes || (await confirm(`Delete ${what} from the cluster at ${bootstrapServer.map(addressOf).join()}?`))) return;
   throw new Error('Nothing was deleted');

@@ -18,7 +18,7 @@ function serversOf(...args: readonly string[]): string {
   return command.parse(args, { from: 'user' }).opts<ConnectionOptions>().bootstrapServer.map(addressOf).join();
 }
 
-test('a command goes to the cluster of its file, unless another one is named as directly', () => {
+test('uses bootstrap.servers from the file, unless servers are given with equal or higher precedence', () => {
   writeFileSync(FILE, 'bootstrap.servers=SASL_SSL://staging:1, staging:2,\n');
   expect(serversOf('--command-config', FILE)).toBe('staging:1,staging:2');
   expect(serversOf('--command-config', FILE, '--bootstrap-server', 'flag:1')).toBe('flag:1');
@@ -37,7 +37,7 @@ test.each([
   ['UTF-16', Buffer.from(`\uFEFF${LIBRDKAFKA}`, 'utf16le')],
   ['UTF-16, big-endian', Buffer.from(`\uFEFF${LIBRDKAFKA}`, 'utf16le').swap16()],
   ['Latin-1', Buffer.from(LIBRDKAFKA, 'latin1')],
-])('a file in %s keeps its first line', (_, bytes) => {
+])('reads the first line of a file in %s', (_, bytes) => {
   writeFileSync(FILE, bytes);
   expect(readClientProperties(FILE)).toMatchObject({ tls: {}, credentials: { user: 'jürgen', mechanism: 'PLAIN' } });
 });
@@ -46,12 +46,12 @@ test.each([
   [Buffer.from(LIBRDKAFKA, 'utf16le'), 'Save it as UTF-8'],
   ['{\n  "security.protocol": "SSL"\n}', 'Write security.protocol=VALUE'],
   ['KAFKA_BOOTSTRAP_SERVERS=staging:1', 'Write bootstrap.servers=VALUE'],
-])('a file that would be misread is refused', (content, message) => {
+])('rejects a file that would be misread', (content, message) => {
   writeFileSync(FILE, content);
   expect(() => readClientProperties(FILE)).toThrow(message);
 });
 
-test('a pipe gives both the servers and the protocol', () => {
+test('reads both the servers and the protocol from a pipe', () => {
   const pipe = join(directory, 'pipe');
   execFileSync('mkfifo', [pipe]);
   spawn('sh', ['-c', 'printf "bootstrap.servers=staging:1\\nsecurity.protocol=SSL\\n" > "$0"', pipe]);

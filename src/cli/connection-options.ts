@@ -1,4 +1,4 @@
-/** The options by which every command finds its cluster, and the client that they make. */
+/** The connection options that all commands share, and the client built from them. */
 
 import { fileURLToPath } from 'node:url';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -16,9 +16,9 @@ import { unansweredNotices } from './unanswered-notices.ts';
 export interface ConnectionOptions {
   readonly bootstrapServer: readonly Endpoint[];
   readonly timeout: number;
-  /** See `client-properties.ts`. Undefined: the cluster is open. */
+  /** See `client-properties.ts`. Undefined means plaintext without authentication. */
   readonly commandConfig?: string | undefined;
-  /** Says nothing on standard error about brokers that do not answer. */
+  /** Suppresses the notices about unresponsive brokers on standard error. */
   readonly isQuiet?: boolean;
 }
 
@@ -37,21 +37,21 @@ export function addConnectionOptions(command: Command): Command {
   localBrokers ??= findLocalBrokers();
   return command
     .addOption(
-      new Option('--bootstrap-server <HOST:PORT,...>', 'brokers to ask, any of the cluster')
+      new Option('--bootstrap-server <HOST:PORT,...>', 'brokers to connect to')
         .env('FLOTILLA_BOOTSTRAP_SERVER')
         .argParser(parseEndpoints)
         .default(localBrokers, localBrokers.map(addressOf).join()),
     )
     .option(
       '--command-config <FILE>',
-      "where the cluster is, how to log in and whom to trust, in the properties of Kafka's clients (env: FLOTILLA_COMMAND_CONFIG)",
+      'Kafka client properties with bootstrap, TLS and SASL settings (env: FLOTILLA_COMMAND_CONFIG)',
       process.env.FLOTILLA_COMMAND_CONFIG,
     )
-    .option('--timeout <SECONDS>', 'how long to wait for answers', positiveNumber, 15)
+    .option('--timeout <SECONDS>', 'how long to wait for responses', positiveNumber, 15)
     .hook('preAction', takeServersOfFile);
 }
 
-/** The file's cluster counts, unless one is named as directly as the file is: by a flag, or both by variables. */
+/** Uses the file's servers, unless servers were given by flag, or both servers and file by environment variable. */
 function takeServersOfFile(command: Command): void {
   const { commandConfig } = command.opts<ConnectionOptions>();
   const [servers, file] = ['bootstrapServer', 'commandConfig'].map((name) => command.getOptionValueSource(name));
@@ -89,7 +89,6 @@ export function createClient(
   });
 }
 
-/** Runs `use` with a client of the cluster, which is closed in the end. */
 export async function withClient<T>(options: ConnectionOptions, use: (client: KafkaClient) => Promise<T>): Promise<T> {
   const notices = unansweredNotices(options.bootstrapServer, options.timeout, (line) =>
     process.stderr.write(printableLines(line)),
@@ -99,7 +98,7 @@ export async function withClient<T>(options: ConnectionOptions, use: (client: Ka
     return await use(client);
   } catch (error) {
     if (options.commandConfig || !(error instanceof Error) || (error.cause ?? error) !== CLOSED) throw error;
-    throw new Error(`${error.message}. If that listener wants TLS or a login, give --command-config FILE`);
+    throw new Error(`${error.message}. If the listener requires TLS or SASL, pass --command-config FILE`);
   } finally {
     client.close();
   }

@@ -1,4 +1,4 @@
-/** `flotilla console`. Its server is a bundle of its own, so that no other command has to load it. */
+/** `flotilla console`. The server is a separate bundle, so that other commands do not load it. */
 import { createRequire } from 'node:module';
 import { type Command, InvalidArgumentError } from 'commander';
 import { addConnectionOptions, type ConnectionOptions } from './connection-options.ts';
@@ -28,17 +28,15 @@ export const CONSOLE_DEFAULTS = { host: '127.0.0.1', port: 8092, readOnly: false
 
 export function addConsoleCommand(program: Command): void {
   const { host, port, readOnly, stuckAfter } = CONSOLE_DEFAULTS;
-  addConnectionOptions(
-    program.command('console').description('serves web pages that show the cluster, its records and its groups'),
-  )
-    .option('--host <ADDRESS>', 'where to listen', host)
-    .option('--port <PORT>', 'where to listen; 0 takes a free one', wholeNumber(0, 65_535), port)
-    .option('--url <URL>', 'an address with a name under which browsers reach it, several times if need be', collectUrl)
-    .option('--name <NAME>', 'what the pages call the cluster')
-    .option('--read-only', 'nothing can be changed through it', readOnly)
+  addConnectionOptions(program.command('console').description('run the web console'))
+    .option('--host <ADDRESS>', 'address to listen on', host)
+    .option('--port <PORT>', 'port to listen on; 0 picks a free one', wholeNumber(0, 65_535), port)
+    .option('--url <URL>', 'public URL of the console, such as that of a proxy (repeatable)', collectUrl)
+    .option('--name <NAME>', 'cluster name to display')
+    .option('--read-only', 'disable all actions that change the cluster', readOnly)
     .option(
       '--stuck-after <SECONDS>',
-      'how long a record may wait without a commit before its group is stuck',
+      'how long a record may wait without a commit before its group counts as stuck',
       positiveNumber,
       stuckAfter,
     )
@@ -53,5 +51,5 @@ export function addConsoleCommand(program: Command): void {
 
 function collectUrl(text: string, previous: readonly URL[] = []): URL[] {
   if (/^https?:\/\/[^/]+\/?$/.test(text) && URL.canParse(text)) return [...previous, new URL(text)];
-  throw new InvalidArgumentError('An address without a path is needed, such as https://console.example.com.');
+  throw new InvalidArgumentError('Expected a URL without a path, such as https://console.example.com.');
 }

@@ -40,27 +40,27 @@ export function addConsumeCommand(program: Command): void {
   const bytes = (text: string): Buffer => Buffer.from(text);
   const command = program
     .command('consume')
-    .description('prints the records of a topic, or follows it')
+    .description('print the records of a topic')
     .argument('<TOPIC>')
     .option('--from <POSITION>', 'earliest, latest, an offset, a time (2030-01-31T12:00Z) or an age (15m)', parseBound)
     .option('--until <POSITION>', 'stop before this offset, time or age', parseBound)
     .addOption(
-      new Option('--last <N>', "begin N offsets before each partition's end")
+      new Option('--last <N>', 'start N offsets before the end of each partition')
         .argParser(wholeNumber(0))
         .conflicts('from'),
     )
-    .addOption(new Option('-f, --follow', 'wait for new records; begins at the end unless told').conflicts('until'))
+    .addOption(new Option('-f, --follow', 'wait for new records; starts at the end by default').conflicts('until'))
     .option('--partition <N,...>', 'only these partitions', partitionList)
     .option('--key <TEXT>', 'only records with this key', bytes)
-    .option('--contains <TEXT>', 'only records with this in key, value or a header', bytes)
-    .option('-n, --limit <N>', 'stop after so many records', wholeNumber(1))
+    .option('--contains <TEXT>', 'only records with this text in the key, the value or a header', bytes)
+    .option('-n, --limit <N>', 'stop after N records', wholeNumber(1))
     .addOption(
-      new Option('--isolation <LEVEL>', 'whether open and aborted transactions are left out')
+      new Option('--isolation <LEVEL>', 'read_uncommitted includes open and aborted transactions')
         .choices(Object.keys(ISOLATION_LEVELS))
         .default('read_committed'),
     )
-    .option('--key-separator <TEXT>', 'print the bare key and value, with this between them', someText)
-    .addOption(new Option('--json', 'one JSON object a line, with all of a record').conflicts('keySeparator'));
+    .option('--key-separator <TEXT>', 'print only the key and value, separated by this text', someText)
+    .addOption(new Option('--json', 'print each record as one line of JSON').conflicts('keySeparator'));
   addConnectionOptions(command).action((topic: string, options: ConsumeOptions) =>
     withClient(options, (client) => consume(client, topic, options)),
   );
@@ -71,19 +71,19 @@ function parseBound(text: string): Bound {
   const bound = /^\d{1,15}$/.test(text) ? { offset: Number(text) } : timeOf(text, nodeClock.wallMs());
   if (bound !== undefined) return bound;
   throw new InvalidArgumentError(
-    'Give earliest, latest, an offset, a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.',
+    'Expected earliest, latest, an offset, a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.',
   );
 }
 
 async function consume(client: KafkaClient, topic: string, options: ConsumeOptions): Promise<void> {
-  // It brings the native codecs, which other commands need not wait for.
+  // Imported lazily, so that other commands do not load the native codecs.
   const { readPartitions } = await import('../client/read-partitions.ts');
   const { isolation, follow, limit = Number.POSITIVE_INFINITY } = options;
   const ranges = await rangesOf(client, await partitionsOf(client, topic, options.partition), options);
   const format = formatOf(ranges, options);
   const sought = options.key ?? options.contains;
   const mayMatch = sought && ((records: Buffer) => records.includes(sought));
-  if (follow) hint(`Following ${topic}; Ctrl-C ends it`);
+  if (follow) hint(`Following ${topic}; press Ctrl-C to stop`);
   let printed = 0;
   for await (const piece of readPartitions(client, ranges, { isolation, mayMatch })) {
     const records = piece.records.filter((record) => matches(record, options)).slice(0, limit - printed);
@@ -142,10 +142,10 @@ function formatOf(ranges: readonly ReadRange[], { json, keySeparator }: ConsumeO
   };
 }
 
-/** Waits for a slow reader. False when there is none any more, as after `| head`. */
+/** Applies backpressure. Returns false when the pipe is closed, as after `| head`. */
 async function write(output: string | Uint8Array): Promise<boolean> {
   try {
-    // A pipe gets the records' own bytes.
+    // A pipe gets the raw bytes.
     if (!process.stdout.write(isTerminal ? printableLines(Buffer.from(output).toString()) : output))
       await once(process.stdout, 'drain');
     return true;

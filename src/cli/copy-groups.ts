@@ -1,4 +1,4 @@
-/** Takes consumer groups to where they were in a topic that was restored. */
+/** Copies the committed offsets of consumer groups from the backup to a restored topic. */
 
 import type { GroupPositions, GroupPositionsPart } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
@@ -9,14 +9,14 @@ import { nameOf } from '../client/topic-partition.ts';
 
 export interface CopiedGroups {
   readonly copied: number;
-  /** Their members would overwrite it, so nothing was changed. */
+  /** Groups that were skipped, because their members would overwrite the offsets. */
   readonly running: readonly string[];
   readonly problems: readonly string[];
 }
 
 const CALLS_MAX = 8;
 
-/** Of the backup that a topic was restored from. */
+/** Reads the offsets from the backup that the topic was restored from. */
 export async function readGroups(client: KafkaClient, topic: string): Promise<GroupPositions[]> {
   const groups: GroupPositions[] = [];
   for (let next: number | undefined = 0; next !== undefined; ) {
@@ -51,7 +51,7 @@ export async function copyGroups(
   return { copied, running: running.sort(), problems };
 }
 
-/** Whoever has committed something for the new topic since stays where it is. */
+/** Keeps any offset that the group has already committed for the restored topic. */
 async function copyGroup(client: KafkaClient, topic: string, { group, offsets }: GroupPositions): Promise<void> {
   const committed = new Set((await committedOffsets(client, group)).map(nameOf));
   const missing = offsets.map((offset) => ({ ...offset, topic })).filter((offset) => !committed.has(nameOf(offset)));

@@ -1,4 +1,4 @@
-/** `flotilla doctor`: asks every broker what is wrong, and says it once. */
+/** `flotilla doctor`: collects the findings of all brokers and prints each once. */
 import type { Command } from 'commander';
 import type { Finding } from '../admin-api/finding.ts';
 import { diagnoseCluster } from '../client/diagnose-cluster.ts';
@@ -9,12 +9,8 @@ import { print, printable, style } from './terminal.ts';
 const COLORS = { critical: 'red', warning: 'yellow', notice: 'cyan' } as const;
 
 export function addDoctorCommand(program: Command): void {
-  addConnectionOptions(
-    program
-      .command('doctor')
-      .description('says what is wrong with the cluster, what happens if nobody acts, and what mends it'),
-  )
-    .option('--json', 'as JSON', false)
+  addConnectionOptions(program.command('doctor').description('diagnose the cluster and suggest fixes'))
+    .option('--json', 'print JSON', false)
     .action((options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => {
         const { problems, brokers } = await diagnoseCluster(client);
@@ -23,7 +19,7 @@ export function addDoctorCommand(program: Command): void {
         else
           print(
             problems.length === 0
-              ? `${counted(brokers.length, 'broker')}, and nothing is wrong`
+              ? `${counted(brokers.length, 'broker')}, no problems found`
               : problems.map(describe).join('\n\n'),
           );
       }),

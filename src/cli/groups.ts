@@ -1,5 +1,3 @@
-/** `flotilla groups`: list, describe, delete, and where a group that does not run begins when it runs again. */
-
 import { type Command, Option } from 'commander';
 import { groupPositions, type Position } from '../client/group-positions.ts';
 import {
@@ -19,31 +17,33 @@ import { addResetCommand } from './reset-group.ts';
 import { type Column, print, show, style, table } from './terminal.ts';
 
 export function addGroupCommands(program: Command): void {
-  const groups = program.command('groups').description('consumer groups of a cluster');
+  const groups = program.command('groups').description('manage consumer groups');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(groups.command(name).description(description));
 
-  command('list', 'all groups, with their states')
-    .option('--json', 'as JSON', false)
+  command('list', 'list groups and their states')
+    .option('--json', 'print JSON', false)
     .action((options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => show(options, await listGroups(client), LISTED)),
     );
-  command('describe', 'members of a group, its positions and how far they are behind')
+  command('describe', 'show the members, committed offsets and lag of a group')
     .argument('<GROUP>')
-    .option('--json', 'as JSON', false)
+    .option('--json', 'print JSON', false)
     .action((name: string, options: ConnectionOptions & { json: boolean }) =>
       withClient(options, (client) => describe(client, name, options)),
     );
   addResetCommand(groups);
-  command('reset-offsets', 'moves the positions of a group in one topic at once, without a dry run')
+  command('reset-offsets', 'reset the committed offsets for one topic, without a dry run')
     .argument('<GROUP>')
-    .requiredOption('--topic <TOPIC>', 'all of its partitions are moved')
-    .addOption(new Option('--to <WHERE>', 'the first record, or behind the last').choices(['earliest', 'latest']))
-    .option('--to-datetime <TIME>', 'the first record from a time on, such as 2030-01-31T12:00:00Z')
+    .requiredOption('--topic <TOPIC>', 'reset all partitions of this topic')
+    .addOption(
+      new Option('--to <WHERE>', 'reset to the start or the end of each partition').choices(['earliest', 'latest']),
+    )
+    .option('--to-datetime <TIME>', 'reset to the first record at or after a time, such as 2030-01-31T12:00:00Z')
     .action((name: string, options: ConnectionOptions & ResetOptions) =>
       withClient(options, (client) => resetOffsets(client, name, options)),
     );
-  command('delete', 'deletes groups that have no members, with their positions')
+  command('delete', 'delete empty groups and their committed offsets')
     .argument('<GROUP...>')
     .option(...YES_OPTION)
     .action((names: string[], options: DeletionOptions) =>
@@ -99,10 +99,10 @@ interface ResetOptions {
 
 async function resetOffsets(client: KafkaClient, name: string, options: ResetOptions): Promise<void> {
   const { topic, to, toDatetime } = options;
-  if ((to === undefined) === (toDatetime === undefined)) throw new Error('Give either --to or --to-datetime');
+  if ((to === undefined) === (toDatetime === undefined)) throw new Error('Specify either --to or --to-datetime');
   const target: ResetTarget = to === undefined ? { kind: 'time', timeMs: Date.parse(toDatetime!) } : { kind: to };
   if (target.kind === 'time' && Number.isNaN(target.timeMs)) {
-    throw new Error(`"${toDatetime}" is no time, such as 2030-01-31T12:00:00Z`);
+    throw new Error(`Invalid time "${toDatetime}". Expected a time such as 2030-01-31T12:00:00Z`);
   }
   await existingGroup(client, name);
   await applyReset(client, await planReset(client, name, { target, partitions: await partitionsOf(client, topic) }));

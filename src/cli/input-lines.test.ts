@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { inputLines } from './input-lines.ts';
 
-it('finds the same lines however the input is cut', () =>
+it('yields the same lines however the input is chunked', () =>
   fc.assert(
     fc.asyncProperty(fc.array(fc.string({ unit: fc.constantFrom('a', '\r', '\n') })), async (chunks) => {
       const expected = chunks.join('').split(/\r?\n/);

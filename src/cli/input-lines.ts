@@ -3,7 +3,7 @@ import { BATCH_BYTES_MAX } from '../std/size-limits.ts';
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** The lines of a stream as bytes, without their ends, as many at a time as have arrived. `isWhole`: all is one line. */
+/** Yields batches of lines as they arrive, without line endings. With `isWhole`, the entire input is one line. */
 export async function* inputLines(input: AsyncIterable<Buffer>, { isWhole = false } = {}): AsyncGenerator<Buffer[]> {
   let begun: Buffer[] = [];
   let begunBytes = 0;
@@ -21,7 +21,8 @@ export async function* inputLines(input: AsyncIterable<Buffer>, { isWhole = fals
     }
     begun.push(chunk.subarray(start));
     begunBytes += chunk.length - start;
-    if (begunBytes > BATCH_BYTES_MAX) throw new Error(`A record may have ${BATCH_BYTES_MAX / 2 ** 20} MiB at most`);
+    if (begunBytes > BATCH_BYTES_MAX)
+      throw new Error(`A record cannot be larger than ${BATCH_BYTES_MAX / 2 ** 20} MiB`);
   }
   if (begunBytes > 0 || isWhole) yield [Buffer.concat(begun)];
 }

@@ -1,4 +1,3 @@
-/** `flotilla lake`: the export of topics into Iceberg tables. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Export, RejectReason, RewindTarget, VerifiedPartition } from '../admin-api/lake.ts';
 import { LAKE } from '../admin-api/lake.ts';
@@ -12,14 +11,14 @@ import { type Column, print, show, style, table } from './terminal.ts';
 type Shown = ConnectionOptions & { readonly json: boolean };
 
 export function addLakeCommands(program: Command): void {
-  const lake = program.command('lake').description('the export of topics into Iceberg tables');
+  const lake = program.command('lake').description('manage the export of topics to Iceberg tables');
   const command = (name: string, description: string): Command =>
-    addConnectionOptions(lake.command(name).description(description)).option('--json', 'as JSON', false);
+    addConnectionOptions(lake.command(name).description(description)).option('--json', 'print JSON', false);
 
-  command('status', 'tables, and how far they are; exit code 1 while one can not be written').action((options: Shown) =>
+  command('status', 'list tables and their lag; exit code 1 if one cannot be written').action((options: Shown) =>
     withClient(options, (client) => status(client, options)),
   );
-  command('trigger', 'exports what there is now, without waiting for the next commit')
+  command('trigger', 'export now, without waiting for the commit interval')
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
@@ -28,8 +27,8 @@ export function addLakeCommands(program: Command): void {
       }),
     );
   for (const [name, value, description, done] of [
-    ['pause', 'true', 'exports nothing for the time being; retention goes on waiting', 'is paused'],
-    ['resume', null, 'goes on where a pause began', 'is exported again'],
+    ['pause', 'true', 'pause the export; retention keeps records until they are exported', 'is paused'],
+    ['resume', null, 'resume a paused export', 'is being exported again'],
   ] as const) {
     command(name, description)
       .argument('<TOPIC>')
@@ -41,26 +40,28 @@ export function addLakeCommands(program: Command): void {
         }),
       );
   }
-  command('rewind', 'goes on from other offsets; says first what that means for the table')
+  command('rewind', 'restart the export at other offsets; a dry run without --yes')
     .argument('<TOPIC>')
     .requiredOption('--to <OFFSETS>', 'PARTITION:OFFSET,... or earliest or latest', parseOffsets)
-    .option('--yes', 'do it', false)
+    .option('--yes', 'perform the rewind', false)
     .action((topic: string, options: Shown & { to: RewindTarget; yes: boolean }) =>
       withClient(options, (client) => rewind(client, topic, options)),
     );
-  command('rejects', 'counts the records that did not fit the table, by reason')
+  command('rejects', 'count the records in the dead-letter table by reason')
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
         const { reasons, isComplete } = await runCommand(client, LAKE.rejects, {}, topic);
-        const text = reasons.length === 0 && isComplete ? `${topic} has no rejects` : table(REJECTS, reasons);
-        say(options, { topic, reasons, isComplete }, isComplete ? text : `${text}\nThere are more than were counted`);
+        const text =
+          reasons.length === 0 && isComplete ? `${topic} has no dead-letter records` : table(REJECTS, reasons);
+        say(
+          options,
+          { topic, reasons, isComplete },
+          isComplete ? text : `${text}\nThe counts are partial: there are more dead-letter records`,
+        );
       }),
     );
-  command(
-    'replay',
-    'takes in what was rejected and fits now; each record is in the table once, however often it is tried',
-  )
+  command('replay', 'move dead-letter records that now fit into the table; safe to repeat')
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) =>
       withClient(options, async (client) => {
@@ -73,7 +74,7 @@ export function addLakeCommands(program: Command): void {
         );
       }),
     );
-  command('verify', 'compares a table with its topic, offset by offset; exit code 1 if they differ')
+  command('verify', 'compare a table with its topic, offset by offset; exit code 1 if they differ')
     .argument('<TOPIC>')
     .action((topic: string, options: Shown) => withClient(options, (client) => verify(client, topic, options)));
 }
@@ -110,7 +111,7 @@ async function status(client: KafkaClient, options: Shown): Promise<void> {
     })
     .sort((some, other) => (some.topic < other.topic ? -1 : 1));
   if (exports.length === 0 && !options.json) {
-    print('No topic is exported: flotilla topics alter TOPIC iceberg.enable=true');
+    print('No topic is exported. To export one: flotilla topics alter TOPIC iceberg.enable=true');
     return;
   }
   show(options, exports, EXPORTS);
@@ -128,16 +129,14 @@ async function rewind(
   const meaning = await runCommand(client, LAKE.rewind, { to, isConfirmed }, topic);
   const { repeated, skipped } = meaning;
   const consequences = [
-    repeated > 0
-      ? `${repeated} records are exported again, and are in the table twice unless their rows are deleted`
-      : '',
-    skipped > 0 ? `${skipped} records are never exported` : '',
+    repeated > 0 ? `${repeated} records will be exported again, and duplicated unless you delete their rows` : '',
+    skipped > 0 ? `${skipped} records will never be exported` : '',
   ].filter((text) => text !== '');
-  const text = consequences.length === 0 ? 'nothing is doubled or left out' : consequences.join('; ');
+  const text = consequences.length === 0 ? 'no records will be duplicated or skipped' : consequences.join('; ');
   say(
     options,
     { topic, ...meaning, isDone: isConfirmed },
-    `${topic}: ${text}${isConfirmed ? '' : '. Say --yes to do it'}`,
+    `${topic}: ${text}${isConfirmed ? '' : '. Add --yes to do it'}`,
   );
   if (!isConfirmed) process.exitCode = 1;
 }
@@ -171,7 +170,7 @@ async function verify(client: KafkaClient, topic: string, options: Shown): Promi
     for (const { from, to } of gaps) print(`Partition ${partition}: offsets ${from} to ${to - 1} are missing`);
     if (perhapsDeleted === 0) continue;
     print(
-      `Partition ${partition}: other engines deleted ${perhapsDeleted} rows of the table that may be among these; which ones is not known`,
+      `Partition ${partition}: other engines deleted ${perhapsDeleted} unidentified rows, which may be among the missing ones`,
     );
   }
 }
@@ -186,7 +185,7 @@ function parseOffsets(text: string): RewindTarget {
   if (items.every((match) => match !== null)) {
     return Object.fromEntries(items.map(([, partition, offset]) => [partition!, Number(offset)]));
   }
-  throw new InvalidArgumentError('Offsets are PARTITION:OFFSET,... such as 0:1500,1:1480, or earliest, or latest.');
+  throw new InvalidArgumentError('Expected earliest, latest, or PARTITION:OFFSET,... such as 0:1500,1:1480.');
 }
 
 function duration(ms: number): string {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { commaList, positiveNumber, seedRange, timeOf, wholeNumber } from './option-values.ts';
 
-describe('Values of options', () => {
-  it('takes what is meant', () => {
+describe('option values', () => {
+  it('accepts valid values', () => {
     expect(wholeNumber(0)('0')).toBe(0);
     expect(wholeNumber(1, 7)('7')).toBe(7);
     expect(positiveNumber('0.5')).toBe(0.5);
@@ -11,20 +11,20 @@ describe('Values of options', () => {
     expect(commaList('')).toEqual([]);
   });
 
-  it.each(['', '-1', '1.5', '0x10', '1e3', '8', 'seven'])('refuses "%s" as a whole number from 1 to 7', (text) => {
-    expect(() => wholeNumber(1, 7)(text)).toThrow('A whole number from 1 to 7 is needed');
+  it.each(['', '-1', '1.5', '0x10', '1e3', '8', 'seven'])('rejects "%s" as a whole number from 1 to 7', (text) => {
+    expect(() => wholeNumber(1, 7)(text)).toThrow('Expected a whole number from 1 to 7');
   });
 
-  it.each(['', ' ', '0', '-3', 'Infinity', '60x'])('refuses "%s" as a number above 0', (text) => {
-    expect(() => positiveNumber(text)).toThrow('A number above 0 is needed');
+  it.each(['', ' ', '0', '-3', 'Infinity', '60x'])('rejects "%s" as a number above 0', (text) => {
+    expect(() => positiveNumber(text)).toThrow('Expected a number above 0');
   });
 
-  it.each(['', '5', '5..', '5..x', '5..4', '-1..3'])('refuses "%s" as a range of seeds', (text) => {
+  it.each(['', '5', '5..', '5..x', '5..4', '-1..3'])('rejects "%s" as a range of seeds', (text) => {
     expect(() => seedRange(text)).toThrow('FIRST..LAST');
   });
 });
 
-it('takes dates and ages for times, and nothing that only looks like one', () => {
+it('parses dates and ages, and rejects lookalikes', () => {
   expect(timeOf('2030-01-31T12:00+01:00', 0)).toBe(Date.UTC(2030, 0, 31, 11));
   expect(timeOf('2030-01-31', 0)).toBe(new Date(2030, 0, 31).getTime());
   expect(timeOf('2m', 500_000)).toBe(380_000);

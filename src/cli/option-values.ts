@@ -1,35 +1,32 @@
-/** Values of command line options: each is checked where it is read, so that a mistake ends in a sentence that names the option. */
+/** Parsers for option values. Commander adds the option's name to their errors. */
 import { InvalidArgumentError } from 'commander';
 import type { ConfigChange } from '../client/configs.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../kafka-protocol/sasl/scram-keys.ts';
 
-/** Parser of whole numbers from `least` to `most`. */
 export function wholeNumber(least: number, most = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= least && value <= most) return value;
     throw new InvalidArgumentError(
-      `A whole number ${most === Number.MAX_SAFE_INTEGER ? `from ${least} on` : `from ${least} to ${most}`} is needed.`,
+      `Expected a whole number ${most === Number.MAX_SAFE_INTEGER ? `of at least ${least}` : `from ${least} to ${most}`}.`,
     );
   };
 }
 
-/** A number above 0. */
 export function positiveNumber(text: string): number {
   const value = Number(text);
   if (text.trim() !== '' && value > 0 && Number.isFinite(value)) return value;
-  throw new InvalidArgumentError('A number above 0 is needed.');
+  throw new InvalidArgumentError('Expected a number above 0.');
 }
 
-/** `A..B`, both included. */
+/** `A..B`, inclusive. */
 export function seedRange(text: string): readonly [first: number, last: number] {
   const match = /^(\d+)\.\.(\d+)$/.exec(text);
   const [first, last] = [Number(match?.[1]), Number(match?.[2])];
   if (first <= last) return [first, last];
-  throw new InvalidArgumentError('Seeds are needed as FIRST..LAST, such as 1..100.');
+  throw new InvalidArgumentError('Expected seeds as FIRST..LAST, such as 1..100.');
 }
 
-/** Words between commas. */
 export function commaList(text: string): readonly string[] {
   return text.split(',').filter((word) => word !== '');
 }
@@ -38,21 +35,21 @@ function numberList(what: string): (text: string) => readonly number[] {
   return (text) => {
     const ids = text.split(',').map((word) => (/^\d+$/.test(word.trim()) ? Number(word) : Number.NaN));
     if (ids.every((id) => id >= 0) && new Set(ids).size === ids.length) return ids;
-    throw new InvalidArgumentError(`${what} are needed, each once, such as 1,2,3.`);
+    throw new InvalidArgumentError(`Expected distinct ${what}, such as 1,2,3.`);
   };
 }
 
-export const brokerList = numberList('Ids of brokers');
-export const partitionList = numberList('Numbers of partitions');
+export const brokerList = numberList('broker ids');
+export const partitionList = numberList('partition numbers');
 
 export function signedNumber(text: string): number {
   if (/^[+-]?\d{1,15}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('A whole number is needed, such as 1 or -100.');
+  throw new InvalidArgumentError('Expected a whole number, such as 1 or -100.');
 }
 
 export function someText(text: string): string {
   if (text !== '') return text;
-  throw new InvalidArgumentError('At least one character is needed.');
+  throw new InvalidArgumentError('The value must not be empty.');
 }
 
 export function keyAndValue(text: string): readonly [key: string, value: string] {
@@ -61,7 +58,7 @@ export function keyAndValue(text: string): readonly [key: string, value: string]
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** `KEY=` alone goes back to the default. */
+/** `KEY=` resets the config to its default. */
 export function collectConfig(text: string, previous: readonly ConfigChange[] = []): ConfigChange[] {
   const [name, value] = keyAndValue(text);
   return [...previous, { name, value: value === '' ? null : value }];
@@ -73,7 +70,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_60
 export function timeOf(text: string, nowMs: number): number | undefined {
   const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
   if (unit !== undefined) return nowMs - Number(amount) * UNIT_MS[unit]!;
-  // Date.parse takes "12" for a month, 30 February for a day in March, and a date alone for UTC.
+  // Date.parse reads "12" as a month, 30 February as a day in March, and a date without a time as UTC.
   const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](.+))?$/.exec(text) ?? [];
   const timeMs = Date.parse(`${date}T${time}`);
   if (date === undefined || Number.isNaN(timeMs)) return undefined;
@@ -83,5 +80,5 @@ export function timeOf(text: string, nowMs: number): number | undefined {
 export function oneMechanism(text: string): ScramMechanism {
   const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === text.trim().toUpperCase());
   if (mechanism !== undefined) return mechanism;
-  throw new InvalidArgumentError(`${SCRAM_MECHANISMS.map(({ name }) => name).join(' or ')} is needed.`);
+  throw new InvalidArgumentError(`Expected ${SCRAM_MECHANISMS.map(({ name }) => name).join(' or ')}.`);
 }

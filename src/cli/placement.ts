@@ -1,4 +1,4 @@
-/** `flotilla drain, undrain, decommission, rebalance`, `cluster throttle` and `partitions move`: who holds what. */
+/** Replica placement: `drain`, `undrain`, `decommission`, `rebalance`, `cluster throttle` and `partitions move`. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { DOCTOR } from '../admin-api/doctor.ts';
 import { type BrokerPlacement, PLACEMENT } from '../admin-api/placement.ts';
@@ -22,17 +22,17 @@ const SPACE_CHECK_MS = 2_000;
 export function addPlacementCommands(program: Command, cluster: Command): void {
   for (const parent of [program, cluster]) addBrokerCommands(parent);
   addConnectionOptions(
-    cluster.command('throttle').description('limits what each broker sends to replicas that it fills'),
+    cluster.command('throttle').description('limit the rate at which each broker sends snapshot transfers'),
   )
-    .argument('<MB/S>', 'megabytes a second, or off', rateOrOff)
+    .argument('<MB/S>', 'megabytes per second, or off', rateOrOff)
     .action((rate: number | 'off', options: ConnectionOptions) =>
       withClient(options, (client) => throttle(client, rate)),
     );
-  const partitions = program.command('partitions').description('where partitions are kept');
-  addConnectionOptions(partitions.command('move').description('gives a partition other brokers'))
+  const partitions = program.command('partitions').description('manage partition placement');
+  addConnectionOptions(partitions.command('move').description('reassign a partition to other brokers'))
     .argument('<TOPIC>')
-    .argument('<PARTITION>', 'its number', wholeNumber(0))
-    .requiredOption('--to <BROKER,...>', 'the brokers that shall hold it, the preferred leader first', brokerList)
+    .argument('<PARTITION>', 'partition number', wholeNumber(0))
+    .requiredOption('--to <BROKER,...>', 'target brokers, with the preferred leader first', brokerList)
     .action((topic: string, partition: number, options: ConnectionOptions & { to: readonly number[] }) =>
       withClient(options, (client) => move(client, topic, partition, options.to)),
     );
@@ -43,19 +43,19 @@ function addBrokerCommands(parent: Command): void {
     addConnectionOptions(parent.command(name).description(description));
   const forBroker = (name: string, description: string, act: (client: KafkaClient, id: number) => Promise<void>) =>
     command(name, description)
-      .argument('<BROKER>', 'its id', wholeNumber(0))
+      .argument('<BROKER>', 'broker id', wholeNumber(0))
       .action((id: number, options: ConnectionOptions) => withClient(options, (client) => act(client, id)));
 
-  forBroker('drain', 'moves all partitions of a broker to the others', async (client, id) => {
+  forBroker('drain', 'move all replicas off a broker', async (client, id) => {
     await drain(client, id);
-    print(`Broker ${id} holds nothing any more. It gets no partitions until: flotilla undrain ${id}`);
+    print(`Broker ${id} is drained. It gets no partitions until you run: flotilla undrain ${id}`);
   });
-  forBroker('undrain', 'lets a broker get partitions again', async (client, id) => {
+  forBroker('undrain', 'let a drained broker hold partitions again', async (client, id) => {
     await runCommand(client, PLACEMENT.undrain, { broker: id });
-    print(`Broker ${id} gets partitions again`);
+    print(`Broker ${id} can hold partitions again`);
   });
-  forBroker('decommission', 'drains a broker, waits until it is stopped, and forgets it', decommission);
-  command('rebalance', 'moves partitions until all brokers hold about as many').action((options: ConnectionOptions) =>
+  forBroker('decommission', 'drain a broker, wait for you to stop it, and unregister it', decommission);
+  command('rebalance', 'even out the number of replicas per broker').action((options: ConnectionOptions) =>
     withClient(options, rebalance),
   );
 }
@@ -68,21 +68,21 @@ async function drain(client: KafkaClient, id: number): Promise<void> {
     if (stuck + leaderless < held) return { waitsFor };
     const why =
       stuck > 0
-        ? 'no other broker can take them. Start another one, or give the topics fewer replicas'
-        : 'they have no leader, and flotilla doctor says why';
-    return { waitsFor, obstacle: `Broker ${id} keeps ${counted(held, 'partition')}: ${why}` };
+        ? 'no other broker can take them. Start another one, or lower the replication factor'
+        : 'they have no leader. Run flotilla doctor to see why';
+    return { waitsFor, obstacle: `Broker ${id} still holds ${counted(held, 'partition')}: ${why}` };
   });
 }
 
 async function decommission(client: KafkaClient, id: number): Promise<void> {
   await drain(client, id);
-  const obstacle = `Broker ${id} must keep running: no other broker can take its vote on the metadata. Start another one`;
+  const obstacle = `Broker ${id} must keep running: no other broker can replace it as a metadata voter. Start another one`;
   await waitForBroker(client, id, ({ votes, keepsVote }) =>
-    votes ? { waitsFor: `Broker ${id} gives its vote away`, ...(keepsVote ? { obstacle } : {}) } : undefined,
+    votes ? { waitsFor: `Broker ${id} is leaving the metadata quorum`, ...(keepsVote ? { obstacle } : {}) } : undefined,
   );
-  print(`Broker ${id} holds nothing any more. Stop it now`);
-  await waitForBroker(client, id, ({ isLive }) => (isLive ? { waitsFor: `Broker ${id} still runs` } : undefined));
-  // The controller may change under the request, before or after it took effect.
+  print(`Broker ${id} is drained. Stop it now`);
+  await waitForBroker(client, id, ({ isLive }) => (isLive ? { waitsFor: `Broker ${id} is still running` } : undefined));
+  // The controller may change during the request, before or after it takes effect.
   await waitFor(client, async () => {
     if ((await runCommand(client, PLACEMENT.status, {})).brokers.every(({ broker }) => broker !== id)) return undefined;
     try {
@@ -93,11 +93,11 @@ async function decommission(client: KafkaClient, id: number): Promise<void> {
       return { waitsFor: `Broker ${id} is being unregistered`, obstacle: (error as Error).message };
     }
   });
-  print(`Broker ${id} is no part of the cluster any more`);
+  print(`Broker ${id} was removed from the cluster`);
 }
 
 async function rebalance(client: KafkaClient): Promise<void> {
-  // Asked each time, because a new controller does not know of it.
+  // Repeat the request on every poll, because a new controller does not know about the rebalance.
   await waitFor(client, async () => {
     const { isMoving, moving } = await runCommand(client, PLACEMENT.rebalance, {});
     return isMoving ? { waitsFor: `Moving ${counted(moving, 'partition')}` } : undefined;
@@ -105,13 +105,13 @@ async function rebalance(client: KafkaClient): Promise<void> {
   for (const { broker, replicas, isLive } of (await runCommand(client, PLACEMENT.status, {})).brokers.toSorted(
     (a, b) => a.broker - b.broker,
   )) {
-    print(`Broker ${broker} holds ${counted(replicas, 'replica')}${isLive ? '' : ', and is away'}`);
+    print(`Broker ${broker} holds ${counted(replicas, 'replica')}${isLive ? '' : ', and is offline'}`);
   }
 }
 
 interface Pending {
   readonly waitsFor: string;
-  /** Why waiting does not help, if things stay as they are. */
+  /** Why waiting will not help unless something changes. */
   readonly obstacle?: string;
 }
 
@@ -126,11 +126,11 @@ function waitForBroker(
     if (broker.state !== 'leaving') throw new Error(`Broker ${id} was undrained meanwhile`);
     const pending = check(broker);
     if (pending?.obstacle === undefined) return pending;
-    return { ...pending, obstacle: `${pending.obstacle}. To leave it as it is: flotilla undrain ${id}` };
+    return { ...pending, obstacle: `${pending.obstacle}. To cancel the drain: flotilla undrain ${id}` };
   });
 }
 
-/** An obstacle ends the wait only when it has lasted for `--timeout`: the restart of a broker looks like one. */
+/** An obstacle fails the wait only after it has lasted for `--timeout`, because a broker restart looks like one. */
 async function waitFor(client: KafkaClient, look: () => Promise<Pending | undefined>): Promise<void> {
   let unhinderedMs = client.clock.monotonicMs();
   let spaceCheckedMs = unhinderedMs;
@@ -167,7 +167,7 @@ async function findLackOfSpace(client: KafkaClient): Promise<string | undefined>
 function rateOrOff(text: string): number | 'off' {
   if (text === 'off') return text;
   if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Whole megabytes a second are needed, such as 50, or off.');
+  throw new InvalidArgumentError('Expected a whole number of megabytes per second, such as 50, or off.');
 }
 
 async function throttle(client: KafkaClient, rate: number | 'off'): Promise<void> {
@@ -176,7 +176,7 @@ async function throttle(client: KafkaClient, rate: number | 'off'): Promise<void
   for (const id of ids) await alterConfigs(client, { kind: 'broker', name: `${id}` }, [change]);
   const limit = rate === 'off' ? 'no limit' : `at most ${rate} MB/s each`;
   print(
-    `${capital(brokers(ids))}: ${limit} for filling replicas${rate === 'off' ? '; moves give way to producers' : ''}`,
+    `${capital(brokers(ids))}: ${limit} for snapshot transfers${rate === 'off' ? '; reassignments yield to producers' : ''}`,
   );
 }
 
@@ -184,9 +184,7 @@ async function move(client: KafkaClient, topic: string, partition: number, repli
   const targets = [{ partitionIndex: partition, replicas }];
   await startMoves(client, topic, targets);
   await waitFor(client, async () =>
-    (await areMoving(client, topic, targets))
-      ? { waitsFor: `Partition ${partition} of ${topic} is on its way` }
-      : undefined,
+    (await areMoving(client, topic, targets)) ? { waitsFor: `Moving partition ${partition} of ${topic}` } : undefined,
   );
   const { topics } = await client.askController({
     api: metadataApi,
@@ -195,6 +193,6 @@ async function move(client: KafkaClient, topic: string, partition: number, repli
   const placed = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.replicaNodes ?? [];
   const where = `Partition ${partition} of ${topic} is on brokers ${placed.join(', ')}`;
   if (placed.join() !== replicas.join())
-    throw new Error(`${where}: the move was cancelled, or a target is drained or lost`);
+    throw new Error(`${where}: the reassignment was cancelled, or a target broker is drained or lost`);
   print(where);
 }

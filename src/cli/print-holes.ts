@@ -4,17 +4,17 @@ import { print, style } from './terminal.ts';
 
 const LINES_MAX = 20;
 const LOST_WITH_STATE = new Map([
-  [CONSUMER_OFFSETS_TOPIC, 'lacks the offsets of its groups'],
-  [TRANSACTION_STATE_TOPIC, 'does not know how its last transactions ended, which may be there in part'],
+  [CONSUMER_OFFSETS_TOPIC, 'has lost the committed offsets of its groups'],
+  [TRANSACTION_STATE_TOPIC, 'has lost the outcome of its last transactions, which may be only partly restored'],
 ]);
 
 export function printHoles(holes: readonly NamedHole[]): void {
   for (const { topic, partition, from, to, isStateLost, problem } of holes.slice(0, LINES_MAX)) {
     const records = from < to ? `begins at offset ${to}, without ${from} to ${to - 1}` : '';
-    const coordinator = LOST_WITH_STATE.get(topic) ?? 'does not know its producers';
+    const coordinator = LOST_WITH_STATE.get(topic) ?? 'has lost its producer state';
     const state = isStateLost ? coordinator : '';
     const what = [records, state].filter((text) => text !== '').join(', and ');
-    print(`${style('yellow', 'Damaged')}: ${topic}-${partition} ${what}. ${problem}`);
+    print(`${style('yellow', 'Corrupt')}: ${topic}-${partition} ${what}. ${problem}`);
   }
   if (holes.length > LINES_MAX) print(`… and ${holes.length - LINES_MAX} more (--json shows all)`);
 }

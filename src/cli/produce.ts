@@ -1,4 +1,4 @@
-/** `flotilla produce`: standard input becomes records. When it fails, it says up to which line all is stored. */
+/** `flotilla produce`: writes standard input as records. On failure it reports which lines were stored. */
 import { type Command, Option } from 'commander';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import type { OutgoingRecord, Stored } from '../client/producer.ts';
@@ -30,22 +30,25 @@ interface Written {
 export function addProduceCommand(program: Command): void {
   const command = program
     .command('produce')
-    .description('writes standard input to a topic, one record a line')
+    .description('write standard input to a topic, one record per line')
     .argument('<TOPIC>')
     .option('--key <TEXT>', 'the key of every record', (text) => Buffer.from(text))
     .addOption(
-      new Option('--key-separator <TEXT>', 'each line is a key, this, and a value')
+      new Option('--key-separator <TEXT>', 'split each line into a key and a value at this text')
         .argParser(someText)
         .conflicts('key'),
     )
-    .option('--header <NAME=VALUE>', 'a header of every record, several times if need be', collectHeader)
-    .option('--partition <N>', "this one, instead of the one that Kafka's producer chooses for the key", wholeNumber(0))
+    .option('--header <NAME=VALUE>', 'add a header to every record (repeatable)', collectHeader)
+    .option('--partition <N>', 'write to this partition instead of partitioning by key', wholeNumber(0))
     .addOption(
-      new Option('--input <FORMAT>', 'a value a line; lines as consume --json prints them; all of it as one value')
+      new Option(
+        '--input <FORMAT>',
+        'lines: one value per line; json: the output of consume --json; whole: all input as one value',
+      )
         .choices(['lines', 'json', 'whole'])
         .default('lines'),
     )
-    .option('--json', 'say as JSON where the records are');
+    .option('--json', 'print the written offsets as JSON');
   addConnectionOptions(command).action((topic: string, options: ProduceOptions) =>
     withClient(options, (client) => produce(client, topic, options)),
   );
@@ -58,12 +61,13 @@ function collectHeader(text: string, previous: readonly RecordHeader[] = []): Re
 
 async function produce(client: KafkaClient, topic: string, options: ProduceOptions): Promise<void> {
   const { input, keySeparator, partition } = options;
-  if (keySeparator !== undefined && input !== 'lines') throw new Error(`--input ${input} takes no --key-separator`);
+  if (keySeparator !== undefined && input !== 'lines')
+    throw new Error(`--input ${input} cannot be combined with --key-separator`);
   if (partition !== undefined) await partitionsOf(client, topic, [partition]);
-  // It brings the native codecs, which other commands need not wait for.
+  // Imported lazily, so that other commands do not load the native codecs.
   const { Producer } = await import('../client/producer.ts');
   const producer = await Producer.open(client, topic);
-  if (process.stdin.isTTY) hint(`Writing to ${topic}; Ctrl-D ends it`);
+  if (process.stdin.isTTY) hint(`Writing to ${topic}; press Ctrl-D to finish`);
   const written = new Map<number, Written>();
   let sent = 0;
   let stored = 0;
@@ -83,7 +87,7 @@ async function produce(client: KafkaClient, topic: string, options: ProduceOptio
   else print(`Wrote ${counted(stored, 'record')} to ${topic}${whereTo(partitions)}`);
 }
 
-/** Up to the first line that is wrong. */
+/** Stops at the first invalid line. */
 function parseLines(lines: readonly Buffer[], options: ProduceOptions, nowMs: number) {
   const records: OutgoingRecord[] = [];
   try {
@@ -112,9 +116,10 @@ function note(written: Map<number, Written>, { partition, offset }: Stored): voi
 }
 
 function outcome(stored: number, sent: number): string {
-  if (sent === stored) return stored === 0 ? 'Nothing was written' : `All up to line ${stored} is written, and no more`;
-  const certain = stored === 0 ? '' : `All up to line ${stored} is written. `;
-  return `${certain}Not confirmed: ${span('line', stored + 1, sent)}`;
+  if (sent === stored)
+    return stored === 0 ? 'Nothing was written' : `Everything up to line ${stored} was written, and nothing after it`;
+  const certain = stored === 0 ? '' : `Everything up to line ${stored} was written. `;
+  return `${certain}Not acknowledged: ${span('line', stored + 1, sent)}`;
 }
 
 function whereTo(partitions: readonly Written[]): string {

@@ -1,4 +1,4 @@
-/** The command `flotilla`: a cluster from the outside, as any client sees it, and the start of one broker. */
+/** The `flotilla` command. Except for `check` and `broker`, it acts as an ordinary client of the cluster. */
 import { Command } from 'commander';
 import { VERSION } from '../std/version.ts';
 import { addAclCommands } from './acls.ts';
@@ -22,7 +22,7 @@ import { addUserCommands } from './users.ts';
 /** `runBroker` gets the arguments of flotilla-broker. */
 export function createProgram(runBroker: (...args: readonly string[]) => void): Command {
   const program = new Command('flotilla')
-    .description('Works with Flotilla clusters, and any other that speaks the Kafka protocol.')
+    .description('Manage Flotilla clusters and other clusters that speak the Kafka protocol.')
     .version(VERSION)
     .showHelpAfterError('(flotilla help shows the commands)')
     .exitOverride();
@@ -44,12 +44,12 @@ export function createProgram(runBroker: (...args: readonly string[]) => void): 
   addBackupCommands(program);
   program
     .command('check')
-    .description("says what is wrong with a broker's file of properties, and starts nothing")
+    .description("validate a broker's properties file without starting it")
     .argument('<FILE>')
     .action((file: string) => runBroker('--check', file));
   program
     .command('broker')
-    .description('runs one broker, as flotilla-broker does')
+    .description('run a broker, like flotilla-broker')
     .argument('<FILE>')
     .action((file: string) => runBroker(file));
   addCompletionCommands(program);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { recordFromJson, recordToJson } from './record-json.ts';
 
-it('gives back the bytes of any record from one line of JSON', () => {
+it('round-trips any record through one line of JSON', () => {
   const json = fc
     .tuple(fc.jsonValue({ maxDepth: 2 }), fc.nat(1))
     .map(([value, indent]) => JSON.stringify(value, null, indent));
@@ -23,12 +23,12 @@ it('gives back the bytes of any record from one line of JSON', () => {
 });
 
 it.each([
-  ['[]', 'no JSON object'],
-  ['{"id":1}', '"id" is not known'],
+  ['[]', 'Expected a JSON object'],
+  ['{"id":1}', 'Unknown field "id"'],
   ['{"key":"a"}', '"value" is missing'],
   ['{"valueBase64":"?"}', '"valueBase64" is not Base64'],
   ['{"value":1,"timestamp":"today"}', '"timestamp" must be'],
   ['{"value":1,"headers":[1]}', '"headers" must be'],
-])('refuses %s', (line, message) => {
+])('rejects %s', (line, message) => {
   expect(() => recordFromJson(Buffer.from(line), 0)).toThrow(message);
 });

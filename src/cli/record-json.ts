@@ -1,6 +1,6 @@
 /**
- * A record as one line of JSON, and back to the same bytes. A key or value that is a JSON object or array on one line
- * is copied as text, never parsed and printed again: that would round 64-bit numbers.
+ * Converts a record to one line of JSON and back, byte for byte. A key or value that is a one-line JSON object or array
+ * is copied as text, because parsing it would round 64-bit numbers.
  */
 import { bufferOf, textOf } from '../client/bytes-as-text.ts';
 import type { OutgoingRecord } from '../client/producer.ts';
@@ -8,11 +8,11 @@ import type { TopicPartition } from '../client/topic-partition.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
 
-/** Members of an object, as they were written. */
+/** The members of an object, as raw JSON text. */
 type Members = ReadonlyMap<string, string>;
 
 const RECORD_FIELDS = ['key', 'keyBase64', 'value', 'valueBase64', 'headers', 'timestamp'];
-/** Where a record was says nothing of where it goes. */
+/** A record's original location does not determine its destination. */
 const IGNORED_FIELDS = ['topic', 'partition', 'offset'];
 
 export function recordToJson({ topic, partition }: TopicPartition, record: LogRecord): string {
@@ -25,11 +25,13 @@ export function recordToJson({ topic, partition }: TopicPartition, record: LogRe
 /** Throws an error that names the field. */
 export function recordFromJson(line: Uint8Array, nowMs: number): OutgoingRecord {
   const text = textOf(line)?.trim() ?? '';
-  if (!text.startsWith('{') || !isJson(text)) throw new Error('It is no JSON object, such as {"key":"a","value":"b"}');
+  if (!text.startsWith('{') || !isJson(text))
+    throw new Error('Expected a JSON object, such as {"key":"a","value":"b"}');
   const members = membersOf(text);
   const unknown = [...members.keys()].find((name) => !RECORD_FIELDS.includes(name) && !IGNORED_FIELDS.includes(name));
-  if (unknown !== undefined) throw new Error(`"${unknown}" is not known. Allowed: ${RECORD_FIELDS.join(', ')}`);
-  if (!members.has('value') && !members.has('valueBase64')) throw new Error('"value" is missing; null deletes a key');
+  if (unknown !== undefined) throw new Error(`Unknown field "${unknown}". Allowed: ${RECORD_FIELDS.join(', ')}`);
+  if (!members.has('value') && !members.has('valueBase64'))
+    throw new Error('"value" is missing; use null for a tombstone');
   const timestamp = Number(members.get('timestamp') ?? Math.floor(nowMs));
   if (!Number.isSafeInteger(timestamp) || timestamp < -1)
     throw new Error('"timestamp" must be milliseconds since 1970');
@@ -51,7 +53,7 @@ function bytesOf(members: Members, name: string): Uint8Array | null {
     const json = members.get(name) ?? 'null';
     return json === 'null' ? null : Buffer.from(json.startsWith('"') ? JSON.parse(json) : json);
   }
-  if (members.has(name)) throw new Error(`Give either "${name}" or "${name}Base64"`);
+  if (members.has(name)) throw new Error(`Specify either "${name}" or "${name}Base64"`);
   const base64: unknown = JSON.parse(encoded);
   const bytes = Buffer.from(String(base64), 'base64');
   if (bytes.toString('base64') !== base64) throw new Error(`"${name}Base64" is not Base64`);
@@ -85,7 +87,7 @@ function membersOf(object: string): Members {
   return members;
 }
 
-/** What stands between the outermost commas and colons of a valid object or array. */
+/** Splits a valid object or array at its top-level commas and colons. */
 function partsOf(json: string): string[] {
   const parts: string[] = [];
   let start = 1;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { recordLine } from './record-line.ts';
 
-it('shows control characters, binary keys and impossible times without obeying them', () => {
+it('safely displays control characters, binary keys and invalid timestamps', () => {
   const record = {
     offset: 7,
     timestamp: Number.MAX_SAFE_INTEGER,

@@ -1,4 +1,4 @@
-/** A record for a person at a terminal: one line, in which nothing that a producer wrote can steer the terminal. */
+/** Formats a record as one line for a terminal, with all control characters escaped. */
 import { bufferOf, textOf } from '../client/bytes-as-text.ts';
 import type { TopicPartition } from '../client/topic-partition.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
@@ -6,7 +6,7 @@ import { printable, style } from './terminal.ts';
 
 const BINARY_BYTES_SHOWN = 32;
 
-/** `placeWidth`: the room for partition and offset. */
+/** `placeWidth` is the width of the partition@offset column. */
 export function recordLine({ partition }: TopicPartition, record: LogRecord, placeWidth: number): string {
   const { offset, timestamp, key, value, headers } = record;
   return [

@@ -1,4 +1,4 @@
-/** `flotilla recover`: says what a lost majority means for each partition, and puts the survivors back into service. */
+/** `flotilla recover`: shows what each partition may lose, and puts the surviving replicas back into service. */
 import type { Command } from 'commander';
 import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../admin-api/recovery.ts';
 import { RECOVERY } from '../admin-api/recovery.ts';
@@ -27,10 +27,10 @@ interface Outcome extends RecoveryOutcome {
 export function addRecoverCommand(program: Command): void {
   const command = program
     .command('recover')
-    .description('brings back what lost its majority for good; a dry run without --execute')
-    .option('--lost <BROKER,...>', 'brokers that are down and whose data is gone for good', brokerList)
-    .option('--execute', 'do it')
-    .option('--json', 'as JSON');
+    .description('recover from the permanent loss of a majority; a dry run without --execute')
+    .option('--lost <BROKER,...>', 'brokers that are down and whose data is permanently lost', brokerList)
+    .option('--execute', 'perform the recovery')
+    .option('--json', 'print JSON');
   addConnectionOptions(command).action((options: RecoverOptions) =>
     withClient(options, (client) => recover(client, options)),
   );
@@ -69,16 +69,16 @@ function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
   const allLost = [...new Set([...named, ...waitsFor])].sort((a, b) => a - b);
   const fenced = lost.map(({ broker }) => broker).sort((a, b) => a - b);
   const notes = [
-    fenced.length > 0 && `Lost for good: the data of ${brokers(fenced)}. It is refused if it ever comes back.`,
+    fenced.length > 0 && `Permanently lost: the data of ${brokers(fenced)}. It will be rejected if it ever comes back.`,
     raisesLevelTo !== null && `The cluster moves to feature level ${raisesLevelTo}, which older versions cannot run.`,
-    metadata?.action === 'empty' && 'No replica of the metadata is left. Only a backup helps: flotilla restore',
+    metadata?.action === 'empty' && 'No replica of the metadata is left. Restore from a backup: flotilla restore',
     waitsFor.length > 0 &&
-      `${capital(brokers(waitsFor))} may have more. Start ${waitsFor.length === 1 ? 'it' : 'them'} or, if the data is gone for good: flotilla recover --lost ${allLost.join(',')}`,
+      `${capital(brokers(waitsFor))} may have newer data. Start ${waitsFor.length === 1 ? 'it' : 'them'} or, if the data is permanently lost, run: flotilla recover --lost ${allLost.join(',')}`,
     partitions.some(({ topic, action }) => topic === CONSUMER_OFFSETS_TOPIC && action === 'blocked') &&
       partitions.some(isLossy) &&
-      `Partitions that may have lost records wait for ${CONSUMER_OFFSETS_TOPIC}, so that no group skips their new records.`,
+      `Partitions that may have lost records are waiting for ${CONSUMER_OFFSETS_TOPIC}, so that no group skips their new records.`,
     outcome.endedTransactions > 0 &&
-      `Ended ${counted(outcome.endedTransactions, 'open transaction')} that no coordinator knew any more.`,
+      `Ended ${counted(outcome.endedTransactions, 'open transaction')} whose coordinator state was lost.`,
     ...outcome.groups.map(groupNote),
   ].filter((note) => note !== false);
   return [rows.length > 0 ? table(COLUMNS, rows) : '', notes.join('\n'), conclusion(outcome, rows)].filter(Boolean);
@@ -87,7 +87,7 @@ function paragraphs(outcome: Outcome, named: readonly number[]): string[] {
 function conclusion({ clusterId, isDone, lost }: Outcome, rows: readonly Row[]): string {
   if (isDone) return `Done: everything in cluster ${clusterId} has a leader.`;
   if (lost.length === 0 && !rows.some(isRecovery)) return 'Nothing was changed.';
-  return `Not done yet for cluster ${clusterId}. This cannot be undone. To do it, run the command with --execute.`;
+  return `Cluster ${clusterId} is not recovered yet. Recovery cannot be undone. To proceed, run the command with --execute.`;
 }
 
 function groupNote({ group, partitions, isRewound }: RewoundGroup): string {
@@ -108,7 +108,7 @@ function planOf({ action, broker, waitsFor }: Row): string {
 
 function lossOf({ action, isComplete, endOffset, stableOffset, lastWriteMs, damagedOn }: Row): string {
   if (action === 'empty') {
-    return damagedOn.length === 0 ? 'everything' : `everything, and the damaged files on ${brokers(damagedOn)}`;
+    return damagedOn.length === 0 ? 'everything' : `everything, and the corrupt files on ${brokers(damagedOn)}`;
   }
   if (action !== 'continue') return '-';
   if (isComplete) return 'nothing';

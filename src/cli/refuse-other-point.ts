@@ -1,5 +1,7 @@
-/** A broker that does not know `--point` ignores it. */
+/** Older brokers silently ignore `--point`. */
 export function refuseOtherPoint(wanted: number | undefined, found: number): void {
   if (wanted === undefined || wanted === found) return;
-  throw new Error(`The brokers are too old for --point, and took point ${found}: upgrade them, or use --as-of`);
+  throw new Error(
+    `The brokers are too old for --point, and used recovery point ${found}: upgrade them, or use --as-of`,
+  );
 }

@@ -1,4 +1,3 @@
-/** `flotilla groups reset`: says what moving a group's positions would mean, and moves them when told to. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import {
@@ -31,18 +30,20 @@ interface ResetOptions extends ConnectionOptions {
 export function addResetCommand(groups: Command): void {
   const command = groups
     .command('reset')
-    .description('moves the positions of a group; a dry run without --execute')
+    .description('reset the committed offsets of a group; a dry run without --execute')
     .argument('<GROUP>')
-    .option('--topic <TOPIC>', 'only this one, instead of all in which the group has positions')
-    .option('--partition <N,...>', 'only these of the topic', partitionList)
-    .addOption(new Option('--to <WHERE>', 'the first record, or behind the last').choices(['earliest', 'latest']))
-    .option('--to-datetime <TIME>', 'the first record from 2030-01-31T12:00:00Z on, or of the last 15m', parseTime)
-    .option('--to-offset <OFFSET>', 'the record that is read next', wholeNumber(0))
-    .option('--shift-by <N>', '1 skips one record, -100 reads a hundred again', signedNumber)
-    .addOption(new Option('--dry-run', 'only say what would change, which is the default').conflicts('execute'))
-    .option('--execute', 'do it')
-    .option('--wait <SECONDS>', 'with --execute: wait so long for a moment without members', positiveNumber)
-    .option('--json', 'as JSON');
+    .option('--topic <TOPIC>', 'only this topic (default: all with committed offsets)')
+    .option('--partition <N,...>', 'only these partitions of --topic', partitionList)
+    .addOption(
+      new Option('--to <WHERE>', 'reset to the start or the end of each partition').choices(['earliest', 'latest']),
+    )
+    .option('--to-datetime <TIME>', 'reset to a time (2030-01-31T12:00:00Z) or an age (15m)', parseTime)
+    .option('--to-offset <OFFSET>', 'reset to this offset, which is consumed next', wholeNumber(0))
+    .option('--shift-by <N>', 'shift by N offsets: 1 skips one record, -100 reads 100 again', signedNumber)
+    .addOption(new Option('--dry-run', 'only show what would change (the default)').conflicts('execute'))
+    .option('--execute', 'perform the reset')
+    .option('--wait <SECONDS>', 'with --execute: how long to wait for the group to have no members', positiveNumber)
+    .option('--json', 'print JSON');
   addConnectionOptions(command).action((group: string, options: ResetOptions) =>
     withClient(options, (client) => reset(client, group, options)),
   );
@@ -51,9 +52,7 @@ export function addResetCommand(groups: Command): void {
 function parseTime(text: string): number {
   const timeMs = timeOf(text, nodeClock.wallMs());
   if (timeMs !== undefined) return timeMs;
-  throw new InvalidArgumentError(
-    'A time such as 2030-01-31T12:00:00Z is needed, or an age such as 90s, 15m, 2h or 7d.',
-  );
+  throw new InvalidArgumentError('Expected a time such as 2030-01-31T12:00:00Z, or an age such as 90s, 15m, 2h or 7d.');
 }
 
 function targetOf({ to, toDatetime, toOffset, shiftBy }: ResetOptions): ResetTarget {
@@ -62,14 +61,14 @@ function targetOf({ to, toDatetime, toOffset, shiftBy }: ResetOptions): ResetTar
   if (toDatetime !== undefined) targets.push({ kind: 'time', timeMs: toDatetime });
   if (toOffset !== undefined) targets.push({ kind: 'offset', offset: toOffset });
   if (shiftBy !== undefined) targets.push({ kind: 'shift', by: shiftBy });
-  if (targets.length !== 1) throw new Error('Give one of --to, --to-datetime, --to-offset and --shift-by');
+  if (targets.length !== 1) throw new Error('Specify exactly one of --to, --to-datetime, --to-offset and --shift-by');
   return targets[0]!;
 }
 
 async function reset(client: KafkaClient, group: string, options: ResetOptions): Promise<void> {
   const { topic, partition, execute = false, wait = 0 } = options;
   const target = targetOf(options);
-  if (partition !== undefined && topic === undefined) throw new Error('--partition needs --topic');
+  if (partition !== undefined && topic === undefined) throw new Error('--partition requires --topic');
   const partitions = topic === undefined ? undefined : await partitionsOf(client, topic, partition);
   const plan = await planReset(client, group, { target, partitions });
   if (execute) {
@@ -90,7 +89,7 @@ function effectOf({ skipped, repeated, moves }: ResetPlan): string {
   const effects = [
     skipped > 0 && `skip ${counted(skipped, 'record')}`,
     repeated > 0 && `read ${counted(repeated, 'record')} again`,
-    fresh > 0 && `have a first position in ${counted(fresh, 'partition')}`,
+    fresh > 0 && `get its first committed offset in ${counted(fresh, 'partition')}`,
   ];
   return effects.filter(Boolean).join(' and ') || 'skip and repeat nothing';
 }

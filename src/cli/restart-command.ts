@@ -3,15 +3,15 @@ import { fileURLToPath } from 'node:url';
 import { readShell, runShell } from '../node/run-shell.ts';
 import type { BrokerView } from './broker-views.ts';
 
-/** In a clone, and in the installed package. */
+/** The path is the same in a clone and in the installed package. */
 const CLUSTER_SH = fileURLToPath(new URL('../../cluster.sh', import.meta.url));
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:_-]*$/;
 
-/** The command for one broker. Throws if the cluster gives it a name that a shell could take for more than a name. */
+/** Substitutes {id} and {host}. Throws if the host, which comes from the cluster, is unsafe in a shell. */
 export function fillIn(command: string, { id, host }: Pick<BrokerView, 'id' | 'host'>): string {
   if (command.includes('{host}') && (host === undefined || !HOST.test(host))) {
     throw new Error(
-      `Where broker ${id} runs is not known (${host ?? 'it is away'}): restart it yourself, and begin the upgrade again`,
+      `Broker ${id} has no usable host name (${host ?? 'it is offline'}): restart it manually, then run the upgrade again`,
     );
   }
   return command.replaceAll('{id}', `${id}`).replaceAll('{host}', host ?? '');
@@ -21,7 +21,7 @@ export async function restartBroker(command: string, broker: BrokerView): Promis
   await runShell(fillIn(command, broker));
 }
 
-/** Of a cluster that cluster.sh runs. `ports`: where its brokers serve clients. */
+/** The restart command for a cluster that cluster.sh manages. `ports` are the brokers' Kafka ports. */
 export async function clusterShCommand(ports: readonly number[]): Promise<string> {
   const quoted = `'${CLUSTER_SH.replaceAll("'", `'\\''`)}'`;
   const rows = await readShell(`${quoted} status --json`).then(
@@ -31,6 +31,6 @@ export async function clusterShCommand(ports: readonly number[]): Promise<string
   if (ports.length > 0 && ports.every((port) => rows.some(({ kafka }) => kafka === port)))
     return `${quoted} restart {id}`;
   throw new Error(
-    "This is no cluster of cluster.sh here, so say how a broker is restarted: --restart-command 'ssh {host} systemctl restart flotilla'",
+    "This cluster is not managed by the local cluster.sh. Specify how to restart a broker: --restart-command 'ssh {host} systemctl restart flotilla'",
   );
 }

@@ -1,4 +1,4 @@
-/** `flotilla restore --topic`: one topic comes back into a cluster that works. */
+/** `flotilla restore --topic`: restores one topic into a running cluster. */
 
 import type { FoundTopic } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
@@ -30,45 +30,49 @@ export async function restoreTopic(client: KafkaClient, options: RestoreTopicOpt
   const { topic, as, from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
   const wish = { topic, as, from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged };
-  if (!json) progress('Looks whether everything is there');
+  if (!json) progress('Checking the backup');
   const found = await runCommand(client, dryRun ? RESTORE.checkTopic : RESTORE.startTopic, wish);
   progress('');
   refuseOtherPoint(options.point, found.point);
   if (!json) say(found, topic);
-  // Later the point may not be kept any more.
+  // Read the offsets first, because the recovery point may expire later.
   const positions = options.groups && !dryRun ? await readGroups(client, found.topic) : undefined;
   if (!dryRun) await untilRestored(client, json, found.topic);
   const groups = positions && (await copyGroups(client, found.topic, positions));
   const tookMs = nodeClock.monotonicMs() - beganMs;
   if (json) return print(JSON.stringify({ ...found, isRestored: !dryRun, groups, tookMs: Math.round(tookMs) }));
-  if (dryRun) return print('Everything is there. Nothing was changed');
+  if (dryRun) return print('Dry run: the backup can be restored. Nothing was changed');
   if (groups !== undefined) sayGroups(groups);
   print(`Restored ${found.topic} in ${seconds(tookMs)}`);
 }
 
 function say(found: FoundTopic, source: string): void {
   const time = new Date(found.startedMs).toISOString();
-  if (found.isRepeat) return print(`Topic ${found.topic} is restored from point ${found.point} of ${time} already`);
+  if (found.isRepeat)
+    return print(`Topic ${found.topic} was already restored from recovery point ${found.point} of ${time}`);
   const size = sizeText(found.bytes);
   print(
-    `Topic ${source} in point ${found.point} of cluster ${found.clusterId}: ${found.partitions} partitions, ${size}`,
+    `Topic ${source} in recovery point ${found.point} of cluster ${found.clusterId}: ${found.partitions} partitions, ${size}`,
   );
   if (!found.isInBackup)
     return print(style('yellow', 'Its records were not in the backup (backup.enable): it is empty'));
   const isWhole = found.behind + found.incomplete === 0;
-  print(`It has ${isWhole ? 'everything that' : 'a part of what'} was acknowledged before ${time}`);
-  if (found.behind > 0) print(style('yellow', `${found.behind} partitions lack what was written last before that`));
+  print(`It has ${isWhole ? 'everything that' : 'only part of what'} was acknowledged before ${time}`);
+  if (found.behind > 0)
+    print(style('yellow', `${found.behind} partitions lack the last records written before that time`));
   if (found.mayTearTransactions) {
-    print(style('yellow', 'The point is partial, so a transaction may be there in part: --point takes another one'));
+    print(
+      style('yellow', 'The recovery point is partial, so a transaction may be incomplete. Choose another with --point'),
+    );
   }
   if (found.incomplete > 0) {
-    const what = `${found.incomplete} partitions begin later than they did: their first records were not uploaded`;
+    const what = `${found.incomplete} partitions start at a later offset: their oldest records were not uploaded`;
     print(style('yellow', what));
   }
   printHoles(found.holes);
   for (const { name, reason } of found.configsLeftOut) print(`Config ${name} is not set: ${reason}`);
   for (const { name, value } of found.configsAdded ?? []) {
-    print(`Config ${name} is set to ${value}: the topic had that by default, and this cluster's default differs`);
+    print(`Config ${name} is set to ${value}: that was the topic's default, and this cluster's default differs`);
   }
 }
 
@@ -78,7 +82,7 @@ function sayGroups({ copied, running, problems }: CopiedGroups): void {
     print(
       style(
         'yellow',
-        `Not copied, as they have members: ${printable(running.join(', '))}. Stop these, and run this again`,
+        `Skipped groups that have members: ${printable(running.join(', '))}. Stop their consumers, and run this command again`,
       ),
     );
   }

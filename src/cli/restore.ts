@@ -1,4 +1,3 @@
-/** `flotilla restore`: an empty cluster takes over everything from a backup, or any cluster one topic. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { FoundCluster } from '../admin-api/restore.ts';
 import { RESTORE } from '../admin-api/restore.ts';
@@ -34,47 +33,47 @@ const TOPICS_NAMED = 5;
 
 export function addRestoreCommand(program: Command): void {
   addConnectionOptions(
-    program
-      .command('restore')
-      .description(
-        'fills a new, empty cluster from a backup, or brings one topic back into any; whoever wrote the backup is left as it is',
-      ),
+    program.command('restore').description('restore a backup into an empty cluster, or one topic into any cluster'),
   )
     .option(
       '--from <ADDRESS>',
-      "s3://BUCKET/FOLDER or file:///FOLDER, as all brokers find it; default for a topic: the cluster's own backup",
+      "s3://BUCKET/FOLDER or file:///FOLDER, accessible to all brokers (default with --topic: this cluster's backup)",
     )
-    .option('--topic <TOPIC>', 'only this topic, into a cluster that may have others')
-    .option('--as <NAME>', 'another name for it')
-    .option('--groups', 'with --topic: groups go on where they were in it', false)
-    .option('--cluster <ID>', 'whose backup, if there are several')
-    .option('--as-of <TIME>', 'the newest point before, such as 2026-01-31T12:00:00Z; default: the newest', parseTime)
+    .option('--topic <TOPIC>', 'restore only this topic; the cluster need not be empty')
+    .option('--as <NAME>', 'with --topic: restore under this name')
+    .option('--groups', 'with --topic: also restore committed offsets', false)
+    .option('--cluster <ID>', 'id of the source cluster, if the location has several backups')
+    .option('--as-of <TIME>', 'use the newest recovery point before this time, such as 2026-01-31T12:00:00Z', parseTime)
     .addOption(
-      new Option('--point <NUMBER>', 'exactly this point, even if it is partial')
+      new Option('--point <NUMBER>', 'use exactly this recovery point, even if it is partial')
         .argParser(wholeNumber(1))
         .conflicts('asOf'),
     )
-    .option('--replication-factor <N>', 'of all topics; default: what each had', wholeNumber(1))
+    .option(
+      '--replication-factor <N>',
+      'replication factor of all restored topics (default: the original)',
+      wholeNumber(1),
+    )
     .option(
       '--skip-damaged',
-      'partitions begin behind what is missing or damaged, and are named; reads everything first',
+      'read all data first, then start partitions after any missing or corrupt data and list them',
       false,
     )
     .option(
       '--take-over',
-      'the cluster that wrote the backup is gone for good: should it come back, it takes no records; its backup and its tables belong to this cluster',
+      'permanently replace the source cluster and take over its backup and tables; it accepts no records if it returns',
       false,
     )
-    .option('--dry-run', 'looks whether everything is there, and changes nothing', false)
-    .option('--json', 'as JSON', false)
+    .option('--dry-run', 'check the backup without restoring it', false)
+    .option('--json', 'print JSON', false)
     .action((options: Options) =>
       withClient(options, (client) => {
         const { topic, from } = options;
-        if (topic !== undefined && options.takeOver) throw new Error('--take-over is for a whole cluster');
+        if (topic !== undefined && options.takeOver) throw new Error('--take-over cannot be combined with --topic');
         if (topic !== undefined) return restoreTopic(client, { ...options, topic });
-        if (options.as !== undefined || options.groups) throw new Error('--as and --groups are for one --topic');
+        if (options.as !== undefined || options.groups) throw new Error('--as and --groups require --topic');
         if (from !== undefined) return restore(client, { ...options, from });
-        throw new Error('Say with --from where the backup is, or with --topic what to bring back');
+        throw new Error('Specify the backup location with --from, or a topic to restore with --topic');
       }),
     );
 }
@@ -83,7 +82,7 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   const { from, cluster: clusterId, asOf: asOfMs, replicationFactor, skipDamaged, takeOver, dryRun, json } = options;
   const beganMs = nodeClock.monotonicMs();
   const wish = { from, clusterId, asOfMs, point: options.point, replicationFactor, skipDamaged, takesOver: takeOver };
-  if (!json) progress('Looks whether everything is there');
+  if (!json) progress('Checking the backup');
   const found = await runCommand(client, dryRun ? RESTORE.check : RESTORE.start, wish);
   progress('');
   refuseOtherPoint(options.point, found.point);
@@ -91,53 +90,52 @@ async function restore(client: KafkaClient, options: Options & { readonly from: 
   if (!dryRun) await untilRestored(client, json);
   const tookMs = nodeClock.monotonicMs() - beganMs;
   if (json) return print(JSON.stringify({ ...found, isRestored: !dryRun, tookMs: Math.round(tookMs) }));
-  if (dryRun) return print('Everything is there. Nothing was changed');
-  if (found.isRepeat && !takeOver) return print('All of it is here');
+  if (dryRun) return print('Dry run: the backup can be restored. Nothing was changed');
+  if (found.isRepeat && !takeOver) return print('The restore is complete');
   const rest = takeOver
     ? `This cluster took over from cluster ${found.clusterId}`
-    : `Cluster ${found.clusterId} was left as it is. If it is gone for good: flotilla backup take-over`;
+    : `Cluster ${found.clusterId} was not changed. If it is permanently lost, run: flotilla backup take-over`;
   print(`Restored in ${seconds(tookMs)}. ${rest}`);
 }
 
 function say(found: FoundCluster): void {
   const time = new Date(found.startedMs).toISOString();
   if (found.isRepeat)
-    return print(`This cluster comes from point ${found.point} of ${time} already: nothing is begun anew`);
+    return print(`The restore from recovery point ${found.point} of ${time} was already started and is not repeated`);
   const size = sizeText(found.bytes);
   print(
-    `Cluster ${found.clusterId}, point ${found.point}: ${counted(found.topics, 'topic')}, ${counted(found.partitions, 'partition')}, ${size}`,
+    `Cluster ${found.clusterId}, recovery point ${found.point}: ${counted(found.topics, 'topic')}, ${counted(found.partitions, 'partition')}, ${size}`,
   );
-  print(`It has ${found.isEven ? 'everything that' : 'a part of what'} was acknowledged before ${time}`);
+  print(`It has ${found.isEven ? 'everything that' : 'only part of what'} was acknowledged before ${time}`);
   if (found.passedOver !== undefined) {
     const { point, startedMs, partialTopics } = found.passedOver;
     const topics = partialTopics.slice(0, TOPICS_NAMED).join(', ') + (partialTopics.length > TOPICS_NAMED ? ', …' : '');
-    const newer = `Point ${point} is ${seconds(startedMs - found.startedMs)} newer, but lacks records of ${topics}`;
-    print(style('yellow', `${newer}, so a transaction may be there in part. To restore it instead: --point ${point}`));
+    const newer = `Recovery point ${point} is ${seconds(startedMs - found.startedMs)} newer, but lacks records of ${topics}`;
+    print(style('yellow', `${newer}, so a transaction may be incomplete. To restore it instead: --point ${point}`));
   }
   if (!found.isEven)
     print(
       style(
         'yellow',
-        'Some partitions lack records: groups may read some of their records again, or miss others, and a transaction may be there in part',
+        'Some partitions lack records: groups may repeat or miss records, and a transaction may be incomplete',
       ),
     );
   if (found.incomplete > 0)
     print(
-      style(
-        'yellow',
-        `${found.incomplete} partitions begin later than they did: their first records were not uploaded`,
-      ),
+      style('yellow', `${found.incomplete} partitions start at a later offset: their oldest records were not uploaded`),
     );
   printHoles(found.holes);
   const { ownUsers = [] } = found;
   if (ownUsers.length > 0) {
     const users = `These users keep their passwords in this cluster: ${printable(ownUsers.join(', '))}`;
-    print(style('yellow', `${users}. The backup has other credentials for them or none, so change or delete them`));
+    print(
+      style('yellow', `${users}. Their credentials in the backup are different or missing, so change or delete them`),
+    );
   }
 }
 
 function parseTime(text: string): number {
   const timeMs = Date.parse(text);
-  if (Number.isNaN(timeMs)) throw new InvalidArgumentError('A time is written as 2026-01-31T12:00:00Z.');
+  if (Number.isNaN(timeMs)) throw new InvalidArgumentError('Expected a time such as 2026-01-31T12:00:00Z.');
   return timeMs;
 }

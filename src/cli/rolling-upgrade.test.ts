@@ -9,14 +9,14 @@ const problem = (code: string, severity: Finding['severity'] = 'warning'): Findi
   problem: `There is ${code}`,
   cause: '',
   consequence: '',
-  remedy: 'Mend it',
+  remedy: 'Fix it',
 });
 
 let brokers: Map<number, BrokerView>;
 let said: string[];
 let nowMs: number;
 let installed: string;
-/** What happens while the upgrade waits. */
+/** Called whenever the upgrade waits. */
 let onPause: () => void;
 
 const change = (id: number, changes: Partial<BrokerView>): void => {
@@ -53,21 +53,21 @@ function upgrade(changes: Partial<RollingUpgrade> = {}): Promise<readonly number
 }
 
 describe('upgradeBrokers', () => {
-  test('restarts all that run another version, the controller last', async () => {
+  test('restarts all brokers that run another version, the controller last', async () => {
     expect(await upgrade()).toEqual([2, 3, 1]);
     expect(said.at(-1)).toBe('Broker 1 is ready with version 2');
     expect(await upgrade()).toEqual([]);
     expect(await upgrade({ version: undefined })).toEqual([2, 3, 1]);
   });
 
-  test('goes on where it was interrupted, with the broker that is missing', async () => {
+  test('resumes after an interruption, starting with the offline broker', async () => {
     change(2, { version: '2' });
-    change(3, { version: undefined, session: undefined, unready: 'it is away' });
+    change(3, { version: undefined, session: undefined, unready: 'it is offline' });
     const restart = async ({ id }: BrokerView) => change(id, { version: '2', session: 9, unready: undefined });
     expect(await upgrade({ restart })).toEqual([3, 1]);
   });
 
-  test('restarts nobody while another one is not ready', async () => {
+  test('restarts no broker while another is not ready', async () => {
     change(3, { version: '2', unready: 'it is starting' });
     onPause = () => {
       expect(said).toEqual([]);
@@ -76,32 +76,32 @@ describe('upgradeBrokers', () => {
     expect(await upgrade()).toEqual([2, 1]);
   });
 
-  test('stops with what a further restart would make worse, and leaves the others alone', async () => {
+  test('stops at a problem that another restart would make worse', async () => {
     const restart = async ({ id }: BrokerView) => {
       change(id, { version: '2', session: 2 });
       change(1, { problems: [problem('disk-full', 'critical')] });
     };
     await expect(upgrade({ restart })).rejects.toThrow(
-      /^There is disk-full, and the restart of broker 3 would make it worse\. Mend it\n/,
+      /^There is disk-full, and restarting broker 3 would make it worse\. Fix it\n/,
     );
     expect(brokers.get(3)!.version).toBe('1');
   });
 
   test('stops after the first broker that still runs the old version, or that was not restarted at all', async () => {
     installed = '1';
-    await expect(upgrade()).rejects.toThrow(/^Broker 2 runs 1 after its restart, and not 2: install/);
+    await expect(upgrade()).rejects.toThrow(/^Broker 2 runs 1 instead of 2 after its restart: install/);
     await expect(upgrade({ restart: async () => {} })).rejects.toThrow(/^Broker 2 was not restarted/);
     expect(brokers.get(3)!.session).toBe(1);
   });
 });
 
-test('obstacleTo() knows what a broker says of itself from what concerns all, and what does not matter', () => {
+test('obstacleTo() ignores harmless findings and those of the broker to be restarted', () => {
   const obstacle = () => obstacleTo([...brokers.values()], 2);
   change(2, { problems: [problem('disk-full')] });
   change(3, { problems: [problem('open-listener', 'notice'), problem('broker-away', 'notice')] });
   expect(obstacle()).toBeUndefined();
   change(3, { problems: [problem('next-failure-stops-writes')] });
   expect(obstacle()).toMatch(/^There is next-failure/);
-  change(2, { unready: 'it is away' });
+  change(2, { unready: 'it is offline' });
   expect(obstacle()).toBeUndefined();
 });

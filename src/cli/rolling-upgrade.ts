@@ -1,11 +1,14 @@
-/** One broker after the other is restarted, each only while all others can do without it. What is done already follows from what brokers say, so an upgrade that was interrupted goes on when it begins again. */
+/**
+ * Restarts brokers one at a time, each only when the cluster can do without it. Progress is derived from the versions
+ * that brokers report, so an interrupted upgrade resumes when it is run again.
+ */
 import type { BrokerView } from './broker-views.ts';
 
 export interface RollingUpgrade {
-  /** What brokers shall run; those that do are left alone. Undefined: all are restarted, as whatever is installed there. */
+  /** The target version; brokers that run it are skipped. If undefined, all restart with whatever is installed. */
   readonly version: string | undefined;
   look(): Promise<readonly BrokerView[]>;
-  /** Resolves when the broker was told. */
+  /** Resolves when the restart has been requested. */
   restart(broker: BrokerView): Promise<void>;
   say(text: string): void;
   nowMs(): number;
@@ -14,9 +17,9 @@ export interface RollingUpgrade {
   readonly waitMs: number;
 }
 
-/** What is wrong before anything was restarted rarely goes away by itself. */
+/** Short, because a problem that exists before the first restart rarely clears by itself. */
 const FIRST_WAIT_MS = 15_000;
-/** Problems that the restart of another broker makes worse. What they say of themselves is no reason not to restart them. */
+/** Findings that restarting another broker would make worse. A broker's own findings do not block its restart. */
 const WORSE = new Set([
   'barred-replicas',
   'broker-away',
@@ -40,19 +43,19 @@ export async function upgradeBrokers(upgrade: RollingUpgrade): Promise<readonly 
       return obstacle === undefined ? { found: broker } : { obstacle };
     });
     if (next === undefined) return restarted;
-    upgrade.say(`Broker ${next.id} restarts`);
+    upgrade.say(`Restarting broker ${next.id}`);
     await upgrade.restart(next);
     const now = await waitUntil(upgrade, upgrade.waitMs, (brokers) => {
       const broker = brokers.find(({ id }) => id === next.id);
-      if (broker === undefined) return { obstacle: `Broker ${next.id} is away` };
+      if (broker === undefined) return { obstacle: `Broker ${next.id} is offline` };
       if (broker.session !== undefined && broker.session === next.session) {
-        return { obstacle: `Broker ${next.id} was not restarted: it is still the process from before` };
+        return { obstacle: `Broker ${next.id} was not restarted: the old process is still running` };
       }
       return broker.unready === undefined ? { found: broker } : { obstacle: notReady(broker) };
     });
     if (upgrade.version !== undefined && now.version !== upgrade.version) {
       throw new Error(
-        `Broker ${now.id} runs ${now.version ?? 'an older version'} after its restart, and not ${upgrade.version}: install that there first, or restart all as they are with --all`,
+        `Broker ${now.id} runs ${now.version ?? 'an older version'} instead of ${upgrade.version} after its restart: install the new version on its host, or pass --all to accept any version`,
       );
     }
     restarted.push(next.id);
@@ -60,7 +63,7 @@ export async function upgradeBrokers(upgrade: RollingUpgrade): Promise<readonly 
   }
 }
 
-/** First those that are missing anyway; in the end the controller, so that it moves once. */
+/** Brokers that are not ready go first. The controller goes last, so that it fails over only once. */
 function nextBroker(
   brokers: readonly BrokerView[],
   version: string | undefined,
@@ -72,17 +75,17 @@ function nextBroker(
     .sort((some, other) => rank(some) - rank(other))[0];
 }
 
-/** Why a broker must not be restarted now. Without one: why the upgrade is not over. */
+/** Why broker `id` must not be restarted now or, without an id, why the upgrade is not finished. */
 export function obstacleTo(brokers: readonly BrokerView[], id: number | undefined): string | undefined {
   const others = brokers.filter((broker) => broker.id !== id);
   const missing = others.find(({ unready }) => unready !== undefined);
   if (missing !== undefined) return notReady(missing);
-  // A broker that serves nothing takes nothing away.
+  // Restarting a broker that is not ready cannot reduce availability.
   if (id === undefined || brokers.some((broker) => broker.id === id && broker.unready !== undefined)) return undefined;
   const worse = others
     .flatMap(({ problems }) => problems)
     .find(({ code, severity }) => WORSE.has(code) && (code !== 'broker-away' || severity !== 'notice'));
-  return worse && `${worse.problem}, and the restart of broker ${id} would make it worse. ${worse.remedy}`;
+  return worse && `${worse.problem}, and restarting broker ${id} would make it worse. ${worse.remedy}`;
 }
 
 function notReady({ id, unready }: BrokerView): string {
@@ -100,7 +103,7 @@ async function waitUntil<T>(
     if ('found' in outcome) return outcome.found;
     if (upgrade.nowMs() >= deadlineMs) {
       throw new Error(
-        `${outcome.obstacle}\nThe upgrade stops here. Begin it again when that is mended: it goes on where it was`,
+        `${outcome.obstacle}\nThe upgrade has stopped. Fix the problem, then run the command again to resume`,
       );
     }
     await upgrade.pause();

@@ -14,7 +14,7 @@ it('prints no control character but line feed and tab', () => {
   expect(written(process.stderr, () => printError(text))).toBe(shown);
 });
 
-it('leaves the meaning of JSON as it is', () => {
+it('escapes JSON without changing its value', () => {
   const name = 'a\u001b\u007f\u009b[1m';
   const line = written(process.stdout, () => print(JSON.stringify({ name })));
   expect(line.trimEnd()).not.toMatch(/\p{Cc}/u);

@@ -1,4 +1,4 @@
-/** How the commands look: colour on terminals only, tables, one line that changes while something is waited for. */
+/** Terminal output and prompts: colours, tables and a progress line. */
 import { styleText } from 'node:util';
 
 type Style = Parameters<typeof styleText>[0];
@@ -8,7 +8,7 @@ const hasColor = isTerminal && process.env.NO_COLOR === undefined;
 
 /** A colour sequence, or any control character but line feed and tab. */
 const STEERING = /[^\P{Cc}\n\t](?:\[\d+m)?/gu;
-/** The sequences that {@link style} has made: no others reach the terminal. */
+/** The escape sequences produced by {@link style}. No others reach the terminal. */
 const ownSequences = new Set<string>();
 
 export function style(format: Style, text: string): string {
@@ -17,11 +17,11 @@ export function style(format: Style, text: string): string {
   return styleText(format, text);
 }
 
-/** All output passes this, whatever names are in it. JSON stays the same JSON. */
+/** Escapes control characters. All output passes through here, and JSON keeps its value. */
 export function printableLines(text: string): string {
   return text.replace(STEERING, (found) => {
     if (ownSequences.has(found)) return found;
-    // JSON.stringify leaves the controls from DEL on as they are, so their form has to be valid inside a JSON string.
+    // JSON.stringify does not escape DEL and the C1 controls, so their escapes must be valid in a JSON string.
     return found < ' ' ? printable(found) : printable(found).replace('\\x', '\\u00');
   });
 }
@@ -30,19 +30,18 @@ export function print(text = ''): void {
   process.stdout.write(`${printableLines(text)}\n`);
 }
 
-/** To standard error. */
 export function printError(text: string): void {
   process.stderr.write(`${printableLines(text)}\n`);
 }
 
-/** Overwrites the current line on a terminal; elsewhere nothing. An empty text clears it. */
+/** Overwrites the current line, on a terminal only. An empty text clears it. */
 export function progress(text: string): void {
   if (isTerminal) process.stdout.write(`\r\u001b[2K${style('dim', printable(text))}`);
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** What clients chose, such as values and names of groups, must neither steer the terminal nor start a line. */
+/** Escapes text from clients, such as values and group names, so that it cannot control the terminal or add lines. */
 export function printable(text: string): string {
   return text.replace(
     /\p{Cc}/gu,
@@ -87,7 +86,7 @@ export function show<Row>(options: { json: boolean }, rows: readonly Row[], colu
   print(options.json ? JSON.stringify(rows) : table(columns, rows));
 }
 
-/** For the person at the terminal, and no part of the output. */
+/** Prints to standard error, on a terminal only. */
 export function hint(text: string): void {
   if (isTerminal) printError(style('dim', text));
 }
@@ -103,7 +102,7 @@ export function brokers(ids: readonly number[]): string {
   return `brokers ${ids.slice(0, -1).join(', ')} and ${last}`;
 }
 
-/** Asks on a terminal; true without asking elsewhere. */
+/** Returns true without asking if there is no terminal. */
 export async function confirm(question: string): Promise<boolean> {
   if (!isTerminal || process.stdin.isTTY !== true) return true;
   const { createInterface } = await import('node:readline/promises');
@@ -117,7 +116,8 @@ export async function confirm(question: string): Promise<boolean> {
 
 /** Reads a line from the terminal without showing it. */
 export async function askSecret(question: string): Promise<string> {
-  if (process.stdin.isTTY !== true) throw new Error('There is no terminal to ask for a password: give --password-file');
+  if (process.stdin.isTTY !== true)
+    throw new Error('Cannot prompt for a password without a terminal: use --password-file');
   const { createInterface } = await import('node:readline/promises');
   const { Writable } = await import('node:stream');
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });

@@ -1,5 +1,3 @@
-/** `flotilla topics`: list, describe, create, alter, delete. */
-
 import { Argument, type Command } from 'commander';
 import { alterConfigs, type ConfigChange, describeConfigs, expectKnownConfigs, ownConfigs } from '../client/configs.ts';
 import type { KafkaClient, Metadata } from '../client/kafka-client.ts';
@@ -16,42 +14,42 @@ type Topic = Metadata['topics'][number];
 type Partition = Topic['partitions'][number];
 
 export function addTopicCommands(program: Command): void {
-  const topics = program.command('topics').description('topics of a cluster');
+  const topics = program.command('topics').description('manage topics');
   const command = (name: string, description: string): Command =>
     addConnectionOptions(topics.command(name).description(description));
 
-  command('list', 'names of all topics, with their partitions and replicas')
-    .option('--internal', 'also the topics of the cluster itself', false)
-    .option('--json', 'as JSON', false)
+  command('list', 'list topics with their partition and replica counts')
+    .option('--internal', 'include internal topics', false)
+    .option('--json', 'print JSON', false)
     .action((options: ConnectionOptions & { internal: boolean; json: boolean }) =>
       withClient(options, async (client) => {
         const all = await describe(client, null);
         show(options, all.filter(({ isInternal }) => options.internal || !isInternal).map(summary), SUMMARY);
       }),
     );
-  command('describe', 'partitions of topics, with leaders and replicas, and configs of their own')
+  command('describe', 'show the leaders, replicas, ISR and config overrides of topics')
     .argument('<TOPIC...>')
-    .option('--json', 'as JSON', false)
+    .option('--json', 'print JSON', false)
     .action((names: string[], options: ConnectionOptions & { json: boolean }) =>
       withClient(options, (client) => describeTopics(client, names, options)),
     );
-  command('create', 'creates a topic; partitions and replicas that are not given follow the defaults of the cluster')
+  command('create', "create a topic; omitted options use the cluster's defaults")
     .argument('<TOPIC>')
     .option('--partitions <N>', 'number of partitions', wholeNumber(1))
-    .option('--replication-factor <N>', 'replicas of each', wholeNumber(1))
-    .option('--config <KEY=VALUE>', 'config of the topic, several times if need be', collectConfig, [])
-    .option('--if-not-exists', 'a topic that exists is no error', false)
+    .option('--replication-factor <N>', 'number of replicas per partition', wholeNumber(1))
+    .option('--config <KEY=VALUE>', 'topic config (repeatable)', collectConfig, [])
+    .option('--if-not-exists', 'succeed if the topic already exists', false)
     .action((name: string, options: ConnectionOptions & CreateOptions) =>
       withClient(options, (client) => create(client, name, options)),
     );
-  command('alter', 'sets configs of a topic (KEY= alone goes back to the default), or adds partitions')
+  command('alter', 'set topic configs (KEY= resets one), or add partitions')
     .argument('<TOPIC>')
     .addArgument(new Argument('[KEY=VALUE...]').argParser(collectConfig).default([], 'none'))
-    .option('--partitions <N>', 'number of partitions from now on', wholeNumber(1))
+    .option('--partitions <N>', 'new total number of partitions', wholeNumber(1))
     .action((name: string, configs: ConfigChange[], options: ConnectionOptions & { partitions?: number }) =>
       withClient(options, (client) => alter(client, name, configs, options.partitions)),
     );
-  command('delete', 'deletes topics with all their records')
+  command('delete', 'delete topics and all their records')
     .argument('<TOPIC...>')
     .option(...YES_OPTION)
     .action((names: string[], options: DeletionOptions) =>
@@ -125,7 +123,7 @@ const PARTITIONS: readonly Column<Partition>[] = [
 
 async function describeTopics(client: KafkaClient, names: readonly string[], options: { json: boolean }) {
   const topics = await describe(client, names);
-  // A user may see a topic and not its configs.
+  // A user may have permission to describe a topic but not its configs.
   const own = await Promise.all(names.map((name) => ownConfigs(client, name).catch(unlessRefused)));
   const configsOf = ({ name }: Topic) => own[names.indexOf(name ?? '')] ?? {};
   if (options.json) {
@@ -176,7 +174,7 @@ async function create(client: KafkaClient, name: string, options: ConnectionOpti
   } catch (error) {
     const exists = error instanceof RequestError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS;
     if (!exists || !options.ifNotExists) throw error;
-    print(`Topic ${name} exists already`);
+    print(`Topic ${name} already exists`);
   }
 }
 
@@ -187,7 +185,7 @@ async function alter(
   partitions?: number,
 ): Promise<void> {
   if (configs.length === 0 && partitions === undefined) {
-    throw new Error('There is nothing to change: give KEY=VALUE or --partitions N');
+    throw new Error('There is nothing to change: specify KEY=VALUE or --partitions N');
   }
   const topic = { kind: 'topic', name } as const;
   if (configs.some(({ value }) => value === null)) expectKnownConfigs(await describeConfigs(client, topic), configs);

@@ -1,4 +1,3 @@
-/** `flotilla transactions`: which are open, where they keep readers waiting, and the end of one by force. */
 import type { Command } from 'commander';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { nameOf, partitionsOf } from '../client/topic-partition.ts';
@@ -21,20 +20,20 @@ interface Options extends ConnectionOptions {
 }
 
 export function addTransactionCommands(program: Command): void {
-  const transactions = program.command('transactions').description('open transactions, and the end of one that hangs');
+  const transactions = program.command('transactions').description('inspect and abort transactions');
   const command = (name: string, description: string): Command =>
-    addConnectionOptions(transactions.command(name).description(description)).option('--json', 'as JSON', false);
+    addConnectionOptions(transactions.command(name).description(description)).option('--json', 'print JSON', false);
 
-  command('list', 'transactions that are open or ending, the oldest first')
-    .option('--all', 'also the transactional ids that have none now', false)
+  command('list', 'list open and completing transactions, oldest first')
+    .option('--all', 'include transactional ids without an open transaction', false)
     .action((options: Options & { all: boolean }) =>
       withClient(options, async (client) => {
         const found = await listTransactions(client, options.all);
         if (found.length > 0 || options.json) show(options, found, TRANSACTIONS);
-        else print(options.all ? 'There is no transactional id' : 'No transaction is open');
+        else print(options.all ? 'There are no transactional ids' : 'No transaction is open');
       }),
     );
-  command('describe', 'the transaction of one id, with its partitions')
+  command('describe', 'show a transaction and its partitions')
     .argument('<ID>')
     .action((id: string, options: Options) =>
       withClient(options, async (client) => {
@@ -42,9 +41,9 @@ export function addTransactionCommands(program: Command): void {
         print(options.json ? JSON.stringify(transaction) : described(transaction));
       }),
     );
-  command('producers', 'the producers that the partitions of a topic know, and where their open transactions begin')
+  command('producers', 'list the producers of each partition, and where their open transactions begin')
     .argument('<TOPIC>')
-    .option('--partition <N,...>', 'only these', partitionList)
+    .option('--partition <N,...>', 'only these partitions', partitionList)
     .action((topic: string, options: Options & { partition?: readonly number[] }) =>
       withClient(options, async (client) => {
         const producers: KnownProducer[] = [];
@@ -54,9 +53,9 @@ export function addTransactionCommands(program: Command): void {
         show(options, producers, PRODUCERS);
       }),
     );
-  command('abort', 'aborts an open transaction and fences its producer; a dry run without --execute')
+  command('abort', 'abort an open transaction and fence its producer; a dry run without --execute')
     .argument('<ID>')
-    .option('--execute', 'do it', false)
+    .option('--execute', 'perform the abort', false)
     .action((id: string, options: Options & { execute: boolean }) =>
       withClient(options, (client) => abort(client, id, options)),
     );
@@ -72,16 +71,16 @@ async function abort(
   if (startedMs === null) throw new Error(`${id} has no open transaction`);
   if (state !== 'Ongoing') {
     throw new Error(
-      `The transaction of ${id} is decided (${state}). It ends when each of its partitions has a quorum: flotilla doctor`,
+      `The transaction of ${id} is already decided (${state}). It completes when all its partitions have a quorum: run flotilla doctor`,
     );
   }
   if (execute) await fenceProducer(client, transaction);
   if (json) return print(JSON.stringify({ ...transaction, isDone: execute }));
   const where = counted(partitions.length, 'partition');
   print(`${described(transaction)}\n`);
-  if (execute) return print(`Done: the producer of ${id} is fenced, and what it had not committed is aborted.`);
-  print(`Dry run: what ${id} has written to ${where} in this transaction would be dropped for good.`);
-  print('Its producer would be fenced, and has to be restarted if it still runs. Add --execute to do it.');
+  if (execute) return print(`Done: the producer of ${id} is fenced, and its uncommitted records are aborted.`);
+  print(`Dry run: the records that ${id} wrote to ${where} in this transaction would be permanently discarded.`);
+  print('Its producer would be fenced, and would need a restart if it is still running. Add --execute to do it.');
 }
 
 function described(transaction: Transaction): string {

@@ -1,6 +1,6 @@
 import { addressOf, type Endpoint } from '../client/kafka-client.ts';
 
-/** Tells the user, once for each bootstrap server that does not answer, what the command tries next. */
+/** Reports each unresponsive bootstrap server once, with what the command tries next. */
 export function unansweredNotices(
   servers: readonly Endpoint[],
   timeoutSeconds: number,
@@ -12,6 +12,6 @@ export function unansweredNotices(
     if (!remaining.delete(address)) return;
     const why = reason.trim().split('\n')[0];
     const next = remaining.size > 0 ? [...remaining].join(', ') : `again for up to ${timeoutSeconds} s`;
-    write(`flotilla: ${address} does not answer (${why}); trying ${next}\n`);
+    write(`flotilla: ${address} is not responding (${why}); trying ${next}\n`);
   };
 }

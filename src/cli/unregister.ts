@@ -2,7 +2,6 @@ import type { KafkaClient } from '../client/kafka-client.ts';
 import { expectNone } from '../client/request-error.ts';
 import { unregisterBrokerApi } from '../kafka-protocol/messages/unregister-broker.ts';
 
-/** Throws the sentence of the cluster if it refuses. */
 export async function unregister(client: KafkaClient, brokerId: number): Promise<void> {
   const { errorCode, errorMessage } = await client.askController({ api: unregisterBrokerApi, body: { brokerId } });
   expectNone(`Broker ${brokerId}`, errorCode, errorMessage);

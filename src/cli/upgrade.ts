@@ -1,4 +1,3 @@
-/** `flotilla upgrade`: restarts the brokers of a cluster one after the other. */
 import type { Command } from 'commander';
 import { raiseFeatureLevel, readFeatureLevel } from '../client/feature-level.ts';
 import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
@@ -21,22 +20,20 @@ interface UpgradeOptions extends ConnectionOptions {
 }
 
 const LOOK_MS = 500;
-/** Brokers that restart do not answer. */
+/** Short, because restarting brokers do not respond. */
 const LOOK_TIMEOUT_S = 5;
 
 export function addUpgradeCommand(program: Command): void {
   addConnectionOptions(
-    program
-      .command('upgrade')
-      .description('restarts brokers one after the other until all run the version of this command'),
+    program.command('upgrade').description('restart brokers one at a time until all run the version of this command'),
   )
     .option(
       '--restart-command <COMMAND>',
-      'restarts one broker, with {host} and {id} in it; not needed for clusters of cluster.sh',
+      'shell command that restarts a broker, with {host} and {id} placeholders; not needed with cluster.sh',
     )
-    .option('--all', 'restart also brokers that run this version, and take any version', false)
-    .option('--raise', 'raise the feature level in the end: older versions cannot come back then', false)
-    .option('--wait <SECONDS>', 'how long a broker may take to be ready again', positiveNumber, 300)
+    .option('--all', 'restart all brokers, and accept any version afterwards', false)
+    .option('--raise', 'raise the feature level afterwards, which prevents a rollback', false)
+    .option('--wait <SECONDS>', 'how long to wait for each broker to become ready', positiveNumber, 300)
     .action(upgrade);
 }
 
@@ -47,11 +44,11 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
   }));
   if (!options.all && level > HIGHEST_FEATURE_LEVEL) {
     throw new Error(
-      `The cluster is at feature level ${level}, and version ${VERSION} knows up to ${HIGHEST_FEATURE_LEVEL}: its brokers could not read the data`,
+      `The cluster is at feature level ${level}, but version ${VERSION} supports only up to ${HIGHEST_FEATURE_LEVEL} and cannot read its data`,
     );
   }
   const command = options.restartCommand ?? (await clusterShCommand(brokers.map(({ port }) => port)));
-  // Any of them may be the one that restarts.
+  // Bootstrap from all brokers, since any of them may be restarting.
   const everywhere = { ...options, bootstrapServer: brokers, timeout: Math.min(options.timeout, LOOK_TIMEOUT_S) };
   await withClient(everywhere, async (client) => {
     const restarted = await upgradeBrokers({
@@ -63,17 +60,17 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       pause: () => sleep(nodeTimers, LOOK_MS),
       waitMs: options.wait * 1000,
     });
-    if (restarted.length === 0) print(`All brokers run version ${VERSION}. To restart them all the same: --all`);
+    if (restarted.length === 0) print(`All brokers run version ${VERSION}. To restart them anyway, pass --all`);
     const { before, highest } = await readFeatureLevel(client);
     if (before >= highest) return;
     if (!options.raise) {
       print(
-        `The feature level stays at ${before}, so the version from before can come back. Later: flotilla cluster raise`,
+        `The feature level stays at ${before}, so you can still roll back. To raise it later: flotilla cluster raise`,
       );
       return;
     }
     const { now, refusal } = await raiseFeatureLevel(client);
     if (refusal !== undefined) throw new Error(`The feature level stays at ${now}: ${refusal}`);
-    print(`The feature level was raised from ${before} to ${now}: older versions cannot open this data any more`);
+    print(`The feature level was raised from ${before} to ${now}: older versions can no longer open this data`);
   });
 }

@@ -1,4 +1,7 @@
-/** `flotilla users`: who can log in with SCRAM. Passwords come from a terminal or a file, as those of a command line are in the list of processes, and leave this machine salted. */
+/**
+ * `flotilla users`: SCRAM users. Passwords come from a prompt or a file, because arguments are visible in the process
+ * list. They are salted before they leave this machine.
+ */
 
 import type { Command } from 'commander';
 import { findUsers, type User } from '../client/find-users.ts';
@@ -30,23 +33,24 @@ interface PasswordOptions {
 }
 
 export function addUserCommands(program: Command): void {
-  const users = program.command('users').description('who can log in with a password that the cluster keeps (SCRAM)');
-  addConnectionOptions(users.command('list').description('users with their mechanisms'))
-    .option('--json', 'as JSON', false)
+  const users = program.command('users').description('manage SCRAM users');
+  addConnectionOptions(users.command('list').description('list users and their mechanisms'))
+    .option('--json', 'print JSON', false)
     .action((options: ConnectionOptions & { json: boolean }) =>
       withClient(options, async (client) => show(options, await findUsers(client), COLUMNS)),
     );
-  addPasswordOptions(users.command('create').description('lets somebody log in; asks for the password')).action(
+  addPasswordOptions(users.command('create').description('create a user; prompts for the password')).action(
     (name: string, options: ConnectionOptions & PasswordOptions) =>
       withClient(options, async (client) => {
         const known = await findUsers(client, name);
-        if (known.length > 0) throw new Error(`User ${name} exists already: flotilla users alter changes the password`);
+        if (known.length > 0)
+          throw new Error(`User ${name} already exists. To change the password, use flotilla users alter`);
         await setPassword(client, name, { ...options, mechanisms: [options.mechanism ?? SCRAM_MECHANISMS.at(-1)!] });
         print(`Created user ${name}`);
       }),
   );
   addPasswordOptions(
-    users.command('alter').description('gives a user another password; its connections stay open'),
+    users.command('alter').description("change a user's password; existing connections stay open"),
   ).action((name: string, options: ConnectionOptions & PasswordOptions) =>
     withClient(options, async (client) => {
       const known = await findUsers(client, name);
@@ -57,9 +61,7 @@ export function addUserCommands(program: Command): void {
       print(`Changed the password of ${name}`);
     }),
   );
-  addConnectionOptions(
-    users.command('delete').description('ends all connections of users and lets them log in no more'),
-  )
+  addConnectionOptions(users.command('delete').description('delete users and close their connections'))
     .argument('<USER...>')
     .option(...YES_OPTION)
     .action((names: readonly string[], options: DeletionOptions) =>
@@ -81,11 +83,11 @@ function addPasswordOptions(command: Command): Command {
     .option('--mechanism <NAME>', 'SCRAM-SHA-256 or SCRAM-SHA-512 (default: the latter)', oneMechanism)
     .option(
       '--iterations <N>',
-      'more make the password harder to guess and logins slower',
+      'hash iterations; more make both password guessing and authentication slower',
       wholeNumber(1),
       ITERATIONS_DEFAULT,
     )
-    .option('--password-file <FILE>', 'has the password in its first line; without, it is asked for');
+    .option('--password-file <FILE>', 'read the password from the first line of this file instead of prompting');
 }
 
 async function setPassword(
@@ -114,7 +116,7 @@ async function alter(
 async function askPassword(name: string): Promise<string> {
   const password = await askSecret(`Password for ${name}: `);
   if (password === '') throw new Error('The password is empty');
-  if ((await askSecret('Again: ')) !== password) throw new Error('These are two different passwords');
+  if ((await askSecret('Again: ')) !== password) throw new Error('The passwords do not match');
   return password;
 }
 

@@ -1,4 +1,4 @@
-/** ACLs with Kafka's names in place of its numbers. */
+/** ACLs with Kafka's names instead of numeric codes. */
 import { ANY, codeName, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../kafka-protocol/acl-codes.ts';
 import type { EncodableRequestOf } from '../kafka-protocol/api.ts';
 import { describeAclsApi } from '../kafka-protocol/messages/describe-acls.ts';

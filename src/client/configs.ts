@@ -1,5 +1,3 @@
-/** The configs of topics and brokers, and where their values come from. */
-
 import type { AnyApi, DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { noEffectNoteIn } from '../kafka-protocol/config-note.ts';
 import { describeConfigsApi } from '../kafka-protocol/messages/describe-configs.ts';
@@ -9,7 +7,7 @@ import { expectNone } from './request-error.ts';
 
 export interface ConfigResource {
   readonly kind: 'topic' | 'broker';
-  /** A broker's is its id; an empty one stands for what all brokers share. */
+  /** The topic name or broker id. Empty for the configs that all brokers share. */
   readonly name: string;
 }
 
@@ -28,7 +26,7 @@ export interface Config {
 
 export interface ConfigChange {
   readonly name: string;
-  /** Null: back to the default. */
+  /** Null resets the config to its default. */
   readonly value: string | null;
 }
 
@@ -55,7 +53,7 @@ export async function describeConfigs(client: KafkaClient, resource: ConfigResou
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** What is set for the topic itself. */
+/** The topic's config overrides. */
 export async function ownConfigs(client: KafkaClient, topic: string): Promise<Readonly<Record<string, string | null>>> {
   const configs = await describeConfigs(client, { kind: 'topic', name: topic });
   return Object.fromEntries(configs.filter(({ source }) => source === 'topic').map(({ name, value }) => [name, value]));
@@ -73,14 +71,14 @@ export async function alterConfigs(
   for (const { errorCode, errorMessage } of responses) expectNone(subjectOf(resource), errorCode, errorMessage);
 }
 
-/** Brokers, as Kafka's, let any name be deleted. A person has more likely mistyped it. */
+/** Like Kafka, brokers accept the deletion of an unknown config. From a person, it is probably a typo. */
 export function expectKnownConfigs(known: readonly Config[], changes: readonly ConfigChange[]): void {
   const unknown = changes.find(({ name, value }) => value === null && known.every((config) => config.name !== name));
   if (unknown !== undefined)
-    throw new Error(`There is no config ${unknown.name}: flotilla configs describe --all shows them`);
+    throw new Error(`Unknown config ${unknown.name}. List the configs with flotilla configs describe --all`);
 }
 
-/** A broker speaks only of itself. */
+/** A request about a broker's configs must go to that broker. */
 async function askAbout<A extends AnyApi>(
   client: KafkaClient,
   { kind, name }: ConfigResource,
@@ -88,7 +86,7 @@ async function askAbout<A extends AnyApi>(
 ): Promise<DecodedResponseOf<A>> {
   if (kind === 'topic' || name === '') return client.ask(question);
   const ids = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
-  if (!ids.includes(Number(name))) throw new Error(`Broker ${name} is not among those that run: ${ids.join(', ')}`);
+  if (!ids.includes(Number(name))) throw new Error(`Broker ${name} is not running. Live brokers: ${ids.join(', ')}`);
   return client.askBroker(Number(name), question);
 }
 

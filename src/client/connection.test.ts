@@ -45,7 +45,7 @@ function open() {
 }
 
 describe('Connection', () => {
-  it('matches responses to pipelined requests in the order of sending', async () => {
+  it('matches responses to pipelined requests in order', async () => {
     const { socket, ask } = open();
     const answers = [ask(), ask(), ask()];
     expect(socket.requests).toBe(3);
@@ -53,7 +53,7 @@ describe('Connection', () => {
     expect(await Promise.all(answers)).toEqual([20, 21, 22]);
   });
 
-  it('believes nothing more after a response to another request, and says so', async () => {
+  it('closes and reports an error on an unexpected correlation id', async () => {
     const { socket, broken, connection, ask } = open();
     const answers = [ask(), ask()];
     socket.answer(1);
@@ -70,7 +70,7 @@ describe('Connection', () => {
     expect(await answer).toMatch(/./);
   });
 
-  it('may be closed from within an answer, whose request then does not fail as well', () => {
+  it('can be closed from a response callback without failing that request', () => {
     const { socket, connection } = open();
     const calls: string[] = [];
     const done = (): void => {
@@ -82,11 +82,11 @@ describe('Connection', () => {
     expect(calls).toEqual(['done']);
   });
 
-  it('gives up a request that is not answered in time, and a broker that is silent for long', async () => {
+  it('times out a request, and disconnects from a broker that stays silent', async () => {
     const first = open();
     const inTime = first.ask(500);
     await first.time.runFor(501);
-    expect(await inTime).toBe('No answer in time');
+    expect(await inTime).toBe('The request timed out');
     expect(first.socket.isDestroyed).toBe(true);
 
     const { time, socket, ask } = open();
@@ -96,6 +96,6 @@ describe('Connection', () => {
     await time.runFor(100_000);
     expect(socket.isDestroyed).toBe(false);
     await time.runFor(90_000);
-    expect(await Promise.all(answers)).toEqual([0, 'The broker owes an answer and sent nothing for 90 s']);
+    expect(await Promise.all(answers)).toEqual([0, 'The broker has a pending request and sent nothing for 90 s']);
   });
 });

@@ -1,6 +1,6 @@
 /**
- * A connection to a Kafka broker with nothing between the caller and the wire: requests are pipelined, and their responses
- * come in the order of sending. It runs on any {@link Socket}, so bench, chaos, simulation and command line share it.
+ * A low-level connection to a Kafka broker. Requests are pipelined, and responses arrive in order. It runs on any
+ * {@link Socket}, so benchmarks, chaos tests, the simulation and the command line share it.
  */
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../kafka-protocol/api.ts';
 import { FrameParser } from '../kafka-protocol/framing.ts';
@@ -8,13 +8,13 @@ import { decodeCorrelationId, decodeResponse, encodeRequest } from '../kafka-pro
 import type { TimerHandle, Timers } from '../std/environment.ts';
 import type { Socket } from '../std/network.ts';
 
-/** A broker that owes an answer and sends nothing for so long is given up. More than what any request lets it wait. */
+/** How long a broker may be silent while a request is pending. Longer than the wait time of any request. */
 const SILENCE_MAX_MS = 90_000;
 
-/** Made once: in a simulation thousands of connections end, and a stack costs more than all else about it. */
+/** Shared instances: a simulation closes thousands of connections, and stack traces would dominate the cost. */
 export const CLOSED = new Error('The broker closed the connection');
 const CLOSED_HERE = new Error('The client closed the connection');
-export const NO_ANSWER = new Error('No answer in time');
+export const NO_ANSWER = new Error('The request timed out');
 
 export function isConnectionRefused(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';
@@ -29,7 +29,7 @@ interface Pending {
 export interface ConnectionOptions {
   readonly timers: Timers;
   readonly clientId: string;
-  /** The broker sent what no Kafka broker sends, or not what was asked for. The connection is closed already. */
+  /** Called after a malformed or unexpected response. The connection is already closed. */
   readonly broken?: (error: Error) => void;
 }
 
@@ -56,7 +56,7 @@ export class Connection {
     return this.#failure === undefined;
   }
 
-  /** Sends a request without waiting; calls back with the decoded response, in the order of sending. */
+  /** Sends a request without waiting for earlier ones. Callbacks run in request order. */
   send<A extends AnyApi>(
     api: A,
     version: number,
@@ -68,7 +68,8 @@ export class Connection {
     const correlationId = this.#correlationId++;
     const settle = (frame: Uint8Array): void => {
       const response = decodeResponse(api, version, frame).body;
-      // Only now: a response that can not be read fails its request. And not later: `done` may close the connection.
+      // Dequeue after decoding, so that a malformed response fails its request, but before `done`, which may close the
+      // connection.
       this.#pending.shift();
       done(response);
     };
@@ -84,7 +85,7 @@ export class Connection {
     return true;
   }
 
-  /** With `timeoutMs`: rejects, and ends the connection, without an answer in time. */
+  /** If `timeoutMs` expires, rejects and closes the connection. */
   request<A extends AnyApi>(
     api: A,
     version: number,
@@ -124,7 +125,7 @@ export class Connection {
     try {
       this.#parser.push(chunk, (frame) => this.#settle(frame));
     } catch (error) {
-      // Nothing on this connection can be believed any more.
+      // Nothing else on this connection can be trusted.
       this.#socket.destroy();
       this.#fail(error as Error);
       this.#options.broken?.(error as Error);
@@ -140,7 +141,7 @@ export class Connection {
     pending.settle(frame);
   }
 
-  /** One timer, not one a request: thousands may be under way. */
+  /** Uses one timer for all requests, since thousands may be in flight. */
   #listen(): TimerHandle {
     this.#isHeard = false;
     return this.#options.timers.after(SILENCE_MAX_MS, () => {
@@ -149,7 +150,7 @@ export class Connection {
       if (this.#isHeard) this.#silence = this.#listen();
       else {
         this.#socket.destroy();
-        this.#fail(new Error(`The broker owes an answer and sent nothing for ${SILENCE_MAX_MS / 1000} s`));
+        this.#fail(new Error(`The broker has a pending request and sent nothing for ${SILENCE_MAX_MS / 1000} s`));
       }
     });
   }

@@ -1,6 +1,6 @@
 /**
- * One diagnosis from what all brokers say. A broker only knows that it does not hear another one; from the outside one
- * can tell whether that one is dead, frozen or cut off.
+ * Merges the findings of all brokers. A broker knows only that it cannot reach a peer, whereas a client can tell
+ * whether that peer is dead, frozen or cut off.
  */
 
 import type { Finding } from '../admin-api/finding.ts';
@@ -9,9 +9,9 @@ import { isRefusal, type KafkaClient } from './kafka-client.ts';
 import { type Visit, visitBrokers } from './visit-brokers.ts';
 
 export interface Diagnosis {
-  /** Those that answered, or that the cluster counts as alive. */
+  /** Brokers that responded, or that the cluster considers alive. */
   readonly brokers: readonly number[];
-  /** The worst first. */
+  /** Most severe first. */
   readonly problems: readonly Finding[];
 }
 
@@ -52,7 +52,7 @@ function isController({ id, status }: Visit): boolean {
   return status?.controllerId === id;
 }
 
-/** Brokers that answer here, and that this one takes for dead. */
+/** Brokers that respond to this client, but that the visited broker considers offline. */
 function unheardBy({ status }: Visit, visits: readonly Visit[]): number[] {
   const missed = status?.brokers.map(({ id }) => id).filter((id) => !status.liveBrokers.includes(id)) ?? [];
   return visits.filter(({ id, failure }) => failure === undefined && missed.includes(id)).map(({ id }) => id);
@@ -61,37 +61,38 @@ function unheardBy({ status }: Visit, visits: readonly Visit[]): number[] {
 function brokenLinks(visits: readonly Visit[]): Finding[] {
   const deaf = visits.flatMap((visit) => {
     const unheard = unheardBy(visit, visits);
-    return unheard.length === 0 ? [] : [`${visit.id} does not hear ${unheard.join(', ')}`];
+    return unheard.length === 0 ? [] : [`${visit.id} does not hear from ${unheard.join(', ')}`];
   });
   if (deaf.length === 0) return [];
   return [
     {
       code: 'links-cut',
       severity: 'critical',
-      problem: `Brokers run, but do not reach each other: ${deaf.join('; ')}`,
-      cause: 'They answer clients, so the network between their Raft ports is cut, or they refuse each other',
-      consequence: 'Partitions go on only where a majority of their replicas is connected',
-      remedy: 'Open the port of raft.listener between them, both ways. If they refuse each other, their logs say why',
+      problem: `Brokers are running, but cannot reach each other: ${deaf.join('; ')}`,
+      cause: 'They respond to clients, so either their Raft ports are unreachable or they reject each other',
+      consequence: 'A partition is available only if a majority of its replicas is connected',
+      remedy:
+        'Open the port of raft.listener between them, in both directions. If they reject each other, their logs say why',
     },
   ];
 }
 
 function causeOf({ failure, outage }: Visit): string {
-  if (outage === 'down') return 'The process does not run: nothing listens on its port';
+  if (outage === 'down') return 'The process is not running: nothing listens on its port';
   if (outage === 'frozen') {
-    return 'Its port takes connections, but nothing answers: the process is frozen, or a proxy in front of it is';
+    return 'Its port accepts connections but does not respond: the process is frozen, or a proxy in front of it is';
   }
-  return `It can not be reached from here: ${failure}`;
+  return `It cannot be reached from here: ${failure}`;
 }
 
 function nobodyAnswers(failure: string): Finding {
   return {
     code: 'no-answer',
     severity: 'critical',
-    problem: 'No broker answers',
+    problem: 'No broker is responding',
     cause: failure,
-    consequence: 'Clients that begin at these addresses neither write nor read',
-    remedy: 'Check --bootstrap-server, and start the brokers. One that runs says at /readyz what it waits for',
+    consequence: 'Clients that bootstrap from these addresses cannot produce or consume',
+    remedy: 'Check --bootstrap-server, and start the brokers. A running broker shows at /readyz what it is waiting for',
   };
 }
 
@@ -101,10 +102,11 @@ function noAnswer(visit: Visit): Finding {
     code: 'no-answer',
     severity: 'critical',
     broker: id,
-    problem: `Broker ${id} (${host}:${port}) does not answer`,
+    problem: `Broker ${id} (${host}:${port}) is not responding`,
     cause: causeOf(visit),
-    consequence: 'Clients that need it wait. The others take over what it leads once they miss it, too',
-    remedy: 'Check advertised.listeners and the way from here to that address, then its log',
+    consequence:
+      'Its clients have to wait. Its partitions fail over only if the other brokers also lose contact with it',
+    remedy: "Check advertised.listeners, the network path to that address, and the broker's log",
   };
 }
 
@@ -113,9 +115,9 @@ function unexamined({ id }: Visit): Finding {
     code: 'not-examined',
     severity: 'warning',
     broker: id,
-    problem: `Broker ${id} answers, but can not say what is wrong with it`,
-    cause: 'It runs an older version, or is no Flotilla broker',
-    consequence: 'Its problems are missing here',
+    problem: `Broker ${id} responds, but cannot report its problems`,
+    cause: 'It runs an older version, or is not a Flotilla broker',
+    consequence: 'Its problems are missing from this report',
     ...advise('Upgrade it', 'flotilla upgrade'),
   };
 }

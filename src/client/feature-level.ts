@@ -1,4 +1,4 @@
-/** Raises a cluster to the highest feature level that the broker which is asked knows. */
+/** Raises the cluster's feature level to the highest that the contacted broker supports. */
 import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode, errorName } from '../kafka-protocol/error-codes.ts';
 import { apiVersionsApi } from '../kafka-protocol/messages/api-versions.ts';
@@ -11,7 +11,7 @@ export const SOFTWARE = { clientSoftwareName: 'flotilla', clientSoftwareVersion:
 export interface FeatureLevels {
   readonly before: number;
   readonly now: number;
-  /** Why it is not the highest. */
+  /** Why the level could not be raised. */
   readonly refusal?: string;
 }
 
@@ -19,7 +19,7 @@ export async function raiseFeatureLevel(client: KafkaClient): Promise<FeatureLev
   const { before, highest } = await readFeatureLevel(client);
   if (before >= highest) return { before, now: before };
   const featureUpdates = [{ feature: FEATURE, maxVersionLevel: highest }];
-  // Any broker passes it on; the controller may be of a version that does not know the request.
+  // Send it to any broker, which forwards it. The controller may be too old to support this API.
   const { results, errorCode, errorMessage } = await client.ask({
     api: updateFeaturesApi,
     body: { featureUpdates },
@@ -29,7 +29,7 @@ export async function raiseFeatureLevel(client: KafkaClient): Promise<FeatureLev
   return { before, now: before, refusal: outcome.errorMessage ?? errorName(outcome.errorCode) };
 }
 
-/** Both are 1 where the broker is of the first release, or no Flotilla. */
+/** Both are 1 for a broker of the first release, and for one that is not Flotilla. */
 export async function readFeatureLevel(client: KafkaClient): Promise<{ before: number; highest: number }> {
   return featureLevelsIn(await client.ask({ api: apiVersionsApi, body: SOFTWARE }));
 }

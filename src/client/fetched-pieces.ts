@@ -1,4 +1,4 @@
-/** What an application sees of one partition in a Fetch response: no markers, nothing aborted, nothing outside its range. */
+/** Decodes one partition of a Fetch response, without markers, aborted records and records outside the range. */
 
 import { decompress } from '../kafka-protocol/compression.ts';
 import { ProtocolError } from '../kafka-protocol/protocol-error.ts';
@@ -9,22 +9,22 @@ import { nameOf, type TopicPartition } from './topic-partition.ts';
 
 export interface ReadRange extends TopicPartition {
   readonly from: number;
-  /** Exclusive; the end of the partition if that comes first. Undefined: records are awaited for ever. */
+  /** Exclusive, and capped at the end of the partition. Undefined follows the partition indefinitely. */
   readonly to?: number | undefined;
 }
 
 export interface Piece extends TopicPartition {
-  /** May be empty: markers, aborted records and what compaction removed have offsets too. */
+  /** May be empty, because markers, aborted records and compacted records also take offsets. */
   readonly records: readonly LogRecord[];
-  /** The offset up to which the partition is read. */
+  /** The next offset to read. */
   readonly next: number;
-  /** Size and times of the batches that `mayMatch` left out. */
+  /** The size and timestamps of the batches that `mayMatch` skipped. */
   readonly passed?: { readonly bytes: number; readonly firstMs: number; readonly lastMs: number } | undefined;
-  /** A sentence on what could not be read. */
+  /** Describes offsets that could not be read. */
   readonly problem?: string;
 }
 
-/** Sees all records of a batch as bytes. False spares a search the work of taking them apart. */
+/** Receives a batch's decompressed records as bytes. Returning false skips decoding them. */
 export type BatchFilter = (records: Buffer) => boolean;
 
 export interface Fetched {
@@ -34,7 +34,7 @@ export interface Fetched {
 
 /** A megabyte may decompress to gigabytes, so a piece ends with the batch that takes it past this. */
 const PIECE_BYTES = 4 * 2 ** 20;
-/** About what a record takes in memory besides its bytes. */
+/** The approximate memory use of a record, excluding its bytes. */
 const RECORD_OVERHEAD_BYTES = 256;
 
 export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: BatchFilter): Generator<Piece> {
@@ -77,7 +77,7 @@ export function* fetchedPieces(fetched: Fetched, range: ReadRange, mayMatch?: Ba
   if (next > given) yield cut();
 }
 
-/** To be asked for each batch in turn: an aborted transaction reaches from its first offset to its producer's next marker. */
+/** Call for each batch in order. An aborted transaction spans from its first offset to its producer's next marker. */
 function visibilityIn({ abortedTransactions }: Fetched): (batch: RecordBatch) => boolean {
   const ahead = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
   const aborting = new Set<number>();

@@ -4,7 +4,7 @@ import { SCRAM_MECHANISMS } from '../kafka-protocol/sasl/scram-keys.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 
-/** Somebody who can log in with a password that the cluster keeps. */
+/** A SCRAM user. */
 export interface User {
   readonly user: string;
   readonly mechanism: string;

@@ -1,4 +1,4 @@
-/** The offsets that groups have committed: read, compared with the ends of partitions, and set from outside. */
+/** Reads and sets the committed offsets of groups, and computes their lag. */
 import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { offsetCommitApi } from '../kafka-protocol/messages/offset-commit.ts';
@@ -17,7 +17,7 @@ export interface CommittedOffset extends TopicPartition {
 
 export interface Position extends TopicPartition {
   readonly committed: number;
-  /** Null: the partition is gone, or did not answer. */
+  /** Null if the partition was deleted or its leader did not respond. */
   readonly end: number | null;
   readonly lag: number | null;
 }
@@ -26,11 +26,11 @@ export class GroupHasMembersError extends Error {
   override name = 'GroupHasMembersError';
 
   constructor(group: string) {
-    super(`Group ${group} has members: stop them first, or they would overwrite the positions`);
+    super(`Group ${group} has members: stop them first, or they would overwrite the committed offsets`);
   }
 }
 
-/** What a coordinator says to a commit from outside while there are members. */
+/** The errors for a commit from a non-member while the group has members. */
 const HAS_MEMBERS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_MEMBER_ID,
   ErrorCode.ILLEGAL_GENERATION,
@@ -44,11 +44,11 @@ export async function committedOffsets(client: KafkaClient, group: string): Prom
     maxVersion: 7,
     codeOf: ({ errorCode }) => errorCode,
   });
-  expectNone(`Positions of group ${group}`, fetched.errorCode);
+  expectNone(`Committed offsets of group ${group}`, fetched.errorCode);
   return offsetsIn(fetched.topics);
 }
 
-/** Many groups of one coordinator in one request. Those that it has no answer for are missing. */
+/** Fetches many groups of one coordinator in one request. Groups with an error are omitted. */
 export async function committedOffsetsAt(
   client: KafkaClient,
   broker: number,
@@ -91,7 +91,7 @@ export async function commitOffsets(
   for (const { name: topic, partitions } of answer.topics) {
     for (const { partitionIndex: partition, errorCode } of partitions) {
       if (HAS_MEMBERS.has(errorCode)) throw new GroupHasMembersError(group);
-      expectNone(`Position of ${group} in ${nameOf({ topic, partition })}`, errorCode);
+      expectNone(`Committed offset of ${group} in ${nameOf({ topic, partition })}`, errorCode);
     }
   }
 }

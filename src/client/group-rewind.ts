@@ -1,6 +1,6 @@
 /**
- * A recovered partition gives the offsets of its lost records to new ones. A group that had committed beyond the
- * survivor's end would skip these, so its offset moves back to the first of them.
+ * A recovered partition reuses the offsets of its lost records. A group that had committed beyond the survivor's end
+ * would skip the new records, so its offset is rewound to the first of them.
  */
 
 import type { PartitionRecovery } from '../admin-api/recovery.ts';
@@ -15,7 +15,7 @@ import { nameOf, type TopicPartition } from './topic-partition.ts';
 export interface RewoundGroup {
   readonly group: string;
   readonly partitions: readonly (TopicPartition & { readonly offset: number })[];
-  /** False: it has members, which find the end of the log by themselves. */
+  /** False if the group has members, which have to find the end of the log themselves. */
   readonly isRewound: boolean;
 }
 
@@ -33,7 +33,7 @@ export class GroupRewind {
     this.#client = client;
   }
 
-  /** For partitions without a leader. A survivor may have a few more records than it reports, so this can go too far. */
+  /** For leaderless partitions. A survivor may have more records than it reports, so this can rewind too far. */
   async toSurvivors(partitions: readonly PartitionRecovery[]): Promise<void> {
     const ends = new Map<string, number>();
     for (const each of partitions) {
@@ -49,7 +49,7 @@ export class GroupRewind {
     }
   }
 
-  /** For partitions that have a leader again. Gives the groups that had read lost records. */
+  /** For partitions that have a leader again. Returns the groups that had read lost records. */
   async toFirstNewRecords(recovered: readonly TopicPartition[]): Promise<RewoundGroup[]> {
     const firstNew = new Map<string, number>();
     const rewound: RewoundGroup[] = [];
@@ -84,7 +84,7 @@ function keyOf(group: string, place: TopicPartition): string {
   return `${nameOf(place)} ${group}`;
 }
 
-/** Where the newest era of leader epochs starts. Producers may have written to the partition since. */
+/** The first offset of the newest era of leader epochs. The log end will not do: producers may have written since. */
 async function firstNewOffset(client: KafkaClient, place: TopicPartition): Promise<number> {
   const { topic, partition } = place;
   const { topics } = await client.metadata([topic]);
@@ -97,7 +97,7 @@ async function firstNewOffset(client: KafkaClient, place: TopicPartition): Promi
   });
   const { errorCode, endOffset } = answer.topics[0]!.partitions[0]!;
   expectNone(`The recovered end of ${nameOf(place)}`, errorCode);
-  if (endOffset < 0) throw new Error(`${nameOf(place)} does not say where its new records start`);
+  if (endOffset < 0) throw new Error(`${nameOf(place)} did not report where its new records start`);
   return endOffset;
 }
 

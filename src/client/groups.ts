@@ -1,4 +1,3 @@
-/** Consumer groups and their members. */
 import { consumerProtocolAssignment, decodeVersioned } from '../kafka-protocol/coordinator-records.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { deleteGroupsApi } from '../kafka-protocol/messages/delete-groups.ts';
@@ -25,7 +24,7 @@ export interface GroupMember {
 
 export interface DescribedGroup {
   readonly group: string;
-  /** `Dead`: there is no such group of the classic protocol. */
+  /** `Dead` if no such group uses the classic protocol. */
   readonly state: string;
   readonly protocolType: string;
   readonly protocolData: string;
@@ -50,7 +49,7 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
   const { groups } = await client.askCoordinator(group, {
     api: describeGroupsApi,
     body: { groups: [group], includeAuthorizedOperations: false },
-    // Later versions answer for an unknown group with an error.
+    // Later versions return an error for an unknown group.
     maxVersion: 5,
     codeOf: (response) => response.groups[0]?.errorCode,
   });
@@ -80,7 +79,7 @@ export async function deleteGroup(client: KafkaClient, group: string): Promise<v
   expectNone(`Group ${group}`, results[0]?.errorCode ?? ErrorCode.NONE);
 }
 
-/** An assignment is empty during a rebalance, and otherwise whatever a client wrote. */
+/** An assignment is empty during a rebalance, and may be malformed because clients write it. */
 function assignedPartitions(assignment: Uint8Array): TopicPartition[] {
   try {
     return decodeVersioned(consumerProtocolAssignment, assignment)

@@ -4,7 +4,7 @@ import { metadataApi } from '../kafka-protocol/messages/metadata.ts';
 import type { Socket, SocketHandlers } from '../std/network.ts';
 import { KafkaClient } from './kafka-client.ts';
 
-/** Takes everything and answers nothing. */
+/** Accepts all writes and never responds. */
 class SilentSocket implements Socket {
   readonly remoteAddress = 'broker';
   handlers: SocketHandlers = { data() {}, closed() {} };
@@ -19,13 +19,13 @@ class SilentSocket implements Socket {
 }
 
 describe('KafkaClient', () => {
-  it('ends the questions that are under way when it is closed, and opens no more connections', async () => {
+  it('rejects in-flight requests when closed, and opens no more connections', async () => {
     const time = new SimulatedTime();
     const sockets: SilentSocket[] = [];
     const connect = async () => {
       const socket = new SilentSocket();
       sockets.push(socket);
-      // The second one is being opened when the client is closed.
+      // The second socket is still connecting when the client is closed.
       if (sockets.length === 2) await new Promise<void>((resolve) => time.after(1_000, resolve));
       return socket;
     };

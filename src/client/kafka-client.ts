@@ -1,6 +1,6 @@
 /**
- * A Kafka client for administration: finds the broker that answers a question, in a version that both know, and keeps one
- * connection to each. What a broker can not answer at the moment is asked again until the time is over.
+ * A Kafka admin client. It routes each request to the right broker, negotiates the API version, and keeps one
+ * connection per broker. Retriable errors are retried until the timeout.
  */
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../kafka-protocol/api.ts';
 import { ErrorCode, errorName, isRetriable } from '../kafka-protocol/error-codes.ts';
@@ -26,27 +26,30 @@ export interface KafkaClientOptions {
   readonly timers: Timers;
   readonly clock: Clock;
   readonly clientId: string;
-  /** Undefined: the brokers ask nobody who they are. */
+  /** Undefined without SASL. */
   readonly login?: { readonly credentials: Credentials; readonly random: Random } | undefined;
-  /** For each question, however often it is asked. */
+  /** Per request, including all retries. */
   readonly timeoutMs: number;
-  /** Called while no broker has answered yet, whenever one fails or stays silent for a second. */
+  /** Until the first broker has responded, called whenever one fails or is silent for a second. */
   readonly onUnanswered?: ((endpoint: Endpoint, reason: string) => void) | undefined;
 }
 
 export type Metadata = DecodedResponseOf<typeof metadataApi>;
 
 const RETRY_MS = 100;
-/** After so long without an answer, a question that any broker can answer goes to the next one too. */
+/** After this long without a response, a lookup is also sent to the next broker. */
 const SECOND_OPINION_MS = 1_000;
-/** One broker that does not answer must not take the time in which others would. */
+/** Keeps one unresponsive broker from using up the whole timeout. */
 const CONNECT_TIMEOUT_MS = 3_000;
-/** Refusals wait at the broker. */
+/** Long, because brokers delay the response to a failed authentication. */
 const LOGIN_TIMEOUT_MS = 10_000;
-/** Of a session, until the client logs in again. */
+/** The fraction of the SASL session lifetime after which the client reauthenticates. */
 const RENEWAL_SHARE = 0.8;
 
-/** `maxVersion` keeps to the form of a message that `body` has. `codeOf` finds the error for which it is worth to ask again. */
+/**
+ * A request. `maxVersion` is the newest version that `body` fits. `codeOf` extracts the error code that decides whether
+ * to retry.
+ */
 export interface Question<A extends AnyApi> {
   readonly api: A;
   readonly body: EncodableRequestOf<A>;
@@ -57,15 +60,15 @@ export interface Question<A extends AnyApi> {
 interface OpenBroker {
   readonly connection: Connection;
   readonly versions: ReadonlyMap<number, VersionRange>;
-  /** When to log in again, before the session ends. */
+  /** When to reauthenticate. */
   readonly renewAtMs: number;
 }
 
 export class KafkaClient {
   readonly #options: KafkaClientOptions;
-  /** Also those that are being opened, so that questions at the same time share one. */
+  /** Includes connections that are still opening, so that concurrent requests share one. */
   readonly #open = new Map<string, Promise<OpenBroker>>();
-  /** As the last Metadata response had them. */
+  /** From the latest Metadata response. */
   #brokers: Metadata['brokers'] = [];
   #lastAnswering: Endpoint | undefined;
   #hasReachedBroker = false;
@@ -83,18 +86,18 @@ export class KafkaClient {
     return this.#options.clock;
   }
 
-  /** A client with connections of its own: a broker answers in order, so a request that waits holds up all behind it. */
+  /** A client with separate connections, for slow requests: a broker responds in order, so they would block others. */
   fork(): KafkaClient {
     return new KafkaClient({ ...this.#options, bootstrap: this.#serversInTurn(), onUnanswered: undefined });
   }
 
-  /** The wait between two attempts. */
+  /** The retry backoff. */
   async pause(): Promise<void> {
     this.#expectOpen();
     await sleep(this.#options.timers, RETRY_MS);
   }
 
-  /** Asks any broker, first the one that answered last. */
+  /** Sends to any broker, starting with the one that responded last. */
   async ask<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
     const servers = this.#serversInTurn();
     let asked: Endpoint | undefined;
@@ -106,7 +109,7 @@ export class KafkaClient {
     return response;
   }
 
-  /** The brokers, and these topics (null: all). Creates none. */
+  /** Null requests all topics. Never auto-creates a topic. */
   async metadata(topics: readonly string[] | null): Promise<Metadata> {
     const body = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation: false };
     const metadata = await this.#lookUp({ api: metadataApi, body });
@@ -129,13 +132,12 @@ export class KafkaClient {
     });
   }
 
-  /** Asks who leads a partition of a topic. */
   askLeader<A extends AnyApi>(topic: string, partition: number, question: Question<A>): Promise<DecodedResponseOf<A>> {
     return this.#retry(question, async () => {
       const { brokers, topics } = await this.metadata([topic]);
       const [found] = topics;
       const code = found?.errorCode ?? ErrorCode.NONE;
-      // A broker looks twice before it says so.
+      // An unknown topic is final, because the broker double-checks before it reports one.
       const isFinal = code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || !isRetriable(code);
       if (code !== ErrorCode.NONE && isFinal) throw new RequestError(`Topic ${topic}`, code);
       const leader = found?.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leaderId;
@@ -158,7 +160,7 @@ export class KafkaClient {
     });
   }
 
-  /** One attempt, for callers that decide themselves whom to ask next. */
+  /** A single attempt, for callers with their own retry logic. */
   async askOnce<A extends AnyApi>(
     endpoint: Endpoint,
     { api, body, maxVersion = Number.POSITIVE_INFINITY }: Question<A>,
@@ -168,12 +170,14 @@ export class KafkaClient {
     const served = api.isPrivate ? api.versions : versions.get(api.key);
     const version = Math.min(api.versions.max, maxVersion, served?.max ?? -1);
     if (served === undefined || version < Math.max(api.versions.min, served.min)) {
-      throw new UnservedApiError(`The broker at ${addressOf(endpoint)} does not serve ${api.name} as needed`);
+      throw new UnservedApiError(
+        `The broker at ${addressOf(endpoint)} does not support a compatible version of ${api.name}`,
+      );
     }
     return connection.request(api, version, body, timeoutMs);
   }
 
-  /** Questions that are under way reject. */
+  /** Rejects in-flight requests. */
   close(): void {
     this.#isClosed = true;
     for (const opening of this.#open.values()) {
@@ -194,7 +198,7 @@ export class KafkaClient {
     return [...new Map(all.map((server) => [addressOf(server), server])).values()];
   }
 
-  /** Like `ask`, for questions that change nothing: a frozen broker does not take the time in which others would answer. */
+  /** Like `ask`, but hedged across brokers so that a frozen one cannot use up the timeout. For reads only. */
   #lookUp<A extends AnyApi>(question: Question<A>): Promise<DecodedResponseOf<A>> {
     const { timers, timeoutMs } = this.#options;
     const waits: TimerHandle[] = [];
@@ -220,7 +224,7 @@ export class KafkaClient {
   ): Promise<DecodedResponseOf<A>> {
     const { clock, timeoutMs, bootstrap } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    let problem = 'nobody says who answers it';
+    let problem = 'the responsible broker is unknown or offline';
     let cause: unknown;
     for (let attempt = 0; ; attempt++) {
       this.#expectOpen();
@@ -241,10 +245,10 @@ export class KafkaClient {
       }
       if (isLast) {
         const servers = bootstrap.map(addressOf).join(', ');
-        const message = `No answer to ${question.api.name} from ${servers} within ${timeoutMs / 1000} s: ${problem}`;
+        const message = `No response to ${question.api.name} from ${servers} within ${timeoutMs / 1000} s: ${problem}`;
         throw new Error(message, { cause });
       }
-      // The next bootstrap server is tried at once.
+      // Back off only after all bootstrap servers have been tried.
       if ((attempt + 1) % bootstrap.length === 0) await this.pause();
     }
   }
@@ -263,7 +267,7 @@ export class KafkaClient {
         const broker = await opening;
         if (!broker.connection.isOpen) forget();
         else if (this.#options.clock.monotonicMs() < broker.renewAtMs) return broker;
-        // On the same connection, and once for all who wait.
+        // Reauthenticate on the same connection, once for all waiting requests.
         else if (this.#open.get(name) === opening) this.#open.set(name, this.#logIn(broker));
       } catch (error) {
         forget();
@@ -281,7 +285,7 @@ export class KafkaClient {
     try {
       const connection = new Connection(await connect(endpoint, timeoutMs), { timers, clientId });
       if (this.#isClosed) connection.close();
-      // Version 0 is what every broker answers.
+      // Every broker supports version 0.
       const { apiKeys } = await connection.request(apiVersionsApi, 0, {}, timeoutMs);
       this.#hasReachedBroker = true;
       const versions = new Map(apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }]));
@@ -312,7 +316,7 @@ export class KafkaClient {
   }
 }
 
-/** Whether asking again would be in vain. */
+/** Whether the error is final, so that a retry cannot help. */
 export function isRefusal(error: unknown): boolean {
   return error instanceof RequestError || error instanceof UnservedApiError;
 }

@@ -1,5 +1,3 @@
-/** Questions to the brokers that export topics into tables. */
-
 import { CommandRefusal } from '../admin-api/command-refusal.ts';
 import type { Export } from '../admin-api/lake.ts';
 import { LAKE } from '../admin-api/lake.ts';
@@ -8,7 +6,7 @@ import { runCommand } from './run-command.ts';
 
 export interface BrokerExports {
   readonly exports: readonly Export[];
-  /** Why the broker can export nothing. */
+  /** Why the broker cannot export at all. */
   readonly obstacle?: string;
 }
 

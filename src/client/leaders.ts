@@ -1,4 +1,4 @@
-/** Who leads partitions, and questions that go to each leader for its share of them. */
+/** Finds partition leaders, and sends each a request for the partitions that it leads. */
 import { ErrorCode, isRetriable } from '../kafka-protocol/error-codes.ts';
 import { type Endpoint, isRefusal, type KafkaClient } from './kafka-client.ts';
 import { RequestError } from './request-error.ts';
@@ -8,12 +8,12 @@ export interface Leader extends Endpoint {
   readonly nodeId: number;
 }
 
-/** How long a leader may be silent before the client looks whether another one has taken over. */
+/** How long to wait for a leader before checking whether leadership has moved. */
 export function attemptMs(client: KafkaClient): number {
   return client.timeoutMs / 3;
 }
 
-/** In the order of `partitions`. An error is final if `isRefusal` says so. */
+/** Results are in the order of `partitions`. `isRefusal` tells which errors are final. */
 export async function findLeaders(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
@@ -35,19 +35,19 @@ export async function findLeaders(
   });
 }
 
-/** A leader's code for a partition: a refusal, unless it is worth asking again. */
+/** Returns a final RequestError, or a plain Error if the code is retriable. */
 export function errorOf(partition: TopicPartition, code: number, message?: string | null): Error {
   const refusal = new RequestError(nameOf(partition), code, message);
   return isRetriable(code) ? new Error(refusal.message) : refusal;
 }
 
 export interface LeaderQuestion<P, Answer> {
-  /** One request. Answers by `nameOf`. */
+  /** Sends one request. The results are keyed by `nameOf`. */
   ask(leader: Leader, share: readonly P[], timeoutMs: number): Promise<ReadonlyMap<string, Answer | Error>>;
   readonly timeoutMs?: number | undefined;
 }
 
-/** Asks until each partition has an answer or a refusal, or the time is over. In the order of `partitions`. */
+/** Retries until each partition has a result or a final error, or the timeout expires. Keeps the input order. */
 export async function askLeaders<P extends TopicPartition, Answer>(
   client: KafkaClient,
   partitions: readonly P[],
@@ -59,7 +59,7 @@ export async function askLeaders<P extends TopicPartition, Answer>(
     const answers = await ask(leader, share, Math.min(timeoutMs, attemptMs(client))).catch((error: Error) => error);
     for (const each of share) {
       const answer = answers instanceof Error ? answers : answers.get(nameOf(each));
-      outcomes.set(each, answer ?? new Error(`Broker ${leader.nodeId} said nothing of ${nameOf(each)}`));
+      outcomes.set(each, answer ?? new Error(`The response of broker ${leader.nodeId} omits ${nameOf(each)}`));
     }
   };
   for (let open = partitions; open.length > 0; ) {

@@ -1,4 +1,4 @@
-/** Where partitions begin and end, and where a time lies in them: one request to each leader. */
+/** Looks up earliest, latest and timestamp offsets, batched per leader. */
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { listOffsetsApi } from '../kafka-protocol/messages/list-offsets.ts';
 import type { KafkaClient } from './kafka-client.ts';
@@ -8,7 +8,7 @@ import { nameOf, perTopic, type TopicPartition } from './topic-partition.ts';
 export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const;
 export type Isolation = keyof typeof ISOLATION_LEVELS;
 
-/** A time in milliseconds stands for the first record from then on, or for the end if none is as new. */
+/** A timestamp in milliseconds means the first record at or after it, or the end if there is none. */
 export type Place = 'earliest' | 'latest' | number;
 
 export interface OffsetOptions {
@@ -19,12 +19,12 @@ export interface OffsetOptions {
 const TIMESTAMPS = { latest: -1, earliest: -2 } as const;
 const NO_OFFSET = -1;
 
-/** In the order of `partitions`; null for those that did not answer. */
+/** Results are in the order of `partitions`, with null where the lookup failed. */
 export async function listOffsets(...question: Parameters<typeof offsetsAt>): Promise<(number | null)[]> {
   return (await offsetsAt(...question)).map((offset) => (offset instanceof Error ? null : offset));
 }
 
-/** In the order of `partitions`; throws unless all answer. */
+/** Like {@link listOffsets}, but throws if any lookup fails. */
 export async function requireOffsets(...question: Parameters<typeof offsetsAt>): Promise<number[]> {
   return (await offsetsAt(...question)).map((offset) => {
     if (offset instanceof Error) throw offset;
@@ -42,7 +42,7 @@ async function offsetsAt(
     timeoutMs,
     async ask(leader, share, attemptMs) {
       const offsets = new Map<string, number | Error>();
-      // The end first: taken afterwards, it could lie behind a record that came in between.
+      // Fetch the end offset first. Fetched second, it could skip a record written between the two requests.
       for (const timestamp of typeof place === 'number'
         ? [TIMESTAMPS.latest, Math.max(0, place)]
         : [TIMESTAMPS[place]]) {

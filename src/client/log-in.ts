@@ -1,4 +1,4 @@
-/** The client's side of SASL: proves who it is on a connection, and with SCRAM lets the broker prove that it knows the password, too. */
+/** The client side of SASL. With SCRAM, the broker must also prove that it knows the password. */
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { saslAuthenticateApi } from '../kafka-protocol/messages/sasl-authenticate.ts';
 import { saslHandshakeApi } from '../kafka-protocol/messages/sasl-handshake.ts';
@@ -40,20 +40,24 @@ interface LoginOptions {
 
 type Send = (token: Uint8Array) => Promise<Uint8Array>;
 
-/** More would be an attempt to keep this client busy. */
+/** Limits the CPU time that a hostile broker can demand. */
 const ITERATIONS_MAX = 1_000_000;
 
-/** Gives how long the session lasts in milliseconds; 0 is for ever. Throws {@link RequestError} if the broker refuses. */
+/** Returns the session lifetime in milliseconds, or 0 for unlimited. Throws {@link RequestError} if rejected. */
 export async function logIn(
   connection: Connection,
   credentials: Credentials,
   { random, timeoutMs }: LoginOptions,
 ): Promise<number> {
   const { mechanism, user, password } = credentials;
-  const subject = `Login as ${user}`;
+  const subject = `Authentication as ${user}`;
   const { errorCode, mechanisms } = await connection.request(saslHandshakeApi, 1, { mechanism }, timeoutMs);
   if (errorCode !== ErrorCode.NONE) {
-    throw new RequestError(subject, errorCode, `the broker takes ${mechanisms.join(', ') || 'no logins here'}`);
+    throw new RequestError(
+      subject,
+      errorCode,
+      `the listener supports ${mechanisms.join(', ') || 'no SASL mechanisms'}`,
+    );
   }
   let sessionMs = 0;
   const send: Send = async (authBytes) => {
@@ -77,7 +81,7 @@ async function proveByScram(
   const serverFirst = await send(Buffer.from(header + bare));
   const challenge = readServerFirst(serverFirst);
   if (challenge === undefined || !challenge.nonce.startsWith(nonce) || challenge.iterations > ITERATIONS_MAX) {
-    throw new Error(`The broker's challenge for user ${user} is none`);
+    throw new Error(`The broker sent an invalid SCRAM challenge for user ${user}`);
   }
   const salted = saltPassword(mechanism, password, challenge);
   const withoutProof = writeClientFinal(header, challenge.nonce);
@@ -87,9 +91,9 @@ async function proveByScram(
   const expected = serverSignature(mechanism, keysOf(mechanism, salted).serverKey, signed);
   if (signature === undefined || !Buffer.from(expected).equals(signature)) {
     throw new RequestError(
-      `Login as ${user}`,
+      `Authentication as ${user}`,
       ErrorCode.SASL_AUTHENTICATION_FAILED,
-      'this is not the broker: it does not know the password',
+      'the server failed to prove that it knows the password, and may be an impostor',
     );
   }
 }

@@ -11,7 +11,7 @@ export interface PartitionTarget {
 
 const codeOf = ({ errorCode }: { readonly errorCode: number }): number => errorCode;
 
-/** Resolves when the partitions are at rest again. */
+/** Resolves when the reassignments are no longer in progress. */
 export async function movePartitions(
   client: KafkaClient,
   name: string,
@@ -28,7 +28,7 @@ export async function startMoves(
 ): Promise<void> {
   const body = { topics: [{ name, partitions }] };
   const answer = await client.askController({ api: alterPartitionReassignmentsApi, body, codeOf });
-  expectNone('The move', answer.errorCode, answer.errorMessage);
+  expectNone('Reassignment', answer.errorCode, answer.errorMessage);
   for (const { partitionIndex, errorCode, errorMessage } of answer.responses.flatMap((each) => each.partitions)) {
     expectNone(`Partition ${partitionIndex} of ${name}`, errorCode, errorMessage);
   }
@@ -41,6 +41,6 @@ export async function areMoving(
 ): Promise<boolean> {
   const body = { topics: [{ name, partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex) }] };
   const moving = await client.askController({ api: listPartitionReassignmentsApi, body, codeOf });
-  expectNone('The move', moving.errorCode, moving.errorMessage);
+  expectNone('Reassignment', moving.errorCode, moving.errorMessage);
   return moving.topics.length > 0;
 }

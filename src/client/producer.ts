@@ -1,6 +1,6 @@
 /**
- * An idempotent producer for one topic. A partition has one batch under way, which is repeated byte for byte until a
- * leader answers: so records are stored once and in order.
+ * An idempotent producer for one topic. Each partition has one batch in flight, which is retried byte for byte until a
+ * leader responds, so records are stored once and in order.
  */
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../kafka-protocol/messages/init-producer-id.ts';
@@ -15,7 +15,7 @@ import { nameOf, noSuchPartition, partitionsOf, type TopicPartition } from './to
 
 export interface OutgoingRecord extends NewRecord {
   readonly headers?: readonly RecordHeader[] | undefined;
-  /** Undefined: that of its key. Records without one stay together, and go to the next partition with each `send`. */
+  /** Defaults to the key's partition. Records without a key share one partition, which rotates with each `send`. */
   readonly partition?: number | undefined;
 }
 
@@ -30,7 +30,7 @@ interface Identity {
 }
 
 interface Batch extends TopicPartition {
-  /** Places of its records among those given to `send`. */
+  /** The indexes of its records in the argument of `send`. */
   readonly indexes: readonly number[];
   readonly bytes: Uint8Array;
 }
@@ -43,7 +43,7 @@ export class Producer {
   readonly #client: KafkaClient;
   readonly #topic: string;
   readonly #identity: Identity;
-  /** The next one of each partition. */
+  /** The next sequence number of each partition. */
   readonly #sequences: number[];
   #keylessPartition: number;
   #batchBytes = BATCH_BYTES;
@@ -68,7 +68,7 @@ export class Producer {
     return new Producer(client, topic, partitions.length, { producerId, producerEpoch });
   }
 
-  /** Resolves when all are acknowledged. If it rejects, any of them may be stored, and every later call rejects too. */
+  /** Resolves when all records are acknowledged. After a failure any of them may be stored, and later calls fail. */
   send(records: readonly OutgoingRecord[]): Promise<Stored[]> {
     const sent = this.#last.then(() => this.#send(records));
     this.#last = sent;
@@ -145,7 +145,7 @@ function isTooLarge(error: Error): boolean {
   return code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE;
 }
 
-/** At least what a record adds to a batch. */
+/** An upper bound on the record's encoded size. */
 function sizeOf({ key, value, headers = [] }: OutgoingRecord): number {
   let bytes = 40 + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);

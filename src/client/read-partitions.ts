@@ -1,6 +1,6 @@
 /**
- * Reads ranges of partitions, each in its order, across changes of leaders. One Fetch is under way to each leader, and
- * the next leaves only when the caller has taken the last one's records. Nothing is left out without a `problem`.
+ * Reads offset ranges in order within each partition, across leader changes. Each leader has one Fetch in flight, and
+ * the next is sent only after the caller has consumed the records. Skipped offsets are reported as a `problem`.
  */
 import type { DecodedResponseOf } from '../kafka-protocol/api.ts';
 import { ErrorCode } from '../kafka-protocol/error-codes.ts';
@@ -16,18 +16,18 @@ export type { Piece, ReadRange };
 export interface ReadOptions {
   readonly isolation?: Isolation | undefined;
   readonly mayMatch?: BatchFilter | undefined;
-  /** Ends the reading without an error. */
+  /** Stops reading without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** For each partition and request. A larger batch comes whole all the same. */
+  /** The limit per partition and request. A larger batch is still returned whole. */
   readonly partitionBytes?: number | undefined;
 }
 
 const PARTITION_BYTES = 2 ** 20;
 const RESPONSE_BYTES = 8 * 2 ** 20;
 const WAIT_MS = 500;
-/** The last version that names topics. */
+/** The last version that uses topic names instead of ids. */
 const FETCH_VERSION = 12;
-/** Takes the place of a broker's id for the partitions whose leaders are being looked for. */
+/** A placeholder broker id for partitions whose leaders are being looked up. */
 const NO_LEADER = -1;
 
 type Answer = DecodedResponseOf<typeof fetchApi>['responses'][number]['partitions'][number];
@@ -36,11 +36,10 @@ interface Cursor extends TopicPartition {
   from: number;
   to?: number | undefined;
   leader?: Leader | undefined;
-  /** Spent on attempts since the last one that worked; the time that the caller takes does not count. */
+  /** Time spent on attempts since the last success, excluding the caller's processing time. */
   failingMs: number;
 }
 
-/** What an attempt brought for a cursor. */
 type Outcome = Error | { readonly leader: Leader } | { readonly answer: Answer } | { readonly bounds: Bounds };
 type Bounds = readonly [start: number, end: number];
 
@@ -51,7 +50,7 @@ interface Attempt {
   readonly tookMs: number;
 }
 
-/** At most one range for each partition. Throws what brokers refuse, such as a topic that is gone or forbidden. */
+/** Takes at most one range per partition. Throws on final errors, such as a deleted or unauthorized topic. */
 export async function* readPartitions(
   client: KafkaClient,
   ranges: readonly ReadRange[],
@@ -73,7 +72,7 @@ class Reading {
   readonly #client: KafkaClient;
   readonly #fetcher: KafkaClient;
   readonly #options: ReadOptions;
-  /** Those that were served last are at the end, because a broker fills its response from the front. */
+  /** The most recently served partitions come last, because a broker fills its response in request order. */
   readonly #cursors: Set<Cursor>;
   readonly #busyBrokers = new Set<number>();
   readonly #ended: Attempt[] = [];
@@ -151,10 +150,11 @@ class Reading {
     return Promise.all(
       cursors.map(async (cursor): Promise<Outcome> => {
         const answer = answers.get(nameOf(cursor));
-        if (answer === undefined) return new Error('Its leader says nothing of it, as when a quota is used up');
+        if (answer === undefined)
+          return new Error('Its leader omitted it from the response, possibly because of a quota');
         const isOutside = answer.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE;
         if (answer.errorCode !== ErrorCode.NONE && !isOutside) return errorOf(cursor, answer.errorCode);
-        // A new leader may name too early an end in a Fetch response, but not in ListOffsets.
+        // A new leader may report a stale end offset in Fetch, but not in ListOffsets.
         return isOutside || (isEmpty && cursor.to !== undefined)
           ? { bounds: await this.#boundsOf(cursor) }
           : { answer };
@@ -198,11 +198,11 @@ class Reading {
     } else if (to !== undefined && from >= end) cursor.to = from;
     else if (from > end) {
       cursor.from = end;
-      yield problemOf(cursor, `${nameOf(cursor)} ends at offset ${end}, before ${from}: it is read from there`);
-    } else yield* this.#fail(cursor, new Error('Its leader sends no records'), tookMs);
+      yield problemOf(cursor, `${nameOf(cursor)} ends at offset ${end}, before ${from}: continuing from the end`);
+    } else yield* this.#fail(cursor, new Error('Its leader returns no records'), tookMs);
   }
 
-  /** After the client's timeout a range with an end is given up; one without is tried on. */
+  /** After the client's timeout, a bounded range is abandoned, and an unbounded one keeps retrying. */
   *#fail(cursor: Cursor, error: Error, tookMs: number): Generator<Piece> {
     if (isRefusal(error)) throw error;
     cursor.leader = undefined;
@@ -210,7 +210,7 @@ class Reading {
     if (cursor.failingMs < this.#client.timeoutMs) return;
     cursor.failingMs = 0;
     if (cursor.to !== undefined) cursor.to = cursor.from;
-    yield problemOf(cursor, `${nameOf(cursor)} cannot be read from offset ${cursor.from} on. ${error.message}`);
+    yield problemOf(cursor, `${nameOf(cursor)} cannot be read from offset ${cursor.from}. ${error.message}`);
   }
 }
 

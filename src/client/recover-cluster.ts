@@ -1,6 +1,6 @@
 /**
- * Carries out a recovery. Partitions that may have lost records get their leaders last, after the consumer groups have
- * been moved back: once such a partition has a leader, a repeated command could not tell that this is still to do.
+ * Performs a recovery. Partitions that may have lost records get their leaders last, after the consumer groups have
+ * been rewound. Otherwise a rerun of an interrupted command could not tell that the rewind is still due.
  */
 
 import type { GroupRecovery, PartitionRecovery, RecoveryPlan } from '../admin-api/recovery.ts';
@@ -81,7 +81,7 @@ export async function recoverCluster(
 function explainDenial(error: unknown): never {
   const denials: readonly number[] = [ErrorCode.GROUP_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED];
   if (!(error instanceof RequestError) || !denials.includes(error.code)) throw error;
-  const advice = 'Moving groups back needs READ on all groups and topics: grant it, and run the command again';
+  const advice = 'Rewinding groups requires READ on all groups and topics: grant it, and run the command again';
   throw new Error(`${error.message}. ${advice}`, { cause: error });
 }
 
@@ -98,7 +98,7 @@ export function isRecovery({ action }: GroupRecovery): boolean {
   return action === 'continue' || action === 'empty';
 }
 
-/** A partition of users that gives the offsets of lost records to new ones. */
+/** Whether this is a partition of a user topic that may reuse the offsets of lost records. */
 export function isLossy(partition: PartitionRecovery): boolean {
   return isRecovery(partition) && !partition.isComplete && !isInternalTopic(partition.topic);
 }

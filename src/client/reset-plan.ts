@@ -1,4 +1,4 @@
-/** Moves the positions of a group in two steps: a plan that changes nothing, and then exactly that plan. */
+/** Resets a group's committed offsets in two steps: compute a plan, then apply exactly that plan. */
 import { commitOffsets, committedOffsets, GroupHasMembersError } from './group-positions.ts';
 import { describeGroup } from './groups.ts';
 import type { KafkaClient } from './kafka-client.ts';
@@ -12,9 +12,9 @@ export type ResetTarget =
   | { readonly kind: 'shift'; readonly by: number };
 
 export interface Move extends TopicPartition {
-  /** Null: the group has no position there. */
+  /** Null if the group has no committed offset for the partition. */
   readonly from: number | null;
-  /** Never outside of `start` and `end`, which are the partition's. */
+  /** Clamped to the partition's `start` and `end`. */
   readonly to: number;
   readonly start: number;
   readonly end: number;
@@ -24,21 +24,22 @@ export interface ResetPlan {
   readonly group: string;
   readonly members: number;
   readonly moves: readonly Move[];
-  /** Offsets that the group will never read, and that it will read again. */
+  /** How many offsets the group will skip, and how many it will read again. */
   readonly skipped: number;
   readonly repeated: number;
 }
 
 export interface Reset {
   readonly target: ResetTarget;
-  /** Undefined: all in which the group has a position. */
+  /** Defaults to all partitions for which the group has a committed offset. */
   readonly partitions?: readonly TopicPartition[] | undefined;
 }
 
 export async function planReset(client: KafkaClient, group: string, reset: Reset): Promise<ResetPlan> {
   const [{ members }, committed] = await Promise.all([describeGroup(client, group), committedOffsets(client, group)]);
   const { target, partitions = committed } = reset;
-  if (partitions.length === 0) throw new Error(`Group ${group} has no positions: check its name, or name a topic`);
+  if (partitions.length === 0)
+    throw new Error(`Group ${group} has no committed offsets: check its name, or specify a topic`);
   const positions = new Map(committed.map((each) => [nameOf(each), each.offset]));
   const atTime = target.kind === 'time' ? await requireOffsets(client, partitions, target.timeMs) : [];
   const starts = await requireOffsets(client, partitions, 'earliest');
@@ -57,7 +58,8 @@ export async function planReset(client: KafkaClient, group: string, reset: Reset
         case 'offset':
           return target.offset;
         case 'shift':
-          if (from === null) throw new Error(`Group ${group} has no position in ${name} to shift: give an offset`);
+          if (from === null)
+            throw new Error(`Group ${group} has no committed offset in ${name} to shift: specify an offset`);
           return from + target.by;
       }
     };
@@ -67,14 +69,14 @@ export async function planReset(client: KafkaClient, group: string, reset: Reset
   return { group, members: members.length, moves, skipped: total(1), repeated: total(-1) };
 }
 
-/** Forwards, counting only offsets that exist. */
+/** Positive for a move forward. Counts only offsets within the partition's range. */
 export function distanceOf(move: Move): number {
   return move.from === null ? 0 : move.to - within(move.from, move);
 }
 
 /**
- * Throws {@link GroupHasMembersError} unless the group is without members at some moment within `waitMs`. Refuses a plan
- * that the group has outrun: skipping one record would then mean reading many again.
+ * Throws {@link GroupHasMembersError} unless the group is empty at some moment within `waitMs`. Rejects the plan if the
+ * group has committed since, because skipping one record could then mean reading many again.
  */
 export async function applyReset(
   client: KafkaClient,
@@ -89,7 +91,9 @@ export async function applyReset(
       const positions = new Map((await committedOffsets(client, group)).map((each) => [nameOf(each), each.offset]));
       const outrun = moves.find((move) => ![move.from, move.to].includes(positions.get(nameOf(move)) ?? null));
       if (outrun !== undefined) {
-        throw new Error(`Group ${group} has moved in ${nameOf(outrun)} since the dry run, so nothing was changed`);
+        throw new Error(
+          `Group ${group} has committed another offset in ${nameOf(outrun)} since the dry run, so nothing was changed`,
+        );
       }
       signal?.throwIfAborted();
       return await commitOffsets(client, group, offsets);

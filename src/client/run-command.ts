@@ -1,4 +1,4 @@
-/** The client's side of Flotilla's own commands. */
+/** The client side of Flotilla's admin commands. */
 import type { AdminCommand, Destination } from '../admin-api/command.ts';
 import { CommandRefusal } from '../admin-api/command-refusal.ts';
 import type { OptionShape, OptionsOf } from '../admin-api/options.ts';
@@ -12,7 +12,7 @@ import { expectNone } from './request-error.ts';
 type Target<At> = At extends 'broker' ? [broker: number] : At extends 'topic' ? [topic: string] : [];
 type Response = DecodedResponseOf<typeof lakeApi>;
 
-/** Sends a command to its destination, and waits until it is done. Throws a {@link CommandRefusal} if it is rejected. */
+/** Sends a command to its destination and waits for the result. Throws a {@link CommandRefusal} if it is rejected. */
 export async function runCommand<Shape extends OptionShape, Result extends object, At extends Destination>(
   client: KafkaClient,
   command: AdminCommand<Shape, Result, At>,

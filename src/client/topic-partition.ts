@@ -16,7 +16,7 @@ export function byName(a: TopicPartition, b: TopicPartition): number {
   return a.topic < b.topic ? -1 : 1;
 }
 
-/** The shape of most requests: topics, each with what `describe` says of its partitions. */
+/** Groups partitions by topic, as most requests need them. */
 export function perTopic<P extends TopicPartition, Described>(
   partitions: readonly P[],
   describe: (partition: P) => Described,

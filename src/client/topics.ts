@@ -1,4 +1,3 @@
-/** Creates, enlarges and deletes topics. */
 import { createPartitionsApi } from '../kafka-protocol/messages/create-partitions.ts';
 import { createTopicsApi } from '../kafka-protocol/messages/create-topics.ts';
 import { deleteTopicsApi } from '../kafka-protocol/messages/delete-topics.ts';
@@ -6,14 +5,14 @@ import type { ConfigChange } from './configs.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { expectNone } from './request-error.ts';
 
-/** What is not given follows the defaults of the cluster. */
+/** Omitted values use the cluster's defaults. */
 export interface NewTopic {
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
   readonly configs?: readonly ConfigChange[] | undefined;
 }
 
-/** Both numbers are -1 where the broker is too old to say them. */
+/** Both results are -1 if the broker is too old to report them. */
 export async function createTopic(
   client: KafkaClient,
   name: string,

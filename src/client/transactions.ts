@@ -13,13 +13,13 @@ const DESCRIBED_AT_ONCE = 1_000;
 
 export interface Transaction {
   readonly transactionalId: string;
-  /** By Kafka's names. */
+  /** Kafka's name for the state. */
   readonly state: string;
   readonly coordinator: number;
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly timeoutMs: number;
-  /** Null: none is open or ending. */
+  /** Null if no transaction is open or completing. */
   readonly startedMs: number | null;
   readonly partitions: readonly TopicPartition[];
 }
@@ -28,11 +28,11 @@ export interface KnownProducer extends TopicPartition {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly lastSequence: number;
-  /** Of the first record of its open transaction; null: it has none here. */
+  /** The first offset of its open transaction, or null if it has none in this partition. */
   readonly openOffset: number | null;
 }
 
-/** The oldest first. `all`: also the ids that have no transaction now. */
+/** Oldest first. `all` includes ids without an open transaction. */
 export async function listTransactions(client: KafkaClient, all: boolean): Promise<Transaction[]> {
   const found = await askCoordinators(client, async (broker) => {
     const { errorCode, transactionStates } = await client.askBroker(broker, {
@@ -49,22 +49,22 @@ export async function listTransactions(client: KafkaClient, all: boolean): Promi
     .sort((a, b) => startOf(a) - startOf(b) || (a.transactionalId < b.transactionalId ? -1 : 1));
 }
 
-/** All brokers are asked: to look for the coordinator would create its topic in a cluster without transactions. */
+/** Queries all brokers, because FindCoordinator would create the state topic in a cluster without transactions. */
 export async function describeTransaction(client: KafkaClient, transactionalId: string): Promise<Transaction> {
   const [found] = await askCoordinators(client, () => Promise.resolve([transactionalId]));
   if (found !== undefined) return found;
   const { topics } = await client.metadata([TRANSACTION_STATE_TOPIC]);
   if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
     throw new Error(
-      `The coordinator of ${transactionalId} may be offline: a partition of __transaction_state has no leader, and flotilla doctor says why`,
+      `The coordinator of ${transactionalId} may be offline: a partition of __transaction_state has no leader. Run flotilla doctor to see why`,
     );
   }
   throw new Error(
-    `No coordinator knows the transactional id ${transactionalId}: flotilla transactions list --all shows which there are`,
+    `No coordinator knows the transactional id ${transactionalId}. List the ids with flotilla transactions list --all`,
   );
 }
 
-/** Takes the place of the producer, which aborts what that has open. Resolves when all partitions know. */
+/** Bumps the producer epoch, which aborts the open transaction. Resolves when all markers are written. */
 export async function fenceProducer(
   client: KafkaClient,
   { transactionalId, coordinator, timeoutMs }: Transaction,
@@ -74,7 +74,7 @@ export async function fenceProducer(
     body: { transactionalId, transactionTimeoutMs: timeoutMs },
     codeOf: ({ errorCode }) => (errorCode === ErrorCode.NOT_COORDINATOR ? undefined : errorCode),
   });
-  const advice = isRetriable(errorCode) ? 'flotilla transactions describe says how far it got' : undefined;
+  const advice = isRetriable(errorCode) ? 'check its state with flotilla transactions describe' : undefined;
   expectNone(`Transactional id ${transactionalId}`, errorCode, advice);
 }
 
@@ -97,7 +97,7 @@ export async function describeProducers(client: KafkaClient, place: TopicPartiti
   }));
 }
 
-/** Has each broker describe those of some ids that it coordinates. */
+/** Has each broker describe the ids from `idsFor`, skipping those that it does not coordinate. */
 async function askCoordinators(
   client: KafkaClient,
   idsFor: (broker: number) => Promise<string[]>,

@@ -1,4 +1,4 @@
-/** Asks each broker once, at its own address, what it says of itself and of the cluster. */
+/** Queries each broker directly, without retries, for its status and findings. */
 
 import type { AdminCommand } from '../admin-api/command.ts';
 import type { BrokerStatus } from '../admin-api/doctor.ts';
@@ -14,21 +14,21 @@ import { commandQuestion, commandResult } from './run-command.ts';
 
 export interface Visit extends Endpoint {
   readonly id: number;
-  /** Why there was no answer. */
+  /** Why there was no response. */
   readonly failure?: string;
   /** `down`: nothing listens on its port. `frozen`: the port accepts connections, but nothing responds. */
   readonly outage?: 'down' | 'frozen' | undefined;
   readonly highestLevel?: number;
-  /** Absent without an answer, and where the broker is too old to say it. */
+  /** Absent if the broker did not respond or is too old to report it. */
   readonly status?: BrokerStatus;
   readonly problems: readonly Finding[];
 }
 
-/** Visits the `listed` brokers, and then those that these miss. */
+/** Visits the `listed` brokers, then the registered ones that are not listed. */
 export async function visitBrokers(client: KafkaClient, listed: Metadata['brokers']): Promise<readonly Visit[]> {
   const visits = await Promise.all(listed.map(({ nodeId, host, port }) => visit(client, nodeId, { host, port })));
   const registered = visits.find(({ status }) => status !== undefined)?.status?.brokers ?? [];
-  // Only the first listener of a broker is registered. Credentials for another one do not belong there.
+  // Only a broker's first listener is registered, and credentials for another listener must not be sent to it.
   const isOwnListener = registered.some((each) =>
     listed.some(({ host, port }) => host === each.host && port === each.port),
   );
@@ -46,7 +46,7 @@ async function visit(client: KafkaClient, id: number, endpoint: Endpoint): Promi
     const highestLevel = featureLevelsIn(versions).highest;
     if (highestLevel < LEVEL.doctor) return { ...silent, highestLevel };
     const status = await ask(DOCTOR.status);
-    if (status.nodeId !== id) return { ...silent, failure: `Broker ${status.nodeId} answers at its address` };
+    if (status.nodeId !== id) return { ...silent, failure: `Broker ${status.nodeId} responds at its address` };
     const { problems } = await ask(DOCTOR.problems);
     return { ...silent, highestLevel, status, problems };
   } catch (error) {
