@@ -3,25 +3,25 @@ import type { Timers } from '../std/environment.ts';
 import type { ClusterWatch } from './watch/cluster-watch.ts';
 
 export interface Settings {
-  /** What the pages call the cluster. */
+  /** The cluster's display name. */
   readonly name: string;
   /** For the commands that pages show. */
   readonly bootstrapServer: string;
   readonly isReadOnly: boolean;
 }
 
-/** The cluster as one user may see it. Nothing in it is shared between users, so brokers alone decide on rights. */
+/** One user's view of the cluster. Nothing is shared between users, so only the brokers enforce permissions. */
 export interface Access {
-  /** Undefined: the cluster has no login. */
+  /** Undefined without SASL. */
   readonly user: string | undefined;
   readonly client: KafkaClient;
   readonly watch: ClusterWatch;
 }
 
-/** What the answer to a request is made with. */
+/** The context of one HTTP request. */
 export interface Context extends Access {
   readonly settings: Settings;
   readonly timers: Timers;
-  /** The browser has left, or its session has ended. */
+  /** Aborted when the browser disconnects or the session ends. */
   readonly signal: AbortSignal;
 }

@@ -3,7 +3,7 @@ interface Entries<Key, Value> {
   set(key: Key, value: Value): unknown;
 }
 
-/** The value of a key in a map, made when it is first asked for. */
+/** Gets the value for a key, creating it on first use. */
 export function entryOf<Key, Value>(map: Entries<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
   const value = map.get(key) ?? create();
   map.set(key, value);

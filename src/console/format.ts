@@ -1,6 +1,6 @@
 import { scaled } from '../std/size-text.ts';
 
-/** Numbers, sizes and durations as the console writes them, on the server and in the browser. */
+/** Formats numbers and durations, on the server and in the browser. */
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 export const DAY_MS = 24 * HOUR_MS;
@@ -10,7 +10,7 @@ export function whole(value: number): string {
   return `${Math.round(value)}`.replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
-/** Three digits from a million on: `13.7 M`. */
+/** Three significant digits for a million or more: `13.7 M`. */
 export function short(value: number): string {
   if (value >= 1e6) return scaled(value / 1e6, ['M', 'G', 'T']);
   return value < 10 ? `${Number(value.toFixed(1))}` : whole(value);

@@ -1,4 +1,4 @@
-/** Addresses of pages. Names travel in the query, because a group may be called anything, even `..`. */
+/** Page URLs. Names go in the query string, because a group can have any name, even `..`. */
 export type Query = Readonly<Record<string, string | undefined>>;
 
 interface Place {
@@ -25,7 +25,7 @@ export function recordLink({ topic, partition }: Place, offset: number): string 
   return link('messages', { topic, partition, from: 'offset', at: offset });
 }
 
-/** To a dry run that moves a group behind the record at `offset`. */
+/** Links to a dry run that moves the group past the record at `offset`. */
 export function skipLink(name: string, { topic, partition }: Place, offset: number): string {
   return `${link('group', { name, topic, partition, skip: offset })}#reset`;
 }

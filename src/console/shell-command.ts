@@ -1,6 +1,6 @@
 import { shellWords, type Word } from '../std/command-text.ts';
 
-/** A command for a terminal, one flag a line. */
+/** Formats a shell command with one flag per line. */
 export function shellCommand(words: readonly Word[]): string {
   return shellWords(words).reduce((line, word) => `${line}${word.startsWith('--') ? ' \\\n  ' : ' '}${word}`);
 }

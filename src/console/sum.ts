@@ -1,4 +1,3 @@
-/** Unknown values count as nothing. */
 export function sum<T>(items: Iterable<T>, amountOf: (item: T) => number | undefined): number {
   let total = 0;
   for (const item of items) total += amountOf(item) ?? 0;

@@ -1,6 +1,6 @@
 import type { Context } from './context.ts';
 
-/** Lets a stream wait for news. News that come while it is busy end its next wait at once. */
+/** Lets a stream wait for updates. An update that arrives while it is busy ends the next wait immediately. */
 export class Wakeup {
   #hasNews = false;
   #resolve = (): void => {};
@@ -10,7 +10,7 @@ export class Wakeup {
     this.#resolve();
   };
 
-  /** Also ends after `mostMs`, and with the request. */
+  /** Also resolves after `mostMs`, or when the request is aborted. */
   async wait(mostMs: number, { timers, signal }: Pick<Context, 'timers' | 'signal'>): Promise<void> {
     if (!this.#hasNews && !signal.aborted) {
       const timer = timers.after(mostMs, this.ring);

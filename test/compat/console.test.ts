@@ -27,7 +27,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-/** Its timers fire only when the test says so. */
+/** The test fires the console's timers manually. */
 function openConsole({ isReadOnly = false, needsLogin = false } = {}) {
   const due = new Map<() => void, number>();
   const timers: Timers = {
@@ -94,11 +94,11 @@ it('writes, finds and skips a record, and has data for every page', async () => 
   expect(await committedOffsets(client, odd)).toMatchObject([{ offset: 0 }]);
   await post('applyReset', { ...plan, waits: false });
   expect(await committedOffsets(client, odd)).toMatchObject([{ offset: 1 }]);
-  expect(await (await post('deleteTopic', { topic, ifUnused: true })).text()).toContain('has records by now');
+  expect(await (await post('deleteTopic', { topic, ifUnused: true })).text()).toContain('was kept: it now has records');
   expect(logged).toHaveLength(3);
 });
 
-it('answers neither under a foreign name nor to pages of other sites', async () => {
+it('rejects unknown hosts and cross-site requests', async () => {
   const { get, post } = openConsole();
   for (const host of ['other.example', 'localhost.other.example', '127.0.0.1.other.example'])
     expect((await get('/', { host })).status, host).toBe(403);
@@ -109,10 +109,10 @@ it('answers neither under a foreign name nor to pages of other sites', async () 
   expect((await post('names', {}, { host: 'console.example', origin: 'https://console.example' })).status).toBe(200);
 });
 
-it('names the field of bad input, and refuses every change when it is read-only', async () => {
+it('names the invalid field, and rejects every change when read-only', async () => {
   const { post } = openConsole({ isReadOnly: true });
   expect(await (await post('record', { topic: 't', partition: -1 })).text()).toBe(
-    'partition: A whole number from 0 on is needed',
+    'partition: Enter a whole number, 0 or more',
   );
   expect((await post('constructor', {})).status).toBe(404);
   for (const name of [
@@ -128,7 +128,7 @@ it('names the field of bad input, and refuses every change when it is read-only'
   }
 });
 
-it('gives nothing without a login, keeps users apart, and ends streams with their session', async () => {
+it('requires a login, isolates users, and ends streams with their session', async () => {
   const { post, frame, pass, sessions } = openConsole({ needsLogin: true });
   expect(await frame('/topics')).toBeNull();
   for (const name of [...Object.keys(ACTIONS), ...Object.keys(STREAMS).map((each) => `stream/${each}`)])
@@ -151,7 +151,7 @@ it('gives nothing without a login, keeps users apart, and ends streams with thei
   expect((await post('names', {}, { cookie: second })).status).toBe(401);
 });
 
-it('stops looking at the cluster when no page is open', async () => {
+it('stops polling when no page is open', async () => {
   const { frame, pass, sessions } = openConsole();
   await frame('/');
   const { watch } = sessions.find()!.access;

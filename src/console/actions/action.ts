@@ -1,12 +1,12 @@
-/** What a browser can ask of the server besides pages. Input is checked against its schema before `run` sees it. */
+/** The API calls that pages can make. Input is validated against its schema before `run` is called. */
 import * as v from 'valibot';
 import type { Context } from '../context.ts';
 
 export interface Action<Input, Output> {
   readonly input: v.GenericSchema<Input>;
-  /** A read-only console refuses it. Others log it, and look at the cluster again. */
+  /** Changes are rejected by a read-only console. Otherwise they are logged and trigger a new poll. */
   readonly isChange: boolean;
-  /** What it throws reaches the page as a sentence. */
+  /** The message of a thrown error is shown on the page. */
   run(input: Input, context: Context): Output;
 }
 
@@ -17,7 +17,7 @@ export function question<Input, Output>(
   return { input, isChange: false, run };
 }
 
-/** `run` gives a sentence on what it did, for the page and the log. */
+/** `run` returns a description of the change, for the page and the log. */
 export function change<Input>(
   input: v.GenericSchema<Input>,
   run: (input: Input, context: Context) => Promise<string>,
@@ -25,7 +25,7 @@ export function change<Input>(
   return { input, isChange: true, run };
 }
 
-export const NAME = v.pipe(v.string(), v.nonEmpty('A name is needed'), v.maxBytes(32_767));
-const WHOLE = 'A whole number from 0 on is needed';
+export const NAME = v.pipe(v.string(), v.nonEmpty('A name is required'), v.maxBytes(32_767));
+const WHOLE = 'Enter a whole number, 0 or more';
 export const OFFSET = v.pipe(v.number(WHOLE), v.safeInteger(WHOLE), v.minValue(0, WHOLE));
 export const INDEX = v.pipe(OFFSET, v.maxValue(2 ** 31 - 1));

@@ -6,7 +6,7 @@ import { LAKE_ACTIONS } from './lake-actions.ts';
 import { RECORD_ACTIONS } from './record-actions.ts';
 import { TOPIC_ACTIONS } from './topic-actions.ts';
 
-/** Each has one answer. */
+/** Calls with a single response, unlike STREAMS. */
 export const ACTIONS = {
   names: question(v.object({}), (_, { watch: { picture } }) => ({
     topics: [...(picture?.look.topics.keys() ?? [])],

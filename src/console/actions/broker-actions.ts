@@ -8,7 +8,7 @@ export const BROKER_ACTIONS = {
     v.object({ broker: INDEX, command: v.picklist(['drain', 'undrain']) }),
     async ({ broker, command }, { client }) => {
       await runCommand(client, PLACEMENT[command], { broker });
-      return `Broker ${broker} ${command === 'drain' ? 'hands its partitions to the others' : 'gets partitions again'}`;
+      return `Broker ${broker} ${command === 'drain' ? 'is handing over its partitions' : 'gets partitions again'}`;
     },
   ),
 };

@@ -11,7 +11,7 @@ const TARGET = v.variant('kind', [
   v.object({ kind: v.literal('offset'), offset: OFFSET }),
 ]);
 const MOVE = v.object({ topic: NAME, partition: INDEX, from: v.nullable(OFFSET), to: OFFSET });
-/** For members to stop. Browsers give a request up after five minutes. */
+/** How long to wait for members to stop. Browsers abort a request after five minutes. */
 const WAIT_MS = 4 * MINUTE_MS;
 
 export const GROUP_ACTIONS = {
@@ -33,7 +33,7 @@ export const GROUP_ACTIONS = {
       await applyReset(client, { group, moves }, { waitMs: waits ? WAIT_MS : 0, signal });
       const { topic, partition, to } = moves[0]!;
       return moves.length === 1
-        ? `\`${group}\` goes on at offset ${whole(to)} in \`${topic}\`, partition ${partition}`
+        ? `\`${group}\` resumes at offset ${whole(to)} in \`${topic}\`, partition ${partition}`
         : `\`${group}\` has new offsets in ${counted(moves.length, 'partition')}`;
     },
   ),

@@ -19,13 +19,13 @@ export const LAKE_ACTIONS = {
     await alterConfigs(client, { kind: 'topic', name: topic }, [
       { name: 'iceberg.pause', value: isPaused ? 'true' : null },
     ]);
-    return `The export of \`${topic}\` ${isPaused ? 'is paused' : 'goes on'}`;
+    return `The export of \`${topic}\` ${isPaused ? 'is paused' : 'has resumed'}`;
   }),
 
   replayRejects: change(v.object({ topic: NAME }), async ({ topic }, context) => {
     const patient = context.client.fork();
     const { replayed, rejects } = await runCommand(patient, LAKE.replay, {}, topic).finally(() => patient.close());
     LakeWatch.of(context).recount(topic);
-    return `${counted(replayed, 'record')} of \`${topic}\` taken into the table, ${whole(rejects)} still rejected`;
+    return `${counted(replayed, 'record')} of \`${topic}\` added to the table, ${whole(rejects)} still rejected`;
   }),
 };

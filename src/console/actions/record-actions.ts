@@ -13,7 +13,7 @@ import { STREAMS } from './streams.ts';
 
 const PLACE = v.object({ topic: NAME, partition: INDEX, offset: OFFSET });
 const FIRST_BYTES = 24_000;
-/** More can only be saved. */
+/** The rest of a larger value is available only as a download. */
 const SHOWN_BYTES_MAX = 4_000_000;
 const KEY_BYTES = 2000;
 const HEADERS_MAX = 100;
@@ -56,12 +56,12 @@ export const RECORD_ACTIONS = {
     const partitions =
       context.watch.picture?.look.partitions.filter((each) => each.end && each.topic === (topic ?? each.topic)) ?? [];
     const nowMs = context.client.clock.wallMs();
-    // Longer than an hour, because a page goes on showing it for a while.
+    // More than an hour, because the page keeps using the result for a while.
     const until = (untilMs: number) =>
       countByTime(partitions, { untilMs, spanMs: 80 * MINUTE_MS, steps: [40, 16] }, context);
     const [today, yesterday] = [await until(nowMs), await until(nowMs - DAY_MS + 15 * MINUTE_MS)];
     if (today === null) return { today, yesterday };
-    // The last step has only begun.
+    // Extrapolate the last step, which is incomplete.
     const last = (today.values.at(-1)! * today.stepMs) / Math.max(LOOK_MS, nowMs % today.stepMs);
     return { today: { ...today, values: today.values.with(-1, last) }, yesterday };
   }),

@@ -17,13 +17,13 @@ const SEARCH = v.object({
   /** The time or the offset. */
   at: OFFSET,
   limit: v.pipe(INDEX, v.maxValue(1000)),
-  /** Of an earlier report, to go on from there. */
+  /** From an earlier report, to resume the search. */
   rest: v.optional(v.array(v.object({ partition: INDEX, from: OFFSET, to: OFFSET }))),
 });
-/** `next`: of an earlier report, to go on from there. */
+/** `next` comes from an earlier report, to resume from there. */
 const LIVE = v.object({ ...SELECTION.entries, next: v.optional(v.record(v.string(), OFFSET)) });
 
-/** Each answers line by line, until it is done or the browser leaves. */
+/** Calls that respond line by line, until they finish or the browser disconnects. */
 export const STREAMS = {
   frames: question(v.object({ href: v.string() }), ({ href }, context) => frames(href, context)),
 
@@ -36,7 +36,7 @@ export const STREAMS = {
         rows: [],
         rest: spans,
         reachedMs: undefined,
-        problems: [`Not searched, as no leader answered: partition ${listed(unheard, 10)}`],
+        problems: [`Not searched (no leader responded): partition ${listed(unheard, 10)}`],
       };
     }
     const search = { spans, isBackwards: from === 'newest', filter: new RecordFilter(text), limit };

@@ -8,7 +8,7 @@ import { sum } from '../sum.ts';
 import { change, INDEX, NAME, question } from './action.ts';
 
 const TOPIC = v.object({ topic: NAME });
-/** A value of null stands for the cluster's. */
+/** A null value resets the config to the cluster's default. */
 const SETTING = v.object({ topic: NAME, name: NAME, value: v.nullable(v.pipe(v.string(), v.maxBytes(32_767))) });
 
 export const TOPIC_ACTIONS = {
@@ -21,10 +21,10 @@ export const TOPIC_ACTIONS = {
     },
   ),
 
-  /** `ifUnused`: the undoing of a creation, which must not take records with it. */
+  /** `ifUnused` is for undoing a creation, which must not delete records. */
   deleteTopic: change(v.object({ topic: NAME, ifUnused: v.boolean() }), async ({ topic, ifUnused }, { client }) => {
     if (ifUnused && (await offsetsOf(client, topic, 'latest')).some((end) => end > 0)) {
-      throw new Error(`Topic ${topic} has records by now, so it stays`);
+      throw new Error(`Topic ${topic} was kept: it now has records`);
     }
     await deleteTopics(client, [topic]);
     return `Topic \`${topic}\` deleted`;
@@ -32,7 +32,10 @@ export const TOPIC_ACTIONS = {
 
   settings: question(TOPIC, ({ topic }, { client }) => describeConfigs(client, { kind: 'topic', name: topic })),
 
-  /** A dry run: whether the brokers take the value, and what a time of retention lets expire. Brokers delete whole segments, which no API shows: only a partition that expires whole is sure to go at once. */
+  /**
+   * A dry run: validates the value and, for retention.ms, counts the records that would expire. Brokers delete whole
+   * segments, which no API exposes, so immediate deletion is certain only for a partition that expires entirely.
+   */
   planSetting: question(SETTING, async ({ topic, name, value }, { client, watch: { picture } }) => {
     await alterConfigs(client, { kind: 'topic', name: topic }, [{ name, value }], { validateOnly: true });
     if (name !== 'retention.ms' || value === null) return {};
@@ -63,7 +66,7 @@ export const TOPIC_ACTIONS = {
 
   changeSetting: change(SETTING, async ({ topic, name, value }, { client }) => {
     await alterConfigs(client, { kind: 'topic', name: topic }, [{ name, value }]);
-    return `\`${name}\` of \`${topic}\` is ${value ?? "the cluster's value"} now`;
+    return `\`${name}\` of \`${topic}\` is now ${value ?? 'the cluster default'}`;
   }),
 };
 

@@ -5,16 +5,16 @@ import { sum } from '../sum.ts';
 import type { Curve } from '../watch/series.ts';
 
 interface Period {
-  /** Lies in the last step. */
+  /** A time within the last step. */
   readonly untilMs: number;
   readonly spanMs: number;
-  /** Numbers of steps, the best first. Each step is a look-up in each partition, so wide topics get fewer. */
+  /** Step counts in order of preference. A step costs a lookup per partition, so large topics get fewer. */
   readonly steps: readonly number[];
 }
 
 const LOOK_UPS_MAX = 5000;
 
-/** How many offsets partitions have in each step of time, by ListOffsets alone. Null: too many partitions. */
+/** Counts offsets per time step, using only ListOffsets. Null if there are too many partitions. */
 export async function countByTime(
   partitions: readonly TopicPartition[],
   { untilMs, spanMs, steps }: Period,
@@ -27,7 +27,7 @@ export async function countByTime(
   const values = new Array<number>(length).fill(0);
   const totalAt = async (step: number): Promise<number> =>
     sum(await requireOffsets(client, partitions, startMs + step * stepMs), (offset) => offset);
-  // By halves, so that hours without records cost one question.
+  // Bisect, so that hours without records cost a single lookup.
   async function fill(first: number, last: number, [before, after]: readonly [number, number]): Promise<void> {
     signal.throwIfAborted();
     if (last - first === 1) values[first] = Math.max(0, after - before);

@@ -1,4 +1,4 @@
-/** New records as they come. Above what a page can show, the newest of each moment are sent and the others counted. */
+/** Streams new records. If more arrive than a page can show, it sends the newest and only counts the rest. */
 import type { Piece, ReadRange } from '../../client/read-partitions.ts';
 import type { Context } from '../context.ts';
 import { Wakeup } from '../wakeup.ts';
@@ -6,12 +6,12 @@ import type { RecordFilter } from './record-filter.ts';
 import { type RecordRow, recordRow } from './record-row.ts';
 
 export interface LiveReport {
-  /** Since the last report, the newest first. */
+  /** Matches since the last report, newest first. */
   readonly rows: readonly RecordRow[];
-  /** These two since the beginning. */
+  /** `seen` and `matched` count from the start of the stream. */
   readonly seen: number;
   readonly matched: number;
-  /** Up to where each partition is read. */
+  /** The next offset of each partition. */
   readonly next: Readonly<Record<string, number>>;
   readonly problem: string | undefined;
 }

@@ -19,7 +19,7 @@ it('keeps numbers and repeated keys as they were written', () => {
   );
 });
 
-it('leaves alone what only looks like JSON, and stays small for deep nesting', () => {
+it('does not indent invalid JSON, and limits the output for deep nesting', () => {
   expect(indentJson('{"total":1 940}', false)).toBeUndefined();
   expect(indentJson('[INFO] a line of a log', true)).toBeUndefined();
   expect(indentJson('['.repeat(10_000), true)!.length).toBeLessThan(400_000);

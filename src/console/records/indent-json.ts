@@ -3,8 +3,8 @@ const TOKEN = /\s*("[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|-?\d[\d.eE
 const DEPTH_MAX = 16;
 
 /**
- * Indents JSON as text. It is never parsed, so 64-bit numbers, the order of keys and repeated keys stay as written.
- * Undefined for other text. `isCut`: it may end anywhere.
+ * Indents JSON textually, so 64-bit numbers, key order and duplicate keys are preserved. Returns undefined for other
+ * text. `isCut` means that the text may be truncated anywhere.
  */
 export function indentJson(text: string, isCut: boolean): string | undefined {
   if (!/^\s*[{[]/.test(text) || !(isCut || isJson(text))) return undefined;
@@ -19,12 +19,12 @@ export function indentJson(text: string, isCut: boolean): string | undefined {
     depth += Number(opens) - Number(closes);
     indented += closes ? line() + token : token + (opens || token === ',' ? line() : token === ':' ? ' ' : '');
   } while (depth > 0);
-  // What is left is the token in which the text was cut.
+  // The remainder must be a truncated token.
   const rest = text.slice(at);
   return rest.startsWith('"') || rest.length < 'false'.length ? indented + rest : undefined;
 }
 
-/** A record that only looks like JSON is often why a consumer fails, so it is shown as it is. */
+/** Invalid JSON is often why a consumer fails, so it is shown unchanged. */
 function isJson(text: string): boolean {
   try {
     JSON.parse(text);

@@ -2,9 +2,9 @@ import { bufferOf } from '../../client/bytes-as-text.ts';
 import type { BatchFilter } from '../../client/fetched-pieces.ts';
 import type { LogRecord } from '../../kafka-protocol/records.ts';
 
-/** Finds a text, in upper or lower case, in bytes that need not be text themselves. */
+/** Case-insensitive text search in bytes that need not be text. */
 export class RecordFilter {
-  /** Matches UTF-8 that was read as Latin-1, so that positions are those of bytes and nothing has to be decoded. */
+  /** Matches UTF-8 read as Latin-1, so positions are byte offsets and nothing has to be decoded. */
   readonly #pattern: RegExp | undefined;
 
   constructor(text: string) {
@@ -22,7 +22,7 @@ export class RecordFilter {
     this.indexIn(key) >= 0 ||
     headers.some((header) => this.indexIn(header.value) >= 0 || this.indexIn(Buffer.from(header.key)) >= 0);
 
-  /** For all records of a batch at once, which is much faster than taking it apart. */
+  /** Tests a whole batch at once, which is much faster than decoding its records. */
   get mayMatch(): BatchFilter | undefined {
     return this.#pattern && ((batch) => this.indexIn(batch) >= 0);
   }

@@ -4,7 +4,7 @@ import { excerptOf, recordRow } from './record-row.ts';
 
 const record = (value: string) => ({ offset: 0, timestamp: 0, key: null, value: Buffer.from(value), headers: [] });
 
-it('finds text in any case, in headers too, and takes no character as a pattern', () => {
+it('matches literal text ignoring case, including in headers', () => {
   expect(new RecordFilter('KÖLN').accepts(record('in Köln'))).toBe(true);
   expect(new RecordFilter('a.c').accepts(record('abc'))).toBe(false);
   expect(new RecordFilter('trace').accepts({ ...record(''), headers: [{ key: 'Trace', value: null }] })).toBe(true);

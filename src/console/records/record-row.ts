@@ -7,7 +7,7 @@ export interface RecordRow {
   readonly partition: number;
   readonly offset: number;
   readonly timeMs: number;
-  /** A line of each, around the match. */
+  /** One-line excerpts around the match. */
   readonly key: string | null;
   readonly value: string | null;
 }
@@ -44,7 +44,7 @@ function lineOf(bytes: Uint8Array, filter: RecordFilter): string {
   return from === 0 ? text : `…${text}`;
 }
 
-/** The first `bytesMax` bytes, as text or else as a dump. */
+/** The first `bytesMax` bytes, as text or as a hex dump. */
 export function excerptOf(bytes: Uint8Array | null, bytesMax: number): Excerpt | null {
   if (bytes === null) return null;
   const text = textIn(bytes, 0, bytesMax);
@@ -56,7 +56,7 @@ export function excerptOf(bytes: Uint8Array | null, bytesMax: number): Excerpt |
   };
 }
 
-/** Cuts between characters. Undefined for what is not UTF-8, or has control characters as binary formats do. */
+/** Cuts at character boundaries. Undefined for binary data: invalid UTF-8, or text with control characters. */
 function textIn(bytes: Uint8Array, from: number, to: number): string | undefined {
   const boundary = (at: number): number =>
     [at, at - 1, at - 2, at - 3].find((i) => i <= 0 || (bytes[i] ?? 0) >> 6 !== 2) ?? at;

@@ -36,7 +36,7 @@ function reader(logs: readonly Slot[][], broken?: number) {
 const spansOf = (logs: readonly Slot[][]): Span[] =>
   logs.map(({ length }, partition) => ({ partition, from: 0, to: length }));
 
-it('gives every match once and in the order of time, however often it is stopped', async () => {
+it('returns every match once and in time order, however often it is paused', async () => {
   const logs = fc.array(fc.array(fc.constantFrom<Slot>('hit', 'miss', 'gap'), { maxLength: 150, size: 'max' }), {
     maxLength: 4,
   });
@@ -65,7 +65,7 @@ it('gives every match once and in the order of time, however often it is stopped
   );
 });
 
-it('searches the others when a partition cannot be read, and does not count that one as searched', async () => {
+it('continues past an unreadable partition, and does not count it as searched', async () => {
   const logs: Slot[][] = [['hit'], ['hit']];
   let last: SearchReport | undefined;
   for await (last of searchRecords({ spans: spansOf(logs), isBackwards: true, filter, limit: 9 }, reader(logs, 0)));

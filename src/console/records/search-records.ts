@@ -1,6 +1,6 @@
 /**
- * Searches partitions window by window, forwards or backwards, and merges their matches by time. Every report says what
- * is left, so a search that was stopped, or has found enough, goes on without leaving out or repeating a record.
+ * Searches partitions window by window, forwards or backwards, and merges the matches by time. Every report lists the
+ * remaining ranges, so a paused search resumes without skipping or repeating a record.
  */
 import type { Piece } from '../../client/read-partitions.ts';
 import { sum } from '../sum.ts';
@@ -22,7 +22,7 @@ export interface Search {
 }
 
 export interface SearchReport {
-  /** Since the last report. */
+  /** Matches since the last report. */
   readonly rows: readonly RecordRow[];
   readonly problems: readonly string[];
   readonly rest: Span[];
@@ -30,9 +30,9 @@ export interface SearchReport {
   readonly reachedMs: number | undefined;
 }
 
-/** What all partitions together read between two reports. */
+/** Bytes to read between two reports, across all partitions. */
 const ROUND_BYTES = 48 * 2 ** 20;
-/** What a record costs besides its bytes, so that a round of small ones takes no longer. */
+/** A fixed cost per record, so that a round of small records does not take longer. */
 const RECORD_BYTES = 128;
 const FIRST_WINDOW = 8;
 const GROWTH = 16;
@@ -123,7 +123,7 @@ class Lane {
     else if (times.length > 0 && this.#window.bytes === 0) this.#reachedMs = Math.min(...times);
     this.#window.next = next;
     this.#window.bytes += (passed?.bytes ?? 0) + sum(records, ({ value }) => RECORD_BYTES + (value?.length ?? 0));
-    // One more than can be reported, which marks where the rest begins.
+    // Keep one match beyond the limit, to mark where the search resumes.
     const found = records.filter(filter.accepts);
     const rows = (isBackwards ? found.reverse() : found)
       .slice(0, limit + 1)

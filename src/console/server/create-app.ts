@@ -1,5 +1,5 @@
 /**
- * The routes of the console. They serve its own pages and are no interface for other programs.
+ * The console's routes. They serve its own pages and are not a public API.
  *
  *     GET  /PAGE               the page, with its first frame in it
  *     GET  /assets/FILE
@@ -34,16 +34,16 @@ export interface AppOptions {
   readonly sessions: Sessions;
   readonly timers: Timers;
   readonly urls: readonly URL[];
-  /** What the build made of `web/`, by path. */
+  /** The build output of `web/`, by path. */
   readonly files: ReadonlyMap<string, string>;
-  /** Gets each change that was made through the console. */
+  /** Called for each change made through the console. */
   log(entry: { readonly user: string | undefined; readonly change: string }): void;
 }
 
 const BODY_BYTES_MAX = 4_000_000;
 const REQUESTS_OF_SESSION_MAX = 256;
 const FRAME_SLOT = 'id="frame">';
-const LOGIN = v.object({ user: NAME, password: v.pipe(v.string('A text is needed'), v.maxLength(4096)) });
+const LOGIN = v.object({ user: NAME, password: v.pipe(v.string('Must be a string'), v.maxLength(4096)) });
 const [SELF, NONE] = [["'self'"], ["'none'"]];
 const CONTENT_POLICY = {
   defaultSrc: NONE,
@@ -60,7 +60,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
   const sessionOf = (c: Exchange): Session | undefined => sessions.find(getCookie(c, cookieName(c)));
 
   async function within<T>(c: Exchange, session: Session, work: (context: Context) => Promise<T>): Promise<T> {
-    if (session.requests.size >= REQUESTS_OF_SESSION_MAX) throw refusal(429, 'Too many requests are under way');
+    if (session.requests.size >= REQUESTS_OF_SESSION_MAX) throw refusal(429, 'Too many concurrent requests');
     const request = new AbortController();
     session.requests.add(request);
     if (c.req.raw.signal.aborted) request.abort();
@@ -77,7 +77,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
     const session = sessionOf(c);
     if (session === undefined) throw refusal(401, 'Log in first');
     const name = c.req.param('name')!;
-    if (!Object.hasOwn(table, name)) throw refusal(404, `The console has no action ${name}. Load the page again`);
+    if (!Object.hasOwn(table, name)) throw refusal(404, `The console has no action ${name}. Reload the page`);
     const action = table[name]!;
     if (action.isChange && settings.isReadOnly) throw refusal(403, 'This console was started with --read-only');
     return { session, action, input: await inputOf(c, action.input) };
@@ -93,7 +93,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
     }),
   );
   app.use(refuseForeign(urls));
-  app.post('*', bodyLimit({ maxSize: BODY_BYTES_MAX, onError: (c) => c.text('A request may have 4 MB at most', 413) }));
+  app.post('*', bodyLimit({ maxSize: BODY_BYTES_MAX, onError: (c) => c.text('A request cannot exceed 4 MB', 413) }));
 
   app.post('/api/login', async (c) => {
     const { user, password } = await inputOf(c, LOGIN);
@@ -111,7 +111,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
   app.post('/api/stream/:name', async (c) => {
     const { session, action, input } = await admit<AsyncIterable<unknown>>(c, STREAMS);
     c.header('content-type', 'application/x-ndjson');
-    // Asks proxies to pass each line on at once.
+    // Disables buffering in proxies.
     c.header('x-accel-buffering', 'no');
     return stream(c, (lines) =>
       within(c, session, async (context) => {
@@ -153,7 +153,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
     const href = pathname + search;
     const session = sessionOf(c);
     const frame = session === undefined ? null : await within(c, session, (context) => firstFrame(href, context));
-    // No name in the cluster can end the element that holds the data.
+    // Escape "<", so that a name from the cluster cannot close the script element.
     const json = JSON.stringify(frame).replaceAll('<', '\\u003c');
     const page = files.get('index.html')!.replace(FRAME_SLOT, () => FRAME_SLOT + json);
     return c.html(page, viewOf(parseLink(href).page) === undefined ? 404 : 200, { 'cache-control': 'no-store' });
@@ -161,7 +161,7 @@ export function createApp({ settings, sessions, timers, urls, files, log }: AppO
   return app;
 }
 
-/** Browsers share cookies between the ports of a host, where the consoles of two clusters would log each other out. */
+/** Cookies are shared across the ports of a host, so with one name two consoles would log each other out. */
 function cookieName(c: Exchange): string {
   return `flotilla${new URL(c.req.url).port}`;
 }
@@ -170,10 +170,7 @@ async function inputOf<Input>(c: Exchange, schema: v.GenericSchema<Input>): Prom
   const parsed = v.safeParse(schema, await c.req.json().catch(() => undefined), { abortEarly: true });
   if (parsed.success) return parsed.output;
   const field = v.getDotPath(parsed.issues[0]);
-  throw refusal(
-    400,
-    field === null ? 'The request has to be an object of JSON' : `${field}: ${parsed.issues[0].message}`,
-  );
+  throw refusal(400, field === null ? 'The request must be a JSON object' : `${field}: ${parsed.issues[0].message}`);
 }
 
 function refusal(status: HTTPException['status'], message: string): HTTPException {

@@ -1,4 +1,4 @@
-/** Who is logged in. The console has no users of its own: it logs in to the brokers as whoever logs in to it. */
+/** Login sessions. The console has no users of its own: it authenticates with each user's broker credentials. */
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { RequestError } from '../../client/request-error.ts';
 import { ErrorCode } from '../../kafka-protocol/error-codes.ts';
@@ -24,7 +24,7 @@ export interface SessionsOptions {
 
 export interface Session {
   readonly access: Access;
-  /** Its requests under way, which end with it. */
+  /** In-flight requests, which are aborted when the session ends. */
   readonly requests: Set<AbortController>;
 }
 
@@ -35,7 +35,7 @@ interface UserSession extends Session {
 
 export const SESSION_MS = 12 * HOUR_MS;
 const SESSIONS_OF_USER_MAX = 32;
-/** Each holds a connection to a broker, and anybody can ask for one. */
+/** Each login attempt holds a broker connection, and anyone can start one. */
 const LOGINS_AT_ONCE_MAX = 8;
 
 export class Sessions {
@@ -58,7 +58,7 @@ export class Sessions {
     return this.#everybody ?? this.#byToken.get(token);
   }
 
-  /** Gives the token of a new session, if the brokers take the password. */
+  /** Returns a new session token if the brokers accept the password. */
   async logIn(login: Login): Promise<string> {
     const { timers, random } = this.#options;
     const { user, password } = login;
@@ -93,8 +93,8 @@ export class Sessions {
   }
 
   async #prove(login: Login): Promise<KafkaClient> {
-    if (!this.#options.needsLogin) throw new Error('This cluster has no login');
-    if (this.#logins >= LOGINS_AT_ONCE_MAX) throw new Error('Too many logins are under way. Try again in a moment');
+    if (!this.#options.needsLogin) throw new Error('This cluster needs no login');
+    if (this.#logins >= LOGINS_AT_ONCE_MAX) throw new Error('Too many logins at once. Try again in a moment');
     const client = this.#options.connect(login, this.#options.timeoutMs);
     this.#logins++;
     try {
@@ -102,14 +102,14 @@ export class Sessions {
       return client;
     } catch (error) {
       client.close();
-      throw isWrongPassword(error) ? new Error('The cluster does not know this user with this password') : error;
+      throw isWrongPassword(error) ? new Error('Wrong user name or password') : error;
     } finally {
       this.#logins--;
     }
   }
 
   #accessWith(client: KafkaClient, login?: Login): Access {
-    // Every page waits for a look, so a look is less patient with a frozen broker.
+    // Every page waits for the poll, so polls use a shorter timeout.
     const watching = this.#options.connect(login, this.#options.timeoutMs / 3);
     return { user: login?.user, client, watch: new ClusterWatch(watching, this.#options) };
   }

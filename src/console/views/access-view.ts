@@ -18,7 +18,7 @@ type AccessData = Awaited<ReturnType<typeof readAccess>>;
 const LIMITS: Readonly<Record<string, (value: number) => string>> = {
   producer_byte_rate: (value) => `writes ${sizeText(value)}/s`,
   consumer_byte_rate: (value) => `reads ${sizeText(value)}/s`,
-  request_percentage: (value) => `takes ${short(value)} % of a thread's time`,
+  request_percentage: (value) => `uses ${short(value)} % of a thread's time`,
   controller_mutation_rate: (value) => `creates or deletes ${short(value)} partitions/s`,
   connection_creation_rate: (value) => `opens ${short(value)} connections/s`,
 };
@@ -28,7 +28,7 @@ const answers = new WeakMap<ClusterWatch, LatestAnswer<AccessData>>();
 
 export async function accessView(context: ViewContext): Promise<AccessData> {
   const latest = entryOf(answers, context.watch, () => new LatestAnswer<AccessData>());
-  // Each refusal is a line in the brokers' audit log.
+  // Poll less often after a denial, because each one adds a line to the brokers' audit log.
   const wasRefused = Object.values(latest.answer ?? {}).includes(undefined);
   await latest.renew(context, wasRefused ? MINUTE_MS : 0, () => readAccess(context));
   if (latest.error !== undefined && context.watch.outage === undefined) throw latest.error;
@@ -37,7 +37,7 @@ export async function accessView(context: ViewContext): Promise<AccessData> {
 
 /** A part is undefined if this user may not see it. */
 async function readAccess({ client }: ViewContext) {
-  // It also finds a broker that answers, for the questions below.
+  // This also finds a responsive broker for the requests below.
   const { controllerId, brokers } = await client.metadata([]);
   const [rights, users, quotas, rules] = await Promise.all([
     rightsIn(client).catch(unlessForbidden),
@@ -52,7 +52,7 @@ function unlessForbidden(error: unknown): undefined {
   if (!(error instanceof RequestError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED)) throw error;
 }
 
-/** Null: the cluster has no authorizer. */
+/** Null if the cluster has no authorizer. */
 async function rightsIn(client: KafkaClient) {
   try {
     return tellRights(await findAcls(client));
@@ -72,13 +72,13 @@ async function quotasIn(client: KafkaClient) {
   const described = await client.ask({ api: describeClientQuotasApi, body: { components: [], strict: false } });
   expectNone('Quotas', described.errorCode, described.errorMessage);
   return (described.entries ?? []).map(({ entity, values }) => ({
-    /** A name of null stands for each one without a quota of its own. */
+    /** A null name is the default for entities without their own quota. */
     who: entity.map(({ entityType, entityName }) => ({ kind: ENTITIES[entityType] ?? entityType, name: entityName })),
     limits: values.map(({ key, value }) => LIMITS[key]?.(value) ?? `${key} ${value}`).join(', '),
   }));
 }
 
-/** What holds beside the ACLs. Apache Kafka keeps the values to itself. */
+/** The authorizer's settings. Apache Kafka does not reveal their values. */
 async function rulesOf(client: KafkaClient, broker: number | undefined) {
   const configs = await describeConfigs(client, { kind: 'broker', name: `${broker ?? ''}` });
   const [superUsers, openness] = ['super.users', 'allow.everyone.if.no.acl.found'].map((wanted) =>

@@ -22,7 +22,7 @@ export async function brokersView(context: ViewContext) {
     atMs: look.atMs,
     isFlotilla: look.isFlotilla,
     brokers,
-    /** Undefined: this cluster, or this user, cannot drain. */
+    /** Undefined if draining is not available to this user or on this cluster. */
     draining: placement?.brokers.filter(({ state }) => state === 'leaving').map(({ broker }) => broker),
     chosen: chosen &&
       track && {
@@ -55,11 +55,11 @@ export function brokerRows({ look, history, storage }: Picture) {
       copies: held.length,
       leads: held.filter(({ leader }) => leader === id).length,
       leavesTooFew: up.size - 1 < quorumOf(look.brokers.length),
-      /** Partitions that take no writes without it. */
+      /** Partitions that would reject writes without this broker. */
       dependent: held.filter(
         (each) => each.inSync.filter((other) => other !== id && up.has(other)).length < needed(each),
       ).length,
-      /** Partitions of which every other broker has a copy already. */
+      /** Partitions that already have a replica on every live broker. */
       immovable: held.filter(({ replicas }) => [...up].every((other) => replicas.includes(other))).length,
       cpuShare: track?.cpuShare,
       flushMs: track?.flushMs,

@@ -7,7 +7,7 @@ import { RaftWatch, type Witness } from '../watch/raft-watch.ts';
 import { tellEvents } from './tell-events.ts';
 import type { ViewContext } from './view.ts';
 
-/** What a broker is to a partition: leads, newly leads, follows, catches up, is gone, has no leader; a space for nothing. */
+/** Leader, new leader, follower, catching up, offline, or leaderless. A space means that the broker has no replica. */
 export type Role = 'L' | 'n' | 'f' | 'c' | 'd' | 'x';
 
 type Partition = Metadata['topics'][number]['partitions'][number];
@@ -56,7 +56,7 @@ export async function clusterView(context: ViewContext) {
       .toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal) || (a.name! < b.name! ? -1 : 1))
       .map((topic) => ({
         name: topic.name ?? '',
-        /** For each partition a role of each broker. */
+        /** One string per partition, with one role character per broker. */
         roles: topic.partitions
           .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
           .map((partition) => ids.map((id) => roleOf(id, topic.name, partition)).join('')),

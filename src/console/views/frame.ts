@@ -1,4 +1,4 @@
-/** A frame is all that a browser shows at one moment: the data of its page, and what surrounds every page. */
+/** A frame is everything a browser shows at one moment: the page's data, and the shell around every page. */
 import type { Context, Settings } from '../context.ts';
 import { parseLink } from '../links.ts';
 import { sentenceOf } from '../sentence-of.ts';
@@ -8,10 +8,10 @@ import { viewOf } from './views.ts';
 
 export interface Shell extends Settings {
   readonly user: string | undefined;
-  /** Beside the names of pages. */
+  /** Shown beside the page names in the navigation. */
   readonly counts: Readonly<Record<string, number | undefined>>;
   readonly outage: { readonly sinceMs: number; readonly retryMs: number; readonly reason: string } | undefined;
-  /** Sentences on what did not answer. */
+  /** Notices about brokers that did not respond. */
   readonly gaps: readonly string[];
 }
 
@@ -22,7 +22,7 @@ export interface Frame {
   readonly error?: string;
 }
 
-/** How long a page that is being loaded waits for its data, before it comes without them. */
+/** How long a page load waits for data before the HTML is sent without it. */
 const FIRST_FRAME_MS = 120;
 
 export async function* frames(href: string, context: Context): AsyncGenerator<Frame> {
@@ -30,7 +30,7 @@ export async function* frames(href: string, context: Context): AsyncGenerator<Fr
   const leave = context.watch.follow(wakeup.ring);
   try {
     while (!context.signal.aborted) {
-      // A view that asks brokers itself takes long to fail.
+      // Report the outage first, because a view that queries brokers itself is slow to fail.
       if (context.watch.outage !== undefined) yield { href, shell: shellOf(context) };
       yield await frameOf(href, context);
       await wakeup.wait(viewOf(parseLink(href).page)?.everyMs ?? 2 * LOOK_MS, context);
@@ -79,10 +79,8 @@ function shellOf({ settings, user, watch: { picture, outage } }: Context): Shell
     outage: outage && {
       sinceMs: outage.sinceMs,
       retryMs: LOOK_MS,
-      reason: `${sentenceOf(outage.error)}. Check that brokers run, --bootstrap-server, and --command-config if they want TLS or a login.`,
+      reason: `${sentenceOf(outage.error)}. Check that the brokers are up, --bootstrap-server, and --command-config for TLS or SASL.`,
     },
-    gaps: silent.map(
-      ({ id }) => `Broker ${id} did not answer: the numbers of its partitions and groups are old or missing`,
-    ),
+    gaps: silent.map(({ id }) => `Broker ${id} did not respond: data on its partitions and groups is stale or missing`),
   };
 }

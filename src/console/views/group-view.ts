@@ -4,12 +4,12 @@ import type { Position } from '../watch/group-track.ts';
 import { groupRow } from './groups-view.ts';
 import type { ViewContext } from './view.ts';
 
-/** A partition that a member has but nobody has committed has no position. */
+/** An assigned partition without a committed offset has no Position fields. */
 type Row = TopicPartition & Partial<Position> & { readonly member?: string; readonly host?: string };
 
 export async function groupView({ query: { name = '' }, client, watch, look, history, problems }: ViewContext) {
   const track = history.groups.get(name);
-  if (track === undefined) throw new Error(`There is no group “${name}”, or you may not see it`);
+  if (track === undefined) throw new Error(`There is no group “${name}”, or you lack permission`);
   const described =
     track.group.isRunning && !watch.outage ? await describeGroup(client, name).catch(() => undefined) : undefined;
   const rows = new Map<string, Row>(track.positions.map((each) => [nameOf(each), each]));

@@ -12,13 +12,13 @@ export function groupsView({ history, look }: ViewContext) {
   return { groups: groupRows(history), someTopic };
 }
 
-/** The worst first. With `topic`, its readers and their lag in it. */
+/** Worst first. With `topic`, only its consumer groups and their lag in that topic. */
 export function groupRows({ groups }: History, topic?: string): GroupRow[] {
   const rows = [...groups.values()].flatMap((track) => {
     const positions = track.positions.filter((each) => topic === undefined || each.topic === topic);
     return topic !== undefined && positions.length === 0 ? [] : [groupRow(track, positions)];
   });
-  // Groups that keep up would change places with every look.
+  // Ignore the lag of groups that keep up, or they would swap places with every poll.
   const lateness = ({ outlook, behindMs = 0 }: GroupRow): number => (outlook.kind === 'keeps-up' ? 0 : behindMs);
   const isStuck = ({ level }: GroupRow): number => Number(level === 'act');
   return rows.sort((a, b) => isStuck(b) - isStuck(a) || lateness(b) - lateness(a) || (a.name < b.name ? -1 : 1));

@@ -14,7 +14,7 @@ export function messagesView(context: ViewContext) {
     topics: [...look.topics.keys()],
     topic: topic?.name,
     partitionCount: topic?.partitions.length ?? 0,
-    /** The records at which groups stand. */
+    /** The records at which groups are stuck or have stopped. */
     stops: [...history.groups].flatMap(([group, track]) =>
       track.positions
         .filter((each) => each.topic === topic?.name && each.lag > 0 && (each.isStuck || !track.group.isRunning))

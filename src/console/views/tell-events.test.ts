@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { ClusterChange } from '../../admin-api/cluster-event.ts';
 import { tellEvents } from './tell-events.ts';
 
-it('tells a failure and the return from it in a few sentences', () => {
+it("summarizes a broker's failure and return in a few sentences", () => {
   const elected = { kind: 'elected', topic: 'orders', previous: 3, term: 2 } as const;
   const changes: [number, ClusterChange][] = [
     [0, { kind: 'brokerGone', broker: 3 }],
@@ -18,7 +18,7 @@ it('tells a failure and the return from it in a few sentences', () => {
   ];
   const told = tellEvents(changes.map(([timeMs, change], number) => ({ number, timeMs, ...change })));
   expect(told.map(({ text }) => text).reverse()).toEqual([
-    'Broker 3 is gone',
+    'Broker 3 is offline',
     'New leaders take over 2 partitions from broker 3, the slowest elected in 40 ms',
     'Broker 3 is out of sync in partition 0 of `orders` and the metadata',
     'Broker 2 takes over the metadata from broker 3, elected in 20 ms',

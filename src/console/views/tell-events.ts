@@ -1,4 +1,4 @@
-/** A broker that fails makes an event for each of its partitions. People get one sentence for each such wave. */
+/** A broker failure causes one event per partition. Each such wave of events is summarized in one sentence. */
 import type { ClusterEvent } from '../../admin-api/cluster-event.ts';
 import { duration, whole } from '../format.ts';
 
@@ -27,7 +27,7 @@ export function tellEvents(events: readonly ClusterEvent[]): { number: number; a
     .map((wave) => ({ number: wave[0].number, atMs: wave[0].timeMs, text: sentenceOf(wave) }));
 }
 
-/** A follower that is handed a leadership leaves the old leader's in-sync replicas for a moment. */
+/** During a leadership transfer, the target briefly leaves the old leader's ISR. Those events are dropped. */
 function withoutFlickers(events: readonly ClusterEvent[]): Set<ClusterEvent> {
   const kept = new Set(events);
   const falls = new Map<string, ClusterEvent>();
@@ -50,7 +50,7 @@ function sentenceOf(wave: Wave): string {
   const broker = `Broker ${first.broker}`;
   switch (first.kind) {
     case 'brokerGone':
-      return `${broker} is gone`;
+      return `${broker} is offline`;
     case 'brokerBack':
       return `${broker} is back after ${duration(first.goneMs)}`;
     case 'fellBehind':

@@ -1,20 +1,20 @@
-/** ACLs as sentences: one for all that somebody may, or may not, do with one thing. */
+/** Describes ACLs in sentences, one for all operations that a principal is allowed or denied on a resource. */
 import type { Acl } from '../../client/acls.ts';
 import { entryOf } from '../entry-of.ts';
 
-/** Names stand apart from the words around them, because a name may contain anything. */
+/** Names are kept separate from the surrounding words, because they may contain anything. */
 export interface Right {
-  /** Undefined: everybody. */
+  /** Undefined for all users. */
   readonly who: string | undefined;
   readonly isDenied: boolean;
   readonly may: string;
   readonly on: string;
   readonly target: string | undefined;
-  /** Undefined: from anywhere. */
+  /** Undefined for any host. */
   readonly host: string | undefined;
 }
 
-/** In the order in which they are told. */
+/** In display order. */
 const VERBS: Readonly<Record<string, string>> = {
   DESCRIBE: 'see',
   READ: 'read',
@@ -31,13 +31,13 @@ const SPECIAL_VERBS: Readonly<Record<string, string>> = {
   'GROUP READ': 'join',
   'TRANSACTIONAL_ID WRITE': 'use',
   'CLUSTER CREATE': 'create topics in',
-  'CLUSTER ALTER': 'change rights, users and placement in',
+  'CLUSTER ALTER': 'change ACLs, users and placement in',
 };
 
 export function tellRights(acls: readonly Acl[]): Right[] {
   const alike = new Map<string, { acl: Acl; operations: string[] }>();
   for (const acl of acls) {
-    // A denial comes first, as it wins.
+    // Denials sort first, because they take precedence.
     const key = [acl.principal, acl.permission !== 'DENY', acl.resource, acl.name, acl.pattern, acl.host].join('\0');
     entryOf(alike, key, () => ({ acl, operations: [] })).operations.push(acl.operation);
   }

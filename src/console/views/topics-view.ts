@@ -26,7 +26,7 @@ export function topicsView(context: ViewContext) {
 
 export function requireTopic({ look }: Pick<Picture, 'look'>, name = ''): Topic {
   const topic = look.topics.get(name);
-  if (topic === undefined) throw new Error(`There is no topic “${name}”, or you may not see it`);
+  if (topic === undefined) throw new Error(`There is no topic “${name}”, or you lack permission`);
   return topic;
 }
 
@@ -41,7 +41,7 @@ export function topicFacts({ name, partitions }: Topic, { history, storage }: Pi
   };
 }
 
-/** For each topic, or each partition, as `keyOf` says. */
+/** The slowest group per topic or per partition, depending on `keyOf`. */
 export function slowestReaders({ groups }: History, keyOf: typeof nameOf): Map<string, SlowestReader> {
   const slowest = new Map<string, SlowestReader>();
   const rank = ({ isStuck, behindMs = KEEPS_UP_MS }: SlowestReader): number =>

@@ -7,8 +7,8 @@ export interface ViewContext extends Context, Picture {
 }
 
 export interface View {
-  /** The data of a page, made after each look. What it throws is shown in place of the page, or above its last data. */
+  /** Computes the page's data after each poll. An error is shown instead of the page, or above its last data. */
   data(context: ViewContext): object | Promise<object>;
-  /** For a page that asks brokers itself, and more often. */
+  /** A shorter refresh interval, for a page that queries brokers itself. */
   readonly everyMs?: number;
 }

@@ -11,7 +11,7 @@ import { topicView } from './topic-view.ts';
 import { topicsView } from './topics-view.ts';
 import type { View } from './view.ts';
 
-/** By the names of their pages. */
+/** Keyed by page name. */
 export const VIEWS = {
   overview: { data: overviewView },
   problems: { data: problemsView },

@@ -3,7 +3,7 @@ import type { Picture } from '../watch/cluster-watch.ts';
 
 export type Writing = ReturnType<typeof writing>;
 
-/** How much is written to a topic, or to all. Bytes are estimated from the mean size of what is stored. */
+/** The write rate of one topic or of all. Bytes are estimated from the mean size of stored records. */
 export function writing({ look, history, storage }: Picture, topic?: string) {
   const series = history.topics.get(topic ?? '') ?? history.written;
   const topics = topic === undefined ? history.topics.keys() : [topic];

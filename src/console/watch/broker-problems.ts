@@ -1,4 +1,4 @@
-/** What `flotilla doctor` finds, what metadata alone shows where brokers have no doctor, and disks that fill up. */
+/** Broker problems: the doctor's findings (derived from metadata if unavailable), and disks that are filling up. */
 
 import type { Finding } from '../../admin-api/finding.ts';
 import { hasTrait } from '../../admin-api/finding.ts';
@@ -12,7 +12,7 @@ import type { Look, Partition } from './look.ts';
 import type { Problem } from './problem.ts';
 
 export const DISK_WARNING_MS = DAY_MS;
-const TO_BROKERS = [{ text: 'Look at the brokers', href: link('brokers') }];
+const TO_BROKERS = [{ text: 'View the brokers', href: link('brokers') }];
 
 export function brokerProblems(look: Look, history: History): Problem[] {
   const findings = [...silentBrokers(look), ...(look.findings ?? findingsInMetadata(look))];
@@ -20,14 +20,14 @@ export function brokerProblems(look: Look, history: History): Problem[] {
   return [...distinct.values(), ...[...history.brokers].flatMap(fillingDisk)];
 }
 
-/** Each leader tells of its own partitions, so one broker that is away would fill the page. */
+/** Each leader reports its own partitions, so without merging, one offline broker would fill the page. */
 function asOne(findings: readonly Finding[]): readonly Finding[] {
   const alike = findings.filter(({ code }) => code === 'next-failure-stops-writes');
   if (alike.length < 2) return findings;
   const { partitions: _, ...first } = alike[0]!;
   const one: Finding = {
     ...first,
-    problem: `Partitions led by ${alike.length} brokers take no records if one more replica falls behind`,
+    problem: `Partitions led by ${alike.length} brokers will reject writes if one more replica lags`,
     cause: [...new Set(alike.map(({ cause }) => cause))].join('. '),
   };
   return [...findings.filter((each) => !alike.includes(each)), one];
@@ -36,7 +36,7 @@ function asOne(findings: readonly Finding[]): readonly Finding[] {
 function problemOf(finding: Finding): Problem {
   const { code, severity, problem, cause, consequence, remedy, broker, partitions, command } = finding;
   return {
-    // Counts and lists change while a problem lasts; the broker that it is about does not.
+    // Counts and lists change while a problem lasts, so the key uses only the code and the broker.
     key: `${code} ${broker}`,
     level: hasTrait(finding, 'healsByItself') ? 'watch' : severity === 'notice' ? 'fine' : 'act',
     stopsWrites: hasTrait(finding, 'stopsWrites'),
@@ -55,10 +55,10 @@ function silentBrokers({ brokers }: Look): Finding[] {
       code: 'no-answer',
       broker: id,
       severity: 'critical',
-      problem: `Broker ${id} (${address}) does not answer`,
-      cause: 'The cluster still counts on it, but the console gets no answer at that address',
-      consequence: 'Clients that need it wait. The others take over what it leads once they miss it too',
-      remedy: 'Look at its log, its machine, and the network from the console to it',
+      problem: `Broker ${id} (${address}) is unresponsive`,
+      cause: 'The cluster lists it as live, but the console gets no response at that address',
+      consequence: 'Its clients wait. Its partitions fail over if the other brokers lose contact too',
+      remedy: 'Check its log, its machine, and the network from the console to it',
     }));
 }
 
@@ -69,9 +69,9 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
       code: 'broker-away',
       broker: id,
       severity: 'warning',
-      problem: `Broker ${id} is away`,
-      cause: 'It holds copies of partitions, but the cluster does not list it',
-      consequence: 'Its partitions stay a copy short',
+      problem: `Broker ${id} is offline`,
+      cause: 'It holds replicas, but the cluster does not list it',
+      consequence: 'Its partitions lack a replica',
       remedy: 'Start it, or move its partitions to other brokers',
     };
   }
@@ -82,9 +82,9 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
       severity: 'critical',
       problem: `${counted(leaderless.length, 'partition has', 'partitions have')} no leader: ${names(leaderless)}`,
       partitions: leaderless.map(nameOf),
-      cause: 'Too few of their brokers run',
-      consequence: 'They take and give no records',
-      remedy: 'Start the brokers that are away',
+      cause: 'Too few replicas are online',
+      consequence: 'Reads and writes to them fail',
+      remedy: 'Start the offline brokers',
     };
   }
   const short = partitions.filter(
@@ -94,11 +94,11 @@ function* findingsInMetadata({ brokers, partitions }: Look): Generator<Finding> 
     yield {
       code: 'replicas-behind',
       severity: 'notice',
-      problem: `${counted(short.length, 'partition lacks', 'partitions lack')} a copy in sync: ${names(short)}`,
+      problem: `${counted(short.length, 'partition is', 'partitions are')} under-replicated: ${names(short)}`,
       partitions: short.map(nameOf),
-      cause: 'A broker is away or catches up',
+      cause: 'A broker is offline or lagging',
       consequence: 'Another failure may stop their writes',
-      remedy: 'Stop no other broker until this is over',
+      remedy: 'Keep all other brokers running for now',
     };
   }
 }
@@ -111,14 +111,14 @@ function fillingDisk([id, { disk, growth = 0, fullInMs }]: [number, BrokerTrack]
     {
       key: `disk-fills ${id}`,
       level: 'act',
-      title: `Broker ${id} refuses writes in about ${duration(fullInMs, 1)}`,
+      title: `Broker ${id} runs out of disk in about ${duration(fullInMs, 1)}`,
       cause: `Its disk grows by ${sizeText(growth)} an hour and has ${sizeText(disk.freeBytes)} left${largest}`,
-      consequence: 'Its partitions lose a copy, and take no records where the other disks are full too',
+      consequence: 'Its partitions lose a replica, and reject writes if the other disks are full too',
       buttons: [
-        { text: 'Look at the disk', href: link('brokers', { id }) },
+        { text: 'View the disk', href: link('brokers', { id }) },
         ...(topic === undefined
           ? []
-          : [{ text: 'Keep less of that topic…', href: `${topicLink(topic)}#settings`, changes: true }]),
+          : [{ text: 'Lower topic retention…', href: `${topicLink(topic)}#settings`, changes: true }]),
       ],
     },
   ];

@@ -10,12 +10,12 @@ function filled(usedAt: (minute: number) => number): BrokerTrack {
   return track;
 }
 
-it('foresees a full disk from steady growth, but not from one burst', () => {
+it('forecasts a full disk from steady growth, but not from one burst', () => {
   expect(filled((minute) => 870 + minute).fullInMs).toBe(2 * HOUR_MS);
   expect(filled((minute) => (minute < 8 ? 100 : 900)).fullInMs).toBeUndefined();
 });
 
-it('takes load from the difference of counters, and not across a restart', () => {
+it('computes load from counter deltas, but not across a restart', () => {
   const track = new BrokerTrack();
   const load = (startedAtMs: number, cpuMs: number, counts: number[]) => ({
     startedAtMs,

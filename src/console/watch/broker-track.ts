@@ -5,14 +5,14 @@ import { UNWATCHED_MS } from './look.ts';
 import { Series } from './series.ts';
 import { type Disk, STORAGE_MS } from './storage.ts';
 
-/** The longest one that has been watched counts. */
+/** The longest window with data is used. */
 const TREND_WINDOWS_MS = [6 * HOUR_MS, HOUR_MS, 10 * MINUTE_MS];
 
 /** One broker's load and disk over time. */
 export class BrokerTrack {
   readonly usedBytes = new Series(STORAGE_MS, DAY_MS);
   disk: Disk | undefined;
-  /** Bytes an hour. Undefined: not watched for long enough. */
+  /** Bytes per hour. Undefined until there is enough history. */
   growth: number | undefined;
   #loads: { readonly atMs: number; readonly load: BrokerLoad }[] = [];
 
@@ -29,13 +29,13 @@ export class BrokerTrack {
     this.usedBytes.add(atMs, disk.totalBytes - disk.freeBytes);
     for (const windowMs of TREND_WINDOWS_MS) {
       const [early, middle, now] = [windowMs, windowMs / 2, 0].map((agoMs) => this.usedBytes.at(atMs - agoMs));
-      // The slower half, so that a single burst is no trend.
+      // Use the slower half of the window, so that a single burst does not count as a trend.
       if (early && middle && now)
         this.growth ??= (Math.max(0, Math.min(middle - early, now - middle)) * HOUR_MS) / (windowMs / 2);
     }
   }
 
-  /** The use of the disk at which the broker refuses writes. */
+  /** The disk usage at which the broker rejects writes. */
   get limitBytes(): number | undefined {
     return this.disk && this.disk.totalBytes - (this.#loads.at(-1)?.load.freeBytesMin ?? 0);
   }
@@ -45,13 +45,13 @@ export class BrokerTrack {
     return (Math.max(0, this.limitBytes! - (this.disk.totalBytes - this.disk.freeBytes)) * HOUR_MS) / this.growth;
   }
 
-  /** Of one core, in the last minute. */
+  /** As a fraction of one core, over the last minute. */
   get cpuShare(): number | undefined {
     const [first, last] = [this.#loads[0], this.#loads.at(-1)];
     return first === last ? undefined : (last!.load.cpuMs - first!.load.cpuMs) / (last!.atMs - first!.atMs);
   }
 
-  /** The bound below which 99 % of the last minute's flushes stayed. */
+  /** The p99 flush time of the last minute, as the upper bound of its histogram bucket. */
   get flushMs(): number | undefined {
     const [first, last] = [this.#loads[0]?.load.flushes, this.#loads.at(-1)?.load.flushes];
     if (first === undefined || last === undefined) return undefined;

@@ -10,7 +10,7 @@ import { byUrgency, type Problem } from './problem.ts';
 import { readHeads } from './read-heads.ts';
 import { lookAtStorage, STORAGE_MS, type Storage } from './storage.ts';
 
-/** All that pages are made of. */
+/** The cluster state from which pages are built. */
 export interface Picture {
   readonly look: Look;
   readonly storage: Storage;
@@ -26,9 +26,9 @@ const MANY_PARTITIONS = 200;
 const HEAD_READS_MAX = 16;
 const HEAD_READS_MS = 1000;
 
-/** Looks at a cluster for all pages of one user, and only while one of them is open. */
+/** Polls the cluster for all pages of one user, and only while one of them is open. */
 export class ClusterWatch {
-  /** The last one, also during an outage. */
+  /** The latest state, which is kept during an outage. */
   picture: Picture | undefined;
   outage: { readonly sinceMs: number; readonly error: Error } | undefined;
   readonly journal = new Journal();
@@ -49,7 +49,7 @@ export class ClusterWatch {
     this.#stuckAfterMs = stuckAfterMs;
   }
 
-  /** Calls `looked` after each look until the returned function is called. */
+  /** Calls `looked` after each poll, until the returned function is called. */
   follow(looked: () => void): () => void {
     this.#listeners.add(looked);
     const ageMs = this.#client.clock.monotonicMs() - this.#lookedAtMs;
@@ -60,7 +60,7 @@ export class ClusterWatch {
     return () => this.#listeners.delete(looked);
   }
 
-  /** After a change. Resolves when a look that began later has ended. */
+  /** Resolves after a poll that started after this call, so that a change is visible. */
   async refresh(): Promise<void> {
     await this.#looking;
     this.#isStorageDue = true;
@@ -122,7 +122,7 @@ export class ClusterWatch {
     return lookAtStorage(this.#client, look);
   }
 
-  /** A few with each look, taking turns. */
+  /** Reads the next unconsumed records of a few groups per poll, in rotation. */
   async #readHeads(): Promise<void> {
     const wanted = [...this.#history.groups.values()].flatMap((track) => track.wantedHeads());
     const first = (this.#headTurn++ * HEAD_READS_MAX) % wanted.length;
@@ -145,7 +145,7 @@ export class ClusterWatch {
   }
 }
 
-/** Rates need two looks, so the second comes early. A large cluster in which nothing happens is asked less often. */
+/** Rates need two polls, so the second comes early. A large idle cluster is polled less often. */
 function pauseMs({ look, problems }: Picture, before: Picture | undefined): number {
   if (before === undefined) return SECOND_LOOK_MS;
   const progress = ({ partitions, groups }: Look): number =>

@@ -14,24 +14,24 @@ export function groupProblems(track: GroupTrack): Problem[] {
   const behindMs = behindOf(track.positions) ?? 0;
   const waiting = counted(
     sum(track.positions, ({ lag }) => lag),
-    'record waits',
-    'records wait',
+    'record is unread',
+    'records are unread',
   );
   const about = {
     key: `group ${name}`,
     group: name,
     level: 'watch',
-    buttons: [{ text: 'Look at the group', href: groupLink(name) }],
+    buttons: [{ text: 'View the group', href: groupLink(name) }],
   } as const;
   if (outlook.kind === 'stuck') return [{ ...about, ...stuck(track, outlook.at, outlook.count) }];
   if (outlook.kind === 'falls-behind' && behindMs > FAR_BEHIND_MS) {
     return [
       {
         ...about,
-        title: `\`${name}\` is ${duration(behindMs)} behind, and growing`,
-        cause: `More is written than its members read: ${waiting}`,
-        consequence: 'It catches up only when less is written',
-        remedy: 'Start more members, up to one for each partition, or make them faster',
+        title: `\`${name}\` lags by ${duration(behindMs)}, and growing`,
+        cause: `Producers outpace its consumers: ${waiting}`,
+        consequence: 'It catches up only if writes slow down',
+        remedy: 'Start more consumers, up to one per partition, or make them faster',
       },
     ];
   }
@@ -46,7 +46,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
         title: `\`${name}\` loses records ${outlook.losesInMs === 0 ? 'now' : `in about ${duration(outlook.losesInMs, 1)}`}`,
         cause: `It has no members, and ${waiting}, the oldest for ${duration(behindMs)}`,
         consequence: 'Retention deletes them unread',
-        remedy: 'Start its application, keep the topic for longer, or delete the group if nobody needs it',
+        remedy: 'Start its application, raise the retention, or delete the group if it is unused',
       },
     ];
   }
@@ -58,7 +58,7 @@ export function groupProblems(track: GroupTrack): Problem[] {
       level: behindMs < DAY_MS ? 'watch' : 'fine',
       title: `\`${name}\` has no members, and ${waiting}`,
       cause: `It stopped before offset ${whole(oldest.next)} in partition ${oldest.partition} of \`${oldest.topic}\`, written ${duration(behindMs)} ago`,
-      consequence: 'Nobody processes them',
+      consequence: 'They stay unprocessed',
       remedy: 'Start its application. If that fails on this record, open the record and skip it',
       buttons: [{ text: 'See the record it stopped at', href: recordLink(oldest, oldest.next) }],
     },
@@ -67,17 +67,17 @@ export function groupProblems(track: GroupTrack): Problem[] {
 
 function stuck({ group, positions }: GroupTrack, at: Position, count: number): Omit<Problem, 'key'> {
   const { topic, partition, next, lag, behindMs = 0, losesInMs } = at;
-  const reader = group.isRunning ? 'Its reader is connected but commits nothing' : 'Its reader has stopped there';
+  const reader = group.isRunning ? 'Its consumer is connected but not committing' : 'Its consumer stopped there';
   const guess =
     count > 1 && count === positions.length
-      ? 'As no partition moves, the application itself may hang'
+      ? 'No partition advances, so the application may be hung'
       : 'Most likely it fails on that record';
   const loss = losesInMs === undefined ? '' : `, and in about ${duration(losesInMs, 1)} the first is deleted unread`;
   return {
     level: 'act',
     title: `\`${group.name}\` has been stuck on ${count === 1 ? 'one partition' : `${count} partitions`} for ${duration(behindMs)}`,
     cause: `Partition ${partition} of \`${topic}\`, at offset ${whole(next)}. ${reader}. ${guess}`,
-    consequence: `${counted(lag, 'record waits', 'records wait')} there${loss}`,
+    consequence: `${counted(lag, 'record is', 'records are')} blocked${loss}`,
     buttons: [
       { text: 'See the record it is stuck on', href: recordLink(at, next) },
       { text: 'Skip it…', href: skipLink(group.name, at, next), changes: true },

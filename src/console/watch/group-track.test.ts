@@ -8,7 +8,7 @@ import type { Head } from './position-track.ts';
 const START_MS = 1000 * DAY_MS;
 const anHourOld = (offset: number): Head => ({ kind: 'record', offset, timeMs: START_MS - HOUR_MS });
 
-/** Looks every 5 s at a group with one partition. */
+/** Polls a group with one partition every 5 s. */
 function watch(
   seconds: number,
   at: (second: number) => { committed: number; end: number; isRunning?: boolean },
@@ -32,29 +32,29 @@ function watch(
   return { track, kinds: [...kinds], outlook: track.outlook(), position: track.positions[0]! };
 }
 
-it('finds a group that was stuck before anybody looked within seconds', () => {
+it('detects within seconds a group that was stuck before polling began', () => {
   const { kinds, position } = watch(10, () => ({ committed: 7, end: 50 }));
   expect(kinds).toEqual(['checking', 'stuck']);
   expect(position).toMatchObject({ next: 7, behindMs: HOUR_MS + 10_000 });
 });
 
-it('goes by when it saw a record arrive, whatever its timestamp says and however long it watches', () => {
+it("measures lag from a record's observed arrival, not its timestamp, even after a long time", () => {
   const { position } = watch(5000, (second) => ({ committed: Math.min(second, 100), end: second }));
   expect(position).toMatchObject({ behindMs: 4_900_000, isStuck: true });
 });
 
-it('does not call stuck a group that commits rarely, or a quiet topic that gets a record', () => {
+it('does not report a group as stuck if it commits rarely, or if a quiet topic gets a record', () => {
   expect(watch(600, (second) => ({ committed: second - (second % 30), end: second })).kinds).not.toContain('stuck');
   expect(watch(605, (second) => ({ committed: 0, end: second < 600 ? 0 : 1 })).kinds).toEqual(['keeps-up']);
 });
 
-it('takes neither the marker of a transaction nor an open one for a stuck record', () => {
+it('does not mistake a transaction marker or an open transaction for a stuck record', () => {
   const standing = () => ({ committed: 7, end: 8 });
   expect(watch(300, standing, () => ({ kind: 'none', offset: 8 })).kinds).toEqual(['keeps-up']);
   expect(watch(300, standing, (offset) => ({ kind: 'none', offset })).kinds).not.toContain('stuck');
 });
 
-it('names the record behind a gap, and stays with a consumer that ends again and again', () => {
+it('reports the record after an offset gap, even while the consumer is in a crash loop', () => {
   const { outlook } = watch(
     55,
     (second) => ({ committed: 7, end: 50, isRunning: second % 20 === 0 }),
@@ -63,7 +63,7 @@ it('names the record behind a gap, and stays with a consumer that ends again and
   expect(outlook).toMatchObject({ kind: 'stuck', at: { committed: 7, next: 30 } });
 });
 
-it('says when a group will have caught up, or will lose records', () => {
+it('predicts when a group will catch up or lose records', () => {
   expect(watch(60, (second) => ({ committed: 3 * second, end: 1000 + second })).outlook).toEqual({
     kind: 'catches-up',
     inMs: 440_000,
@@ -74,14 +74,14 @@ it('says when a group will have caught up, or will lose records', () => {
   });
 });
 
-it('leads to the record before which a consumer has died', () => {
+it('links to the record at which a consumer died', () => {
   const { track } = watch(0, () => ({ committed: 7, end: 9, isRunning: false }));
   expect(groupProblems(track)).toMatchObject([
     { level: 'watch', buttons: [{ href: '/messages?topic=t&partition=0&from=offset&at=7' }] },
   ]);
 });
 
-it('counts what a consumer reads between looks, but not a reset', () => {
+it('counts records consumed between polls, but not an offset reset', () => {
   const read = (committed: (second: number) => number) =>
     watch(15, (second) => ({ committed: committed(second), end: 99, isRunning: false })).track.read.spark();
   expect(read((second) => second)).toEqual([0, 1, 1]);

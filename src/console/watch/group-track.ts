@@ -13,7 +13,7 @@ export interface Position extends TopicPartition {
   readonly lag: number;
   readonly behindMs: number | undefined;
   readonly isStuck: boolean;
-  /** Until retention deletes the next record. */
+  /** The time until retention deletes the next record. */
   readonly losesInMs: number | undefined;
 }
 
@@ -27,10 +27,10 @@ export interface TrackedPartition extends TopicPartition {
   readonly track: PositionTrack;
 }
 
-/** Clients commit every few seconds, so a group that keeps up seems that much behind. */
+/** Clients commit every few seconds, so even a group that keeps up appears to lag by up to this much. */
 export const KEEPS_UP_MS = 15_000;
 const TREND_MS = 60_000;
-/** A consumer that fails on a record often ends and is started again, so its group is empty in between. */
+/** A consumer that fails on a record often crashes and restarts, so its group may be empty for this long. */
 const RESTART_MS = 5 * 60_000;
 
 /** One group over time. */
@@ -64,7 +64,7 @@ export class GroupTrack {
       track.see({ committed, end, atMs });
       this.#partitions.set(name, { topic, partition, track });
     }
-    // One move without members is a reset. More are a consumer that runs between looks.
+    // Without members, one offset change is a reset. Repeated changes mean a consumer that runs between polls.
     const hasRun = group.isRunning || (read > 0 && atMs - this.#movedAtMs < TREND_MS);
     if (read > 0) this.#movedAtMs = group.isRunning ? 0 : atMs;
     const elapsedMs = atMs - this.#atMs;
@@ -82,7 +82,7 @@ export class GroupTrack {
     return perTopic(wanted, (each) => each).map(({ partitions }) => partitions);
   }
 
-  /** Ends a look, once the heads are known. */
+  /** Completes a poll, after the heads have been read. */
   judge({ retentions }: Pick<Storage, 'retentions'>, stuckAfterMs: number): void {
     const wasStuck = new Map(this.positions.filter(({ isStuck }) => isStuck).map((each) => [nameOf(each), each.next]));
     const mayRestart = this.#atMs - this.#ranAtMs < RESTART_MS;
@@ -126,7 +126,7 @@ export class GroupTrack {
   }
 }
 
-/** That of the worst position. Undefined while an unknown one could be the only one that is behind. */
+/** The largest time lag. Undefined if a partition's lag is unknown and all others keep up. */
 export function behindOf(positions: readonly Position[]): number | undefined {
   const worst = positions.reduce((most, { behindMs = 0 }) => Math.max(most, behindMs), 0);
   const isKnown =

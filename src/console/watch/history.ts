@@ -7,9 +7,9 @@ import { Series } from './series.ts';
 
 const RATE_MS = 3 * LOOK_MS;
 
-/** What follows from looks over time, in memory. What is gone from the cluster is forgotten. */
+/** In-memory trends across polls. Deleted topics, groups and brokers are dropped. */
 export class History {
-  /** Records a second. */
+  /** Records per second. */
   readonly written = new Series(LOOK_MS, HOUR_MS);
   topics: ReadonlyMap<string, Series> = new Map();
   groups: ReadonlyMap<string, GroupTrack> = new Map();
@@ -24,7 +24,7 @@ export class History {
     this.#last = look;
   }
 
-  /** The present value of a series of rates; undefined until there have been two looks. */
+  /** The current value of a rate series. Undefined until the second poll. */
   rateOf(series: Series | undefined): number | undefined {
     return this.#last && series?.mean(this.#last.atMs - RATE_MS, this.#last.atMs);
   }
@@ -46,7 +46,7 @@ export class History {
   }
 
   #seeGroups(look: Look): void {
-    // A group whose coordinator did not answer is not gone.
+    // Keep groups whose coordinator did not respond.
     const unheard = new Set(look.brokers.filter(({ state }) => state !== 'up').map(({ id }) => id));
     const groups = new Map([...this.groups].filter(([, { group }]) => unheard.has(group.coordinator)));
     for (const group of look.groups) {

@@ -4,7 +4,7 @@ import { byUrgency, type Problem } from './problem.ts';
 
 const KEPT = 50;
 
-/** What changed between two looks, and the problems that are over. The newest come first. */
+/** Changes between polls, and resolved problems, both newest first. */
 export class Journal {
   events: readonly { readonly atMs: number; readonly text: string }[] = [];
   solved: readonly { readonly atMs: number; readonly title: string; readonly seenMs: number }[] = [];
@@ -12,7 +12,7 @@ export class Journal {
   #last: Look | undefined;
 
   note(atMs: number, text: string): void {
-    // A change through the console is noted at once, and seen again by the next look.
+    // A change made through the console is noted at once, and the next poll would duplicate it.
     if (this.events[0]?.text === text && atMs - this.events[0].atMs < LOOK_MS) return;
     this.events = [{ atMs, text }, ...this.events].slice(0, KEPT);
   }
@@ -24,11 +24,11 @@ export class Journal {
     this.#open = new Map(
       problems.map((problem) => {
         const known = before.get(problem.key) ?? { problem, sinceMs: atMs };
-        // It is remembered as what it was at its worst.
+        // Keep the most severe form of the problem.
         return [problem.key, byUrgency(known.problem, problem) < 0 ? known : { ...known, problem }];
       }),
     );
-    // Nobody knows when it happened.
+    // After a gap in polling, the time of a change is unknown.
     if (last === undefined || atMs - last.atMs > UNWATCHED_MS) return;
     for (const text of changes(last, look)) this.note(atMs, text);
     for (const [key, { problem, sinceMs }] of before) {
@@ -44,7 +44,7 @@ function* changes(before: Look, now: Look): Generator<string> {
     const [started, startedBefore] = [status?.load?.startedAtMs, was?.status?.load?.startedAtMs];
     if (was === undefined) yield `Broker ${id} joined the cluster`;
     else if (was.state !== state)
-      yield `Broker ${id} ${{ up: 'is back', silent: 'stopped answering', away: 'went away' }[state]}`;
+      yield `Broker ${id} ${{ up: 'is back', silent: 'stopped responding', away: 'went offline' }[state]}`;
     else if (started && startedBefore && started !== startedBefore) yield `Broker ${id} restarted`;
   }
   const elected = now.partitions.filter(({ topic, partition, leader }) => {

@@ -1,4 +1,4 @@
-/** Follows exports and tiered topics while the page Lake is open. */
+/** Polls exports and tiered topics while the Lake page is open. */
 
 import type { TieredTopic } from '../../admin-api/doctor.ts';
 import { DOCTOR } from '../../admin-api/doctor.ts';
@@ -23,11 +23,11 @@ interface Track {
   readonly lag: Series;
   rejects?: RejectsSummary;
   rejectsError?: string | undefined;
-  /** When the rejects were last counted, and what the exporter's own count was then. */
+  /** When the dead-letter records were last counted, and the exporter's own count at that time. */
   counted?: { readonly atMs: number; readonly rejects: number } | undefined;
 }
 
-/** Counting reads files in the object store, so it is rare unless there are new rejects. */
+/** Counting reads files from the object store, so it is rare unless there are new dead-letter records. */
 const RECOUNT_MS = 10 * MINUTE_MS;
 const RECOUNT_CHANGED_MS = 20_000;
 const COUNTS_A_LOOK = 20;
@@ -49,8 +49,8 @@ export class LakeWatch {
       look.brokers.filter(({ state }) => state !== 'away').map(({ id }) => this.#ask(id, context)),
     );
     const answers = brokers.flatMap(({ latest }) => latest.answer ?? []);
-    if (answers.length === 0) throw brokers[0]?.latest.error ?? new Error('No broker has said yet what it exports');
-    // While an export moves, two brokers may name it.
+    if (answers.length === 0) throw brokers[0]?.latest.error ?? new Error('No broker has reported its exports yet');
+    // While an export moves, two brokers may report it.
     const byTopic = new Map(answers.flatMap((answer) => answer.exports).map((each) => [each.topic, each]));
     for (const topic of this.#tracks.keys())
       if (!byTopic.has(topic) && !look.topics.has(topic)) this.#tracks.delete(topic);
@@ -83,7 +83,7 @@ export class LakeWatch {
   }
 }
 
-/** Of the topics that have waited longest for it. */
+/** Starts with the topics whose counts are oldest. */
 async function countRejects({ client }: Context, exports: readonly (Export & { track: Track })[]): Promise<void> {
   const atMs = client.clock.monotonicMs();
   const ageOf = ({ counted }: Track): number => (counted === undefined ? Number.MAX_VALUE : atMs - counted.atMs);

@@ -1,15 +1,14 @@
 import type { Context } from '../context.ts';
 import { Wakeup } from '../wakeup.ts';
 
-/** How long a page waits for an answer before it goes on with the one before, or without a first one. */
+/** How long a page waits for a response before it uses the previous one or, the first time, none. */
 const PATIENCE_MS = 700;
 const FIRST_PATIENCE_MS = 3000;
 
-/** A question that is asked again and again, never twice at a time, and never holds up a page for long. */
+/** Caches the response to a repeated request. At most one is in flight, and it never blocks a page for long. */
 export class LatestAnswer<Answer> {
-  /** The last one that came. */
   answer: Answer | undefined;
-  /** Of the last attempt. */
+  /** Set if the latest attempt failed. */
   error: Error | undefined;
   #asking: Promise<void> | undefined;
   #askedAtMs = Number.NEGATIVE_INFINITY;
@@ -19,7 +18,7 @@ export class LatestAnswer<Answer> {
     return this.answer !== undefined && this.error === undefined && !this.#isLate;
   }
 
-  /** Asks unless that was done within `ageMs`, as for another open page. */
+  /** Sends the request unless it was sent within `ageMs`, for example for another open page. */
   async renew(context: Context, ageMs: number, ask: () => Promise<Answer>): Promise<void> {
     const nowMs = context.client.clock.monotonicMs();
     if (this.#asking === undefined && nowMs - this.#askedAtMs >= ageMs) {

@@ -1,4 +1,4 @@
-/** One look at a cluster through Kafka's protocol: a few requests to each broker, however many topics and groups. */
+/** A Look is one poll of the cluster: a few requests per broker, regardless of the number of topics and groups. */
 
 import type { BrokerStatus } from '../../admin-api/doctor.ts';
 import { DOCTOR } from '../../admin-api/doctor.ts';
@@ -14,10 +14,10 @@ import type { TopicPartition } from '../../client/topic-partition.ts';
 import { describeGroupsApi } from '../../kafka-protocol/messages/describe-groups.ts';
 
 export const LOOK_MS = 5000;
-/** Two looks that are further apart say nothing of the time between them. */
+/** Polls further apart than this leave a gap in the history. */
 export const UNWATCHED_MS = 60_000;
 
-/** Whether two looks give a rate. One right after a change comes too soon. */
+/** Whether a rate can be computed from two polls. The poll right after a change comes too soon. */
 export const givesRate = (elapsedMs: number): boolean => elapsedMs >= 1000 && elapsedMs < UNWATCHED_MS;
 
 export interface Partition extends TopicPartition {
@@ -25,14 +25,14 @@ export interface Partition extends TopicPartition {
   readonly epoch: number;
   readonly replicas: readonly number[];
   readonly inSync: readonly number[];
-  /** Undefined: its leader did not say. */
+  /** Undefined if the leader did not report it. */
   end?: number | undefined;
 }
 
 export interface Topic {
   readonly name: string;
   readonly isInternal: boolean;
-  /** By their numbers. */
+  /** Indexed by partition number. */
   readonly partitions: readonly Partition[];
 }
 
@@ -40,18 +40,18 @@ export interface Group {
   readonly name: string;
   readonly coordinator: number;
   readonly isRunning: boolean;
-  /** 0 also where a group runs with a protocol whose members DescribeGroups does not list. */
+  /** Also 0 for a running group whose protocol DescribeGroups does not support. */
   readonly members: number;
   readonly offsets: readonly CommittedOffset[];
 }
 
 export interface Broker {
   readonly id: number;
-  /** away: the cluster misses it. silent: the cluster has it, but it does not answer the console. */
+  /** `away`: offline according to the cluster. `silent`: listed as live, but not responding to the console. */
   readonly state: 'up' | 'silent' | 'away';
   readonly address?: string;
   readonly rack?: string | null;
-  /** These two only from Flotilla, and for users who may describe the cluster. */
+  /** `status` and `findings` need a Flotilla broker, and DESCRIBE on the cluster. */
   readonly status?: BrokerStatus | undefined;
   readonly findings?: readonly Finding[] | undefined;
 }
@@ -64,14 +64,14 @@ export interface Look {
   readonly topics: ReadonlyMap<string, Topic>;
   readonly partitions: readonly Partition[];
   readonly groups: readonly Group[];
-  /** Those of `flotilla doctor`. Undefined: no broker gives any. */
+  /** The findings of `flotilla doctor`. Undefined if no broker provides them. */
   readonly findings: readonly Finding[] | undefined;
 }
 
-/** Rejects only if no broker answers. */
+/** Rejects only if no broker responds. */
 export async function lookAt(client: KafkaClient): Promise<Look> {
   const metadata = await client.metadata(null);
-  // Other brokers close the connection on a request that only Flotilla knows.
+  // Other implementations close the connection on a Flotilla-specific request.
   const isFlotilla = (await readFeatureLevel(client)).highest > 1;
   const topics = metadata.topics.map(topicOf).sort((a, b) => (a.name < b.name ? -1 : 1));
   const answers = await Promise.all(
@@ -96,7 +96,7 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
     if (!brokers.has(id)) brokers.set(id, { id, state: 'away' });
   }
 
-  // After the groups, so that no committed offset lies behind an end.
+  // Fetch end offsets after the groups, so that no committed offset exceeds its end offset.
   const led = topics
     .flatMap((topic) => (topic.isInternal ? [] : topic.partitions))
     .filter(({ leader }) => brokers.get(leader)?.state === 'up');
@@ -116,7 +116,7 @@ export async function lookAt(client: KafkaClient): Promise<Look> {
 async function findingsOf(client: KafkaClient, brokers: readonly Broker[]): Promise<Look['findings']> {
   if (brokers.every(({ findings }) => findings === undefined)) return undefined;
   const own = brokers.flatMap(({ findings = [] }) => findings);
-  // Only a visit tells whether a broker that is missed is dead, frozen or cut off.
+  // Only a direct probe tells whether an offline broker is dead, frozen or cut off.
   return own.some(({ code }) => code === 'broker-away') ? (await diagnoseCluster(client)).problems : own;
 }
 

@@ -1,28 +1,28 @@
 import { LOOK_MS, UNWATCHED_MS } from './look.ts';
 
-/** At that time the partition ended at that offset. */
+/** A sample of the partition's end offset. */
 interface Mark {
   readonly end: number;
   readonly atMs: number;
 }
 
-/** What lies at a committed offset: the first record that a consumer gets, or none up to `offset`. */
+/** The first record that a consumer gets from its committed offset. `none`: there is no record before `offset`. */
 export type Head =
   | { readonly kind: 'record'; readonly offset: number; readonly timeMs: number }
   | { readonly kind: 'none'; readonly offset: number }
   | { readonly kind: 'unreadable' };
 
 const MARKS_MAX = 64;
-/** Longer than clients wait between two automatic commits. */
+/** Longer than the clients' auto-commit interval. */
 const FIRST_SIGHT_MS = 1.5 * LOOK_MS;
 
 /**
- * One group's position in one partition over time. How long its next record has waited follows from when the partition
- * was seen to pass that offset; only for records from before the first look is their own timestamp believed.
+ * Tracks one group's committed offset in one partition. Time lag is measured from when the end offset was seen to pass
+ * the next record. Record timestamps are trusted only for records written before the first poll.
  */
 export class PositionTrack {
   committed = -1;
-  /** The next offset that matters: markers of transactions and deleted records are no lag. */
+  /** The offset of the next real record. Transaction markers and deleted records do not count as lag. */
   next = 0;
   end = 0;
   #marks: Mark[] = [];
@@ -67,7 +67,7 @@ export class PositionTrack {
     this.#marks.unshift({ end: this.next, atMs: hasTime ? Math.min(head.timeMs, first.atMs) : first.atMs });
   }
 
-  /** How long the next record has waited. Undefined: not known before its head is. */
+  /** How long the next record has waited. Undefined if the head has to be read first. */
   get behindMs(): number | undefined {
     if (this.lag === 0) return 0;
     const [before, after] = this.#marks;
@@ -82,7 +82,7 @@ export class PositionTrack {
     return this.#hasHead && (this.behindMs ?? 0) >= limitMs && this.#stillMs >= watchedMs;
   }
 
-  /** Too new to say whether it moves. */
+  /** Not observed for long enough to tell whether the offset advances. */
   get isAtFirstSight(): boolean {
     return !this.#wasSeenMoving && this.#stillMs < FIRST_SIGHT_MS;
   }

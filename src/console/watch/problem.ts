@@ -1,10 +1,10 @@
 import type { Word } from '../../std/command-text.ts';
 
-/** Something that is wrong, in sentences. Names stand between backticks. */
+/** A problem as the pages show it. Names in the texts are enclosed in backticks. */
 export interface Problem {
-  /** Stays the same while it lasts. */
+  /** Stable for as long as the problem lasts. */
   readonly key: string;
-  /** act: somebody has to. watch: it may recover by itself. fine: good to know. */
+  /** `act`: needs action. `watch`: may recover by itself. `fine`: informational. */
   readonly level: 'act' | 'watch' | 'fine';
   readonly stopsWrites?: boolean;
   readonly group?: string;
@@ -12,7 +12,7 @@ export interface Problem {
   readonly cause: string;
   readonly consequence: string;
   readonly remedy?: string;
-  /** `changes`: not for a read-only console. */
+  /** A read-only console hides buttons with `changes`. */
   readonly buttons: readonly { readonly text: string; readonly href: string; readonly changes?: boolean }[];
   /** Arguments of `flotilla`. */
   readonly command?: readonly Word[];

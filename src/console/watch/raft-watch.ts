@@ -1,6 +1,6 @@
 /**
- * Follows Raft while the page Cluster is open. Each broker is asked one small question a second; events and the leaders
- * of all partitions are fetched when its answer shows that something happened.
+ * Polls Raft state while the Cluster page is open. Each broker gets one small request per second. Events and partition
+ * leaders are fetched when a response shows that something has happened.
  */
 
 import type { CatchUp, ClusterEvent, RaftReport } from '../../admin-api/cluster-event.ts';
@@ -12,7 +12,7 @@ import { entryOf } from '../entry-of.ts';
 import { LatestAnswer } from './latest-answer.ts';
 import { LOOK_MS, type Look } from './look.ts';
 
-/** Every broker sees the whole cluster, so the events are those of one. */
+/** The broker whose events are shown. One is enough, because every broker sees the whole cluster. */
 export interface Witness {
   readonly broker: number;
   readonly report: RaftReport;
@@ -20,7 +20,7 @@ export interface Witness {
 }
 
 export interface Progress extends CatchUp {
-  /** Of the largest distance that was seen. */
+  /** Progress as a fraction of the largest lag seen. */
   readonly share: number;
   readonly leftMs: number | undefined;
 }
@@ -32,13 +32,13 @@ export class RaftWatch {
   readonly #reports = new Map<number, LatestAnswer<RaftReport>>();
   readonly #witness = new LatestAnswer<Witness>();
   readonly #metadata = new LatestAnswer<Metadata>();
-  /** The newest event when the metadata was asked for. */
+  /** The newest event at the time of the last metadata request. */
   #metadataAsOf: ClusterEvent | undefined;
   #worst = new Map<string, { readonly entriesBehind: number; readonly atMs: number }>();
 
   async look(context: Context & { readonly look: Look }) {
     const { client, look } = context;
-    // A broker without a status is no Flotilla, or would refuse this user.
+    // A broker without a status is not Flotilla, or would deny this user.
     const asked = look.brokers.filter(({ status }) => status !== undefined);
     const reports = (await Promise.all(asked.map(({ id }) => this.#reportOf(id, context)))).flat();
     const chosen =

@@ -4,7 +4,7 @@ import type { Head } from './position-track.ts';
 
 const PARTITION_BYTES = 16_384;
 
-/** The first record of ranges of one topic, by partition. Those that are not reached in time stay `none`. */
+/** Reads the first record of each range of one topic. Partitions that are not read in time stay `none`. */
 export async function readHeads(
   client: KafkaClient,
   ranges: readonly ReadRange[],
@@ -28,7 +28,7 @@ export async function readHeads(
       if (open.size === 0) break;
     }
   } catch {
-    // A user may see a group without the right to read its topics.
+    // A user may have permission to describe a group but not to read its topics.
     for (const partition of open.keys()) heads.set(partition, { kind: 'unreadable' });
   }
   return heads;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Series } from './series.ts';
 
-it('averages within a step, bridges a late look, and leaves a hole for a pause', () => {
+it('averages within a step, bridges a late poll, and leaves a gap for a pause', () => {
   const series = new Series(10, 100);
   for (const [ms, value] of [
     [0, 1],
@@ -13,7 +13,7 @@ it('averages within a step, bridges a late look, and leaves a hole for a pause',
   expect(series.spark()).toEqual([2, 4, 4, null, null, null, null, null, 5]);
 });
 
-it('forgets what is older than its span, and begins again when the clock is set back', () => {
+it('drops values older than its span, and restarts when the clock is set back', () => {
   const series = new Series(10, 30);
   for (let step = 0; step < 9; step++) series.add(10 * step, step);
   expect(series.spark()).toEqual([6, 7, 8]);

@@ -1,11 +1,11 @@
-/** Values at equal distances; null where nobody was watching. */
+/** Evenly spaced values, with null where the console was not polling. */
 export interface Curve {
   readonly startMs: number;
   readonly stepMs: number;
   readonly values: readonly (number | null)[];
 }
 
-/** A look that comes late leaves no hole. */
+/** Gaps up to this length are filled, so that a late poll does not show. */
 const BRIDGED_STEPS = 5;
 const CURVE_STEPS_MIN = 24;
 const SPARK_POINTS = 24;
@@ -45,7 +45,7 @@ export class Series {
     return Number.isNaN(value) ? null : Math.round(value * 100) / 100;
   }
 
-  /** Of the steps from `fromMs` to `toMs` that have a value. */
+  /** Ignores steps without a value. */
   mean(fromMs: number, toMs: number): number | undefined {
     let [total, count] = [0, 0];
     for (let ms = toMs; ms > fromMs; ms -= this.#stepMs) {
@@ -55,12 +55,12 @@ export class Series {
     return count === 0 ? undefined : total / count;
   }
 
-  /** A young series gives a short curve, so that a chart shows something from its first minute on. */
+  /** A new series yields a short curve, so that a chart is readable from the first minute. */
   curve(nowMs: number): Curve {
     const stepMs = this.#stepMs;
     const length = Math.max(CURVE_STEPS_MIN, this.#length);
     const startMs = (Math.floor(nowMs / stepMs) - length + 1) * stepMs;
-    // A value stands for the step before it too, or a single one would draw no line.
+    // A value also fills an empty step before it, because a single point would draw no line.
     const values = Array.from(
       { length },
       (_, i) => this.at(startMs + i * stepMs) ?? this.at(startMs + (i + 1) * stepMs),
@@ -68,7 +68,7 @@ export class Series {
     return { startMs, stepMs, values };
   }
 
-  /** All that is known, in a few points. */
+  /** The whole series, downsampled for a sparkline. */
   spark(): (number | null)[] {
     const steps = Math.max(1, Math.ceil(this.#length / SPARK_POINTS));
     const length = Math.ceil(this.#length / steps);

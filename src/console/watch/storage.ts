@@ -1,4 +1,4 @@
-/** What changes slowly and costs brokers more: sizes, disks, first offsets, retention. What is refused stays unknown. */
+/** Data that changes slowly and is costly to poll: sizes, disks, start offsets, retention. Denied parts are omitted. */
 import type { KafkaClient } from '../../client/kafka-client.ts';
 import { listOffsets } from '../../client/list-offsets.ts';
 import { nameOf } from '../../client/topic-partition.ts';
@@ -21,10 +21,10 @@ export interface Disk {
 export interface Storage {
   readonly atMs: number;
   readonly disks: ReadonlyMap<number, Disk>;
-  /** These two by `nameOf` a partition. A size is that of one copy. */
+  /** `sizes` and `starts` are keyed by `nameOf` the partition. A size is that of one replica. */
   readonly sizes: ReadonlyMap<string, number>;
   readonly starts: ReadonlyMap<string, number | null>;
-  /** The rest by topic. */
+  /** The remaining maps are keyed by topic. */
   readonly recordBytes: ReadonlyMap<string, number>;
   readonly retentions: ReadonlyMap<string, Retention>;
   readonly inSyncMin: ReadonlyMap<string, number>;

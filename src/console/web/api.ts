@@ -1,4 +1,4 @@
-/** The server as the pages see it. The types are those of the server's own tables. */
+/** The browser's API client, typed from the server's ACTIONS and STREAMS. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ACTIONS } from '../actions/actions.ts';
 import type { STREAMS } from '../actions/streams.ts';
@@ -11,14 +11,14 @@ export type ItemOf<Name extends keyof Streams> =
   ReturnType<Streams[Name]['run']> extends AsyncIterable<infer Item> ? Item : never;
 
 function unreachable(): never {
-  throw new Error('The console does not answer');
+  throw new Error('The console is unreachable');
 }
 
-/** Rejects with the server's sentence. */
+/** Rejects with the server's error message. */
 export async function post(path: string, input: object, signal: AbortSignal | null = null): Promise<Response> {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(input) };
   const response = await fetch(`/api/${path}`, { ...request, signal }).catch(unreachable);
-  // The session is over, and the same address now shows the login.
+  // The session has ended, so a reload shows the login form.
   if (response.status === 401) location.reload();
   if (!response.ok) throw new Error(await response.text());
   return response;
@@ -52,7 +52,7 @@ export async function* stream<Name extends keyof Streams>(
   }
 }
 
-/** Asks whenever `input` or `version` changes. The answer to an earlier input is never given for a later one. */
+/** Calls the action whenever `input` or `version` changes. Never returns the response to an earlier input. */
 export function useAnswer<Name extends keyof Actions>(
   name: Name,
   input: InputOf<Name> | undefined,
@@ -66,7 +66,7 @@ export function useAnswer<Name extends keyof Actions>(
   );
   useEffect(() => () => asking.abort.abort(), [asking]);
   useEffect(() => {
-    // A new version waits for the answer under way, or a slow cluster would never finish one.
+    // A new version waits for the request in flight. Otherwise none would ever complete on a slow cluster.
     if (input === undefined || asking.isBusy || asking.answered.includes(version)) return;
     asking.isBusy = true;
     const settle = (outcome: object): void => {

@@ -6,7 +6,7 @@ import { Login } from './shell/login.tsx';
 import { followLinks } from './shell/navigation.ts';
 import { restoreTheme } from './shell/theme.ts';
 
-/** Null for somebody who has to log in first. */
+/** Null if the user has to log in first. */
 const first = JSON.parse(document.getElementById('frame')!.textContent) as Frame | null;
 
 restoreTheme();

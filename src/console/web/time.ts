@@ -1,4 +1,4 @@
-/** Times in the browser's zone, 24 hours. */
+/** Formats times in the browser's time zone, with a 24-hour clock. */
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 const LENGTHS = { minutes: 5, seconds: 8, milliseconds: 12 };
 /** Producers choose timestamps freely; this is the year 9999. */
@@ -8,7 +8,7 @@ export type Precision = keyof typeof LENGTHS;
 
 export const isTime = (ms: number): boolean => ms >= 0 && ms < TIME_MS_MAX;
 
-/** `2030-01-31T14:32:07.418`, as a field for dates takes it. */
+/** `2030-01-31T14:32:07.418`, the format of a datetime-local input. */
 export function localIso(ms: number): string {
   return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, -1);
 }

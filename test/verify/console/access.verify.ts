@@ -1,4 +1,4 @@
-/** The page Access on a cluster with users. */
+/** The Access page on a secure cluster. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { alterClientQuotasApi } from '../../../src/kafka-protocol/messages/alter-client-quotas.ts';
@@ -17,7 +17,7 @@ async function openAs(user: string) {
   return page;
 }
 
-it('tells users, rights and quotas, and follows their changes', async () => {
+it('shows users, permissions and quotas, and updates when they change', async () => {
   const page = await openAs('admin');
   await allow('--user web-shop --producer --topic orders. --prefixed');
   await allow('--user billing --consumer --topic orders.placed --group <b>billing</b>');
@@ -41,25 +41,25 @@ it('finds one of thousands of rules by keyboard', async () => {
     `--user ${'north-coast.'.repeat(15)} --operation read --topic ${Array.from({ length: 2000 }, (_, i) => `shop-${i}`)}`,
   );
   const page = await openAs('admin');
-  await sees(page, 'The filter finds the others');
+  await sees(page, 'Filter to find the others');
   await lookOver(page, 'access-many');
   await page.keyboard.type('/shop-1999');
   await sees(page, 'may read the topic shop-1999');
 });
 
-it('shows nothing of it, nor of Raft and the lake, to a user who may not see the cluster', async () => {
+it('hides access, Raft and lake data from a user without DESCRIBE on the cluster', async () => {
   await allow('--user alice --deny --operation all --cluster');
   const page = await openAs('alice');
   await sees(page, 'Shown only to users who may see the cluster');
   expect(await page.content()).not.toContain('web-shop');
   await lookOver(page, 'access-refused');
   await page.keyboard.type('gc');
-  await sees(page, 'No broker tells of its elections');
+  await sees(page, 'No broker reports its elections');
   await page.keyboard.type('gl');
   await sees(page, /Lake and tiering\s+Shown only to users/);
 });
 
-it('tells a command without a login what it lacks', async () => {
+it('suggests --command-config when a command has no credentials', async () => {
   const command = stage.flotilla('topics', 'list', '--command-config', '', '--timeout', '2');
-  await expect(command).rejects.toThrow('give --command-config FILE');
+  await expect(command).rejects.toThrow('pass --command-config FILE');
 });

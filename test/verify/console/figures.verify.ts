@@ -1,4 +1,4 @@
-/** Prints the figures of docs/console.md. Only the results are asserted, not how long they take. Linux only. */
+/** Prints the figures for docs/console.md. Asserts results, but not timings. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
@@ -15,7 +15,7 @@ import { Stage, screenshot, sees } from './stage.ts';
 describe('speed', () => {
   const stage = new Stage();
 
-  /** For a second or two a new window of Chromium is busy with its own controls, on all the cores that there are here. */
+  /** A new Chromium window keeps all cores busy for a second or two, which would skew the timings. */
   async function openWhenIdle(href: string): Promise<Page> {
     const page = await stage.open('about:blank');
     await sleep(2_500);
@@ -143,9 +143,9 @@ describe.each([20, 1000])('cost with %i topics', (count) => {
     }
     const page = await stage.open('/');
     await sees(page, 'Writes are safe');
-    // Until the brokers have compiled what they do and cleaned up after their start.
+    // Wait for the brokers' JIT compilation and startup cleanup.
     await sleep(WINDOW_MS);
-    // Before and after, because brokers go on getting cheaper.
+    // Measure the baseline before and after, because the brokers' CPU use keeps falling.
     await page.goto('about:blank');
     await measure('no page is open', WINDOW_MS / 2);
     await page.goto('/');

@@ -1,4 +1,4 @@
-/** The console on Apache Kafka, which has none of Flotilla's own requests. */
+/** The console on Apache Kafka, which lacks Flotilla's admin APIs. */
 import { it, onTestFinished } from 'vitest';
 import { createClient, parseEndpoints } from '../../../src/cli/connection-options.ts';
 import { RunningProgram } from '../running-program.ts';
@@ -21,7 +21,7 @@ it('skips a stuck record, and shows every page', async () => {
   await skipStuckRecord(page, shop, 'kafka-stuck');
 
   await page.goto('/group?name=new-protocol');
-  await sees(page, 'Keeps up');
+  await sees(page, 'Keeping up');
   await page.goto(`/topic?name=${ORDERS}#settings`);
   await sees(page, /orderId.*retention\.ms\s+7 days/s);
   await screenshot(page, 'kafka-page-topic');

@@ -1,4 +1,4 @@
-/** The page Lake on a cluster that has a warehouse and an object store, both in folders. */
+/** The Lake page on a cluster whose warehouse and object store are local directories. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ async function write(topic: string, ...values: string[]): Promise<void> {
   await producer.send(values.map((value) => ({ value: Buffer.from(value), timestamp: Date.now() })));
 }
 
-it('starts an export by keyboard, shows its rejects by reason, tries them again and leads to one', async () => {
+it('starts an export by keyboard, lists dead-letter records by reason, replays them and links to one', async () => {
   await create('orders.placed', { 'iceberg.commit.interval.ms': 500 });
   await write('orders.placed', '{"total":12}');
   const page = await stage.open('/lake');
@@ -31,7 +31,7 @@ it('starts an export by keyboard, shows its rejects by reason, tries them again 
   await sees(page, 'To export one');
   await lookOver(page, 'lake-unused');
   await press('Export a topic…');
-  await page.getByLabel('What a row has').press('ArrowDown');
+  await page.getByLabel('Row format').press('ArrowDown');
   await press('Start the export');
   await sees(page, /1 topic is exported[\s\S]*\d\d:\d\d:\d\d/);
 
@@ -42,10 +42,10 @@ it('starts an export by keyboard, shows its rejects by reason, tries them again 
   await lookOver(page, 'lake-rejects');
   expect(await stage.flotilla('lake', 'rejects', 'orders.placed')).toMatch(/2 +0@1 +total is .*, the column is long/);
   await press('Try again');
-  await sees(page, /0 records of\s+orders.placed\s+taken into the table, 3 still rejected/);
+  await sees(page, /0 records of\s+orders.placed\s+added to the table, 3 still rejected/);
   await press('Pause');
   await press('Resume');
-  await sees(page, 'goes on');
+  await sees(page, 'has resumed');
   await page.getByRole('link', { name: 'the column is long' }).press('Enter');
   await sees(page, '1,940.00');
 });
@@ -57,7 +57,7 @@ it('has no buttons when it is read-only, and says why an export fails', async ()
   expect(await page.getByRole('button', { name: /Pause|Try again|Export/ }).count()).toBe(0);
   rmSync(join(folder, 'lake/kafka/orders.placed'), { recursive: true });
   await write('orders.placed', '{"total":13}');
-  await sees(page, /1 export fails[\s\S]*cannot be exported/);
+  await sees(page, /1 export failing[\s\S]*cannot be exported/);
   await lookOver(page, 'lake-failing');
 });
 

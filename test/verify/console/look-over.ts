@@ -8,7 +8,7 @@ const SIZES = [
   { width: 1440, height: 900 },
 ];
 
-/** Checks what is true of every page at three widths, by day and by night, and leaves a screenshot of each. */
+/** Checks a page's layout and accessibility at three widths in both themes, and saves a screenshot of each. */
 export async function lookOver(page: Page, name: string): Promise<void> {
   for (const [colorScheme, time] of [
     ['dark', 'night'],
@@ -42,13 +42,14 @@ async function flaws(): Promise<string[]> {
   };
 
   if (document.documentElement.scrollWidth > innerWidth) found.add('It scrolls sideways');
-  if (/\b(undefined|NaN|Infinity)\b|\[object/.test(document.body.innerText)) found.add('It shows a value that is none');
+  if (/\b(undefined|NaN|Infinity)\b|\[object/.test(document.body.innerText))
+    found.add('It shows undefined, NaN, Infinity or [object]');
   if (all('tr').length > 400) found.add('It has rows that are far out of view');
   for (const cell of all('th, td.r, td.nw'))
     if (cell.scrollWidth > cell.clientWidth + 1) found.add(`"${cell.innerText}" does not fit`);
   for (const control of all('a, button, input, select, textarea')) {
     const name = control.ariaLabel || (control.closest('label') ?? control).innerText;
-    if (!name || control.tabIndex < 0) found.add(`${control.outerHTML} has no name, or is out of reach of Tab`);
+    if (!name || control.tabIndex < 0) found.add(`${control.outerHTML} has no name, or cannot be reached with Tab`);
   }
   for (const element of all('body *')) {
     if (![...element.childNodes].some((node) => node instanceof Text && node.data.trim() !== '')) continue;

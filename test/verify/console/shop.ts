@@ -1,4 +1,4 @@
-/** What a small shop does with a cluster: orders come in, and the application that bills them fails on one. */
+/** A sample workload: a shop produces orders, and its billing consumer fails on one of them. */
 import kafkajs from 'kafkajs';
 import { commitOffsets } from '../../../src/client/group-positions.ts';
 import type { KafkaClient } from '../../../src/client/kafka-client.ts';
@@ -56,7 +56,7 @@ export class Shop {
         if (group !== 'billing-worker' || partition !== POISON.partition) return;
         if (typeof JSON.parse(`${message.value}`).total !== 'number') {
           pause();
-          throw new Error('The total is no number');
+          throw new Error('The total is not a number');
         }
         this.billed.push(Number(message.offset));
       },
@@ -110,7 +110,7 @@ export function order(number: number, timeMs: number) {
   };
 }
 
-/** Empty ones with one partition and one copy. Gives their names. */
+/** Creates empty topics with one partition and one replica, and returns their names. */
 export async function createShopTopics(client: KafkaClient, length: number): Promise<string[]> {
   const names = Array.from({ length }, (_, i) => `shop-${1000 + i}.orders`);
   const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }));

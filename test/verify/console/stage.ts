@@ -1,4 +1,4 @@
-/** A cluster of cluster.sh with its console, and Chromium to look at it. */
+/** Test fixture: a cluster.sh cluster, its console, and Chromium. */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -16,18 +16,18 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const FLOTILLA = join(ROOT, 'dist/src/flotilla.cjs');
 
 export class Stage {
-  /** Of the console that cluster.sh started. */
+  /** The console that cluster.sh started. */
   url = '';
   bootstrap = '';
   directory = '';
-  /** As the admin, where there are users. */
+  /** Authenticated as admin on a secure cluster. */
   client!: KafkaClient;
   #environment = process.env;
   #browser: Browser | undefined;
   readonly #consoles: ChildProcess[] = [];
   readonly #mishaps: string[] = [];
 
-  /** For the tests of a file or a `describe`. Each fails on an error in a page, or a request that leaves the console. */
+  /** Shared by a file or `describe`. A test fails on any page error, or on a request to another origin. */
   constructor(...startArguments: string[]) {
     beforeAll(() => this.#start(startArguments));
     afterEach(async () => {
@@ -45,7 +45,7 @@ export class Stage {
     return this.#run(FLOTILLA, words);
   }
 
-  /** Another one, by `flotilla console`. */
+  /** Starts an additional console with `flotilla console`. */
   async startConsole(...flags: string[]): Promise<{ url: string; child: ChildProcess }> {
     const child = spawn(FLOTILLA, ['console', '--port', '0', ...flags], {
       env: this.#environment,
@@ -55,7 +55,7 @@ export class Stage {
     return { url: /http\S+/.exec(`${await once(child.stdout, 'data')}`)![0], child };
   }
 
-  /** In a window of its own, without cookies or cache. */
+  /** Opens a new window, without cookies or cache. */
   async open(href: string, url = this.url): Promise<Page> {
     const page = await (
       await this.#browser!.newContext({ viewport: { width: 1440, height: 900 }, baseURL: url })
@@ -85,7 +85,7 @@ export class Stage {
     this.url = /console +(http\S+)/.exec(await this.cluster('start', ...startArguments))![1]!;
     this.client = createClient({ bootstrapServer: parseEndpoints(this.bootstrap), timeout: 60, commandConfig });
     this.#browser = await chromium.launch({
-      // Where there is none, an imitation of a graphics card costs more than the pages.
+      // Without a GPU, emulating one costs more than rendering the pages.
       args: ['--disable-gpu'],
       executablePath: `${execFileSync('sh', ['-c', 'command -v chromium'])}`.trim(),
     });

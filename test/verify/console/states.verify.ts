@@ -19,7 +19,7 @@ const LONG_TOPIC = `${'north-coast.warehouse-automation.'.repeat(7)}retry.0`;
 const ODD_GROUP = `</script><b>$& ${'a/../'.repeat(30)}`;
 
 const EXPECTED: Record<PageName, Expected> = {
-  overview: { empty: 'wait for a first record', normal: /has been stuck.*yesterday/s, huge: /29\d others/ },
+  overview: { empty: 'ready for a first record', normal: /has been stuck.*yesterday/s, huge: /29\d others/ },
   problems: { empty: 'Nothing needs you', normal: 'If nothing is done', huge: 'Checked at' },
   topics: { empty: 'There are no topics yet', normal: 'stuck', huge: /1,00\d topics/ },
   topic: {
@@ -36,7 +36,7 @@ const EXPECTED: Record<PageName, Expected> = {
     normal: 'of JSON',
     huge: '1 MB of JSON',
   },
-  groups: { empty: 'with its first reader', normal: '1 is stuck', huge: /30\d groups/ },
+  groups: { empty: 'when a consumer starts', normal: '1 is stuck', huge: /30\d groups/ },
   group: {
     query: { name: 'billing-worker' },
     hugeQuery: { name: ODD_GROUP },
@@ -89,7 +89,7 @@ describe('with a shop', () => {
     await stage.cluster('pause', '1', '2', '3');
     try {
       for (const { name, page, last } of pages) {
-        await sees(page, /No broker has answered since .*\s+What you see was true then/);
+        await sees(page, /No broker has responded since .*\s+Showing the last known data/);
         expect(await page.locator('h2').allInnerTexts()).toEqual(expect.arrayContaining(last));
         await lookOver(page, `${name}-error`);
       }
@@ -137,7 +137,7 @@ describe('huge', () => {
 
   everyPage('huge');
 
-  it('walks through a table of which only the rows in view exist', async () => {
+  it('navigates a virtualized table by keyboard', async () => {
     const page = await stage.open('/topics');
     await sees(page, EXPECTED.topics.huge);
     for (let row = 0; row < 60; row++) await page.keyboard.press('j', { delay: 20 });

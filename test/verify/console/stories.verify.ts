@@ -1,4 +1,4 @@
-/** What people do with the console, by keyboard. */
+/** End-to-end console workflows, driven by keyboard. */
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
@@ -61,7 +61,7 @@ describe('an open cluster', () => {
     expect(await page.evaluate(() => getComputedStyle(document.body).backgroundColor)).toBe('rgb(14, 22, 27)');
   });
 
-  it('shows markup as text, bytes as bytes, and a large value in part until all is asked for', async () => {
+  it('shows markup as text and binary data as bytes, and truncates a large value until it is expanded', async () => {
     const markup = '<img src="x" onerror="document.title=1"></script><b>held</b>';
     const large = `{"lines":[${'{"id":9223372036854775807},'.repeat(37_000)}"the end"]}`;
     await createTopic(stage.client, 'odd', { partitions: 1 });
@@ -89,7 +89,7 @@ describe('an open cluster', () => {
     await page.getByLabel('The record').waitFor({ state: 'detached' });
   });
 
-  it('goes on with a search, says "no record" only at its end, and loses nothing while live is stopped', async () => {
+  it('resumes a search, reports "no record" only at the end, and misses nothing while live view is paused', async () => {
     const producer = await topicOfOrders('searched', 150);
     const page = await stage.open('/messages?topic=searched');
     await sees(page, /Searched back to .*: 100 of 150 records/);
@@ -109,7 +109,7 @@ describe('an open cluster', () => {
     await lookOver(page, 'story-live');
   });
 
-  it('creates a topic and takes that back, writes a record, and deletes only when the name is typed', async () => {
+  it('creates a topic and undoes it, writes a record, and deletes only when the name is typed', async () => {
     const page = await stage.open('/topics');
     await find(page, 'Create a topic');
     await page.keyboard.type('brief!\n');
@@ -119,7 +119,7 @@ describe('an open cluster', () => {
     await page.keyboard.press('Enter');
     await sees(page, 'Topic brief created');
     await page.keyboard.press('u');
-    await sees(page, 'Taken back');
+    await sees(page, 'Undone');
     expect(await stage.flotilla('topics', 'list')).not.toContain('brief');
 
     await press(page, 'Create a topic…');
@@ -140,7 +140,7 @@ describe('an open cluster', () => {
     expect(await stage.flotilla('topics', 'list')).not.toContain('brief');
   });
 
-  it('says what a reset and a shorter retention cost before it does them', async () => {
+  it('previews the effect of an offset reset and of a shorter retention', async () => {
     await topicOfOrders('costly', 60);
     await commitOffsets(stage.client, 'late', [{ topic: 'costly', partition: 0, offset: 4 }]);
     const page = await stage.open('/group?name=late#reset');
@@ -150,7 +150,7 @@ describe('an open cluster', () => {
     expect(await stage.flotilla(...command)).toContain('costly');
     expect(await committedOffsets(stage.client, 'late')).toMatchObject([{ offset: 4 }]);
     await press(page, 'Read 4 records again');
-    await sees(page, 'late goes on at offset 0');
+    await sees(page, 'late resumes at offset 0');
     expect(await committedOffsets(stage.client, 'late')).toMatchObject([{ offset: 0 }]);
 
     await find(page, 'costly');
@@ -174,31 +174,31 @@ describe('an open cluster', () => {
     await sees(page, /60 of 60 records.*retention check\s+all of them/s);
   });
 
-  it('drains a broker and takes that back, and goes on when its only bootstrap server is killed', async () => {
+  it('drains a broker and undoes it, and keeps working when its only bootstrap server is killed', async () => {
     const page = await stage.open('/brokers?id=2', (await stage.startConsole()).url);
     await press(page, 'Drain broker 2…');
     await press(page, 'Drain broker 2');
-    await sees(page, 'Broker 2 hands its partitions');
+    await sees(page, 'Broker 2 is handing over its partitions');
     await sees(page, 'It is being drained');
     await page.keyboard.press('u');
     await sees(page, 'Drain broker 2…');
     await stage.cluster('kill', '1');
-    await sees(page, /2 of 3 up.*No: \d+ partitions would take no writes/s);
+    await sees(page, /2 of 3 up.*No: \d+ partitions would reject writes/s);
     await page.keyboard.type('go');
-    await sees(page, /Broker 1 \S+ is away.*Partitions led by 2 brokers take no records if/s);
+    await sees(page, /Broker 1 \S+ is offline.*Partitions led by 2 brokers will reject writes if/s);
     await screenshot(page, 'story-broker-away');
     await stage.cluster('restart', '1');
     await sees(page, 'Broker 1 is back');
   });
 
-  it('offers no change when read-only, and keeps its page when the console ends', async () => {
+  it('offers no changes when read-only, and keeps the page when the console exits', async () => {
     await topicOfOrders('guarded', 1);
     const { url, child } = await stage.startConsole('--read-only');
     const page = await stage.open('/topic?name=guarded', url);
     await sees(page, 'retention.ms');
     expect(await page.getByRole('button').filter({ hasText: '…' }).count()).toBe(0);
     child.kill();
-    await sees(page, /The console has not answered since.*retention\.ms/s);
+    await sees(page, /The console has not responded since.*retention\.ms/s);
     await expect.poll(() => child.exitCode, { timeout: 10_000 }).toBe(0);
   });
 
@@ -207,7 +207,7 @@ describe('an open cluster', () => {
     await stage.cluster('stop');
     const { port } = new URL(stage.url);
     await stage.startConsole('--port', port);
-    await expect(stage.flotilla('console', '--port', port)).rejects.toThrow('is taken: give another --port');
+    await expect(stage.flotilla('console', '--port', port)).rejects.toThrow('is in use: choose another --port');
     const [, url = ''] = /console +(\S+)/.exec(await stage.cluster('start'))!;
     expect(url).not.toBe(stage.url);
     expect(await stage.cluster('status')).toContain(url);
@@ -218,7 +218,7 @@ describe('an open cluster', () => {
 describe('a secure cluster', () => {
   const stage = new Stage('--secure', '--nodes', '1');
 
-  it('shows nothing before a login, and then does what the rights of that user allow', async () => {
+  it("shows nothing before login, and then applies the user's permissions", async () => {
     const { alice: password } = JSON.parse(readFileSync(`${stage.directory}/secure/passwords.json`, 'utf8'));
     await createTopic(stage.client, 'secret');
     await (await Producer.open(stage.client, 'secret')).send([order(0, Date.now())]);
@@ -226,7 +226,7 @@ describe('a secure cluster', () => {
     expect(await page.content()).not.toContain('secret');
     await page.getByLabel('User').fill('alice');
     await page.getByLabel('Password').pressSequentially('wrong\n');
-    await sees(page, 'does not know this user with this password');
+    await sees(page, 'Wrong user name or password');
     await lookOver(page, 'story-login');
     await page.getByLabel('Password').fill(password);
     await page.keyboard.press('Enter');
@@ -234,7 +234,7 @@ describe('a secure cluster', () => {
     expect(await page.evaluate(() => document.cookie)).toBe('');
     await press(page, 'Delete…');
     await page.keyboard.type('secret\n');
-    await sees(page, 'your rights do not allow this');
+    await sees(page, 'you do not have permission');
     await page.keyboard.press('Escape');
     for (const entry of await page.locator('nav a').all()) {
       await entry.press('Enter');
@@ -242,6 +242,6 @@ describe('a secure cluster', () => {
       await screenshot(page, `few-rights-${await entry.locator('kbd').textContent()}`);
     }
     await press(page, 'Log out alice');
-    await sees(page, 'As a user of the cluster');
+    await sees(page, 'Use your cluster credentials');
   });
 });

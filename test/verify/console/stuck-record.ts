@@ -24,10 +24,10 @@ export async function skipStuckRecord(page: Page, shop: Shop, name: string): Pro
   expect(shop.billed.at(-1)).toBe(POISON.offset - 1);
 
   await shop.stop('billing-worker');
-  await sees(page, 'billing-worker goes on at offset 471');
+  await sees(page, 'billing-worker resumes at offset 471');
   await screenshot(page, `${name}-${++shots}`);
   await shop.start('billing-worker');
-  await sees(page, 'Keeps up');
+  await sees(page, 'Keeping up');
   await screenshot(page, `${name}-${++shots}`);
   expect(shop.billed.length).toBeGreaterThan(POISON.offset + 10);
   expect(shop.billed).toEqual(shop.billed.map((_, i) => (i < POISON.offset ? i : i + 1)));

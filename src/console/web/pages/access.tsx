@@ -12,13 +12,13 @@ import type { PageProps } from './page-props.ts';
 
 type Data = DataOf<'access'>;
 
-/** Sentences wrap, which the rows of a longer table cannot. */
+/** Longer tables are virtualized, and their rows cannot wrap. */
 const RIGHTS_SHOWN = 100;
 
 const RIGHTS: readonly Column<Right>[] = [
   { title: 'Who', class: 'wide', cell: ({ who }) => (who === undefined ? 'Everybody' : <Name text={who} />) },
   {
-    title: 'May do what',
+    title: 'Permissions',
     cell: ({ isDenied, may, on, target, host }) => (
       <>
         {isDenied ? <strong>{may}</strong> : may} {on} {target !== undefined && <code>{target}</code>}
@@ -46,7 +46,7 @@ const QUOTAS: readonly Column<NonNullable<Data['quotas']>[number]>[] = [
         <span key={kind}>
           {i > 0 && ', '}
           {name === null ? (
-            `each other ${kind}`
+            `any other ${kind}`
           ) : (
             <>
               {kind} <code>{name}</code>
@@ -76,24 +76,24 @@ export function Access({ data }: PageProps<'access'>) {
           quotas && counted(quotas.length, 'quota'),
         ]}
       />
-      <Section title="Today">
+      <Section title="Status">
         <Today {...data} />
       </Section>
       <div class="cols">
-        <Section title="Rights" aside={rights && 'What is denied stays denied, whatever else is allowed'}>
+        <Section title="ACLs" aside={rights && 'A deny rule overrides any allow rule'}>
           <Rights rights={rights} />
         </Section>
         <div>
-          <Section title="Quotas" aside="On each broker">
+          <Section title="Quotas" aside="Per broker">
             {!quotas && <Hidden right="see the settings of" />}
             {quotas?.length === 0 && (
               <p class="note">
-                No client is slowed down. <code>kafka-configs.sh</code> sets quotas.
+                No client is throttled. <code>kafka-configs.sh</code> sets quotas.
               </p>
             )}
             {!!quotas?.length && <Table columns={QUOTAS} rows={quotas} keyOf={(_, i) => i} />}
           </Section>
-          <Section title="Users" aside="With a password in the cluster">
+          <Section title="Users" aside="With SCRAM credentials">
             {!users && <Hidden right="see" />}
             {!!users?.length && <Table columns={USERS} rows={users} keyOf={({ name }) => name} />}
             {users && (
@@ -113,8 +113,8 @@ function Today({ rights, rules }: Data) {
   if (rights === null)
     return (
       <Verdict level="watch" title="Anyone who can connect may read, write and delete">
-        So decide who can: ask for a login, or listen on loopback or a private network. This console changes nothing
-        when it is started with <code>--read-only</code>.
+        To limit access, require a login, or listen on loopback or a private network. To block changes from this
+        console, start it with <code>--read-only</code>.
       </Verdict>
     );
   const { superUsers = [], isOpenWithoutAcl } = rules ?? {};
@@ -124,12 +124,12 @@ function Today({ rights, rules }: Data) {
     </>
   );
   return isOpenWithoutAcl ? (
-    <Verdict level="watch" title="What no rule names is open to everybody">
+    <Verdict level="watch" title="Anything without a rule is open to all">
       The brokers have <code>allow.everyone.if.no.acl.found=true</code>. {exempt}
     </Verdict>
   ) : (
-    <Verdict level="fine" title="Brokers check the rights of every client">
-      {isOpenWithoutAcl === false && 'What no rule allows is refused. '}
+    <Verdict level="fine" title="Brokers check every client's permissions">
+      {isOpenWithoutAcl === false && 'Access is denied by default. '}
       {exempt}
     </Verdict>
   );
@@ -154,7 +154,7 @@ function Rights({ rights }: Pick<Data, 'rights'>) {
   if (rights === null)
     return (
       <p class="note">
-        Brokers check rights once their files of properties set <code>authorizer.class.name</code>.
+        Brokers check permissions once their properties set <code>authorizer.class.name</code>.
       </p>
     );
   const named = rights.map((right) => ({ ...right, name: `${right.who ?? 'everybody'} ${right.target ?? ''}` }));
@@ -166,7 +166,7 @@ function Rights({ rights }: Pick<Data, 'rights'>) {
             <>
               <Table columns={RIGHTS} rows={rows.slice(0, RIGHTS_SHOWN)} keyOf={(_, i) => i} />
               {rows.length > RIGHTS_SHOWN && (
-                <p class="note">These are the first {RIGHTS_SHOWN}. The filter finds the others.</p>
+                <p class="note">These are the first {RIGHTS_SHOWN}. Filter to find the others.</p>
               )}
             </>
           )}

@@ -10,13 +10,13 @@ import { navigate } from '../shell/navigation.ts';
 interface Props {
   plan: AnswerOf<'planReset'>;
   isRunning: boolean;
-  /** The offsets stand still, so the plan will hold when the members stop. */
+  /** The offsets are not moving, so the plan will still be valid when the members stop. */
   canWait: boolean;
   setBusy(isBusy: boolean): void;
   done(): void;
 }
 
-/** The button of a dry run. Brokers take new offsets only while a group has no members. */
+/** The button that applies a dry run. Brokers accept an offset reset only while the group has no members. */
 export function ApplyReset({
   plan: { group, moves, members, skipped, repeated },
   isRunning,
@@ -71,7 +71,7 @@ export function ApplyReset({
     repeated > 0 && `${skipped > 0 ? 'read' : 'Read'} ${counted(repeated, 'record')} again`,
   ];
   const obstacle = moves.every(({ from, to }) => from === to)
-    ? 'The group is there already'
+    ? 'The group is already there'
     : isRunning && !canWait && 'Stop its members first. This page notices when they are gone';
   return (
     <>

@@ -24,10 +24,10 @@ function diskCell({ state, disk }: BrokerRow) {
     return (
       <span class="act-t">
         <Mark level="act" />
-        {state === 'away' ? 'away' : 'no answer'}
+        {state === 'away' ? 'offline' : 'no reply'}
       </span>
     );
-  if (disk === undefined) return <span class="calm">not known</span>;
+  if (disk === undefined) return <span class="calm">unknown</span>;
   return (
     <Bar
       share={disk.usedBytes / disk.totalBytes}

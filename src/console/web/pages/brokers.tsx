@@ -31,7 +31,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
     { title: 'Address', class: 'm', cell: ({ address = '' }) => <Name text={address} /> },
     brokers.some(({ rack }) => rack) && { title: 'Rack', class: 'w', width: 96, cell: ({ rack }) => rack },
     BROKER_COLUMNS.leads,
-    { title: 'Copies', class: 'r w', width: 64, cell: ({ copies }) => whole(copies) },
+    { title: 'Replicas', class: 'r w', width: 76, cell: ({ copies }) => whole(copies) },
     tellsLoad && {
       title: 'Load',
       cell: ({ cpuShare }) =>
@@ -70,7 +70,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
           tellsLoad && `version ${versions.join(' and ')}`,
         ]}
       />
-      <Section title="All brokers" aside={tellsLoad && 'A broker computes on one core, so load is of that core'}>
+      <Section title="All brokers" aside={tellsLoad && 'A broker runs on one core; load is its use of that core'}>
         <Table
           columns={columns.filter((column) => column !== false)}
           rows={brokers}
@@ -85,7 +85,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
           {chosen && <Stopping broker={chosen} isDraining={draining?.includes(chosen.id)} />}
           {older.length > 0 && (
             <Section
-              title={`Update to ${versions[0]}`}
+              title={`Upgrade to ${versions[0]}`}
               aside={`${up.length - older.length} of ${up.length} done`}
               class="steps"
             >
@@ -96,7 +96,7 @@ export function Brokers({ data }: PageProps<'brokers'>) {
                   older.map(({ id }) => id),
                   10,
                 )}
-                . <code>flotilla upgrade</code> restarts one after the other, each when the rest can do without it.
+                . <code>flotilla upgrade</code> restarts them one at a time, each when it is safe.
               </p>
             </Section>
           )}
@@ -111,12 +111,12 @@ function Disk({ id, disk, used, largest }: Chosen) {
   if (disk === undefined)
     return (
       <Section title={title}>
-        <p class="note">It does not answer, or you may not describe the cluster.</p>
+        <p class="note">It is not responding, or you lack DESCRIBE on the cluster.</p>
       </Section>
     );
   const { usedBytes, limitBytes, growth, fullInMs, isAlarming } = disk;
   const known = used.values.length;
-  // The forecast goes on until the disk is full, but takes no more than a third of the chart.
+  // The forecast extends until the disk is full, but takes at most a third of the chart.
   const ahead = fullInMs === undefined ? 0 : Math.ceil(Math.min(known / 2, fullInMs / used.stepMs));
   const values = [...used.values, ...new Array<null>(ahead).fill(null)];
   const forecast = values.map((_, i) =>
@@ -169,9 +169,9 @@ function Stopping({ broker, isDraining }: { broker: BrokerRow; isDraining: boole
   const stopped = counted(dependent, 'partition');
   const verdict =
     state !== 'up'
-      ? 'It does not answer'
+      ? 'It is unresponsive'
       : dependent > 0
-        ? `No: ${stopped} would take no writes`
+        ? `No: ${stopped} would reject writes`
         : leavesTooFew
           ? 'No: too few brokers would be left'
           : 'Yes, without an outage';
@@ -183,7 +183,7 @@ function Stopping({ broker, isDraining }: { broker: BrokerRow; isDraining: boole
           <h3>{verdict}</h3>
           <p>
             It leads {whole(leads)} of the {counted(copies, 'partition')} that it holds.{' '}
-            {dependent > 0 ? `Too few other copies of ${stopped} are in sync.` : 'Enough other copies are in sync.'}
+            {dependent > 0 ? `Too few other replicas of ${stopped} are in sync.` : 'Enough other replicas are in sync.'}
             {isDraining && ' It is being drained, and gets no new partitions.'}
           </p>
           {isDraining !== undefined && (
@@ -209,7 +209,7 @@ function Drain({ id: broker, copies, immovable, isDraining }: BrokerRow & { isDr
       <p>
         {isDraining
           ? 'It gets partitions again.'
-          : 'Its partitions are copied to the other brokers, so that it can leave for good. A restart does not need this.'}
+          : 'Its replicas move to the other brokers, so that you can remove it. A restart does not need this.'}
       </p>
       <Effects
         of={
@@ -217,7 +217,7 @@ function Drain({ id: broker, copies, immovable, isDraining }: BrokerRow & { isDr
             ? { 'Partitions that it still holds': whole(copies) }
             : {
                 'Partitions that move': whole(copies - immovable),
-                'Partitions that stay, as all others have them already': whole(immovable),
+                'Partitions that stay (already on all other brokers)': whole(immovable),
               }
         }
       />

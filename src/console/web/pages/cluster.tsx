@@ -17,7 +17,7 @@ import type { PageProps } from './page-props.ts';
 type Data = DataOf<'cluster'>;
 type Raft = NonNullable<Data['raft']>;
 
-/** So many partitions fit on any screen. */
+/** This many partitions fit on any screen. */
 const UNFILTERED_MAX = 250;
 const NEW_MS = 5000;
 
@@ -57,11 +57,11 @@ export function Cluster({ data }: PageProps<'cluster'>) {
         facts={[
           raft &&
             (raft.metadata ? (
-              `broker ${raft.metadata.leader} leads the metadata, term ${raft.metadata.term}`
+              `broker ${raft.metadata.leader} is the controller, term ${raft.metadata.term}`
             ) : (
-              <span class="act-t">the metadata has no leader</span>
+              <span class="act-t">there is no controller</span>
             )),
-          catchingUp > 0 && `${counted(catchingUp, 'copy catches', 'copies catch')} up`,
+          catchingUp > 0 && `${counted(catchingUp, 'replica')} catching up`,
           raft && lastElection(raft),
         ]}
       />
@@ -85,11 +85,11 @@ export function Cluster({ data }: PageProps<'cluster'>) {
           {raft ? (
             <Story {...raft} />
           ) : (
-            <Section title="As it happens">
+            <Section title="Live events">
               <p class="note">
                 {data.isFlotilla
-                  ? 'No broker tells of its elections. They tell only users who may see the cluster.'
-                  : 'Only Flotilla brokers tell of their elections and catch-ups.'}
+                  ? 'No broker reports its elections. You need DESCRIBE on the cluster to see them.'
+                  : 'Only Flotilla brokers report elections and catch-ups.'}
               </p>
             </Section>
           )}
@@ -109,7 +109,7 @@ export function Cluster({ data }: PageProps<'cluster'>) {
               aside={catchingUp > catchUps.length && `${catchUps.length} of ${whole(catchingUp)}`}
             >
               {catchingUp === 0 ? (
-                <p class="note">No copy is catching up.</p>
+                <p class="note">No replica is catching up.</p>
               ) : (
                 <Table columns={CATCH_UPS} rows={catchUps} keyOf={(_, i) => i} />
               )}
@@ -135,8 +135,8 @@ function Story({ elections, log, witness, sinceMs, nowMs }: Raft) {
           hasBars
         />
       </Section>
-      <Section title="As it happens" aside={`As broker ${witness} sees it`} class="after">
-        {log.length === 0 && <p class="note">No election, and no broker lost, since {moment(sinceMs)}.</p>}
+      <Section title="Live events" aside={`As broker ${witness} sees it`} class="after">
+        {log.length === 0 && <p class="note">No elections or broker failures since {moment(sinceMs)}.</p>}
         <ol class="log" aria-live="polite">
           {log.map(({ number, atMs, text }) => (
             <li key={number} class={nowMs - atMs < NEW_MS ? 'new' : undefined}>
@@ -158,7 +158,7 @@ function brokerColumns(raft: Raft | undefined): Column<Data['brokers'][number]>[
       title: 'Broker',
       cell: ({ id }) => (
         <>
-          <Pennant id={id} /> {id === raft?.metadata?.leader && <small>metadata</small>}
+          <Pennant id={id} /> {id === raft?.metadata?.leader && <small>controller</small>}
         </>
       ),
     },
@@ -166,7 +166,8 @@ function brokerColumns(raft: Raft | undefined): Column<Data['brokers'][number]>[
     {
       title: raft ? `Last heard by ${raft.witness}` : 'State',
       cell({ id, isGone, heardAgoMs }) {
-        if (isGone) return <span class="act-t">gone{heardAgoMs !== undefined && ` for ${duration(heardAgoMs)}`}</span>;
+        if (isGone)
+          return <span class="act-t">offline{heardAgoMs !== undefined && ` for ${duration(heardAgoMs)}`}</span>;
         if (heardAgoMs === undefined) return id === raft?.witness ? '–' : 'up';
         return `${heardAgoMs < 1000 ? `${heardAgoMs} ms` : duration(heardAgoMs)} ago`;
       },
@@ -176,9 +177,9 @@ function brokerColumns(raft: Raft | undefined): Column<Data['brokers'][number]>[
 
 function verdict({ partitions, leaderless, brokers }: Data): string {
   const gone = brokers.filter(({ isGone }) => isGone).length;
-  const absence = gone === 0 ? '' : `, ${spelled(gone).toLowerCase()} ${gone === 1 ? 'broker is' : 'brokers are'} gone`;
+  const absence = gone === 0 ? '' : `, ${spelled(gone).toLowerCase()} ${gone === 1 ? 'broker' : 'brokers'} offline`;
   if (leaderless > 0) return `${counted(leaderless, 'partition has', 'partitions have')} no leader${absence}`;
-  const led = ['There are no partitions yet', 'The one partition has a leader'][partitions];
+  const led = ['There are no partitions yet', 'The only partition has a leader'][partitions];
   return `${led ?? `All ${whole(partitions)} partitions have a leader`}${absence}`;
 }
 

@@ -28,13 +28,13 @@ export function CreateTopic() {
       <div class="fields">
         <Field label="Name: letters, digits, dots, - and _" value={topic} set={setTopic} />
         <Field
-          label="Partitions: as many as readers should work at once. More can be added, none taken away"
+          label="Partitions: one per parallel consumer. You can add more later, but not remove any"
           type="number"
           value={partitions}
           set={setPartitions}
         />
         <Choice
-          label="Kept for"
+          label="Retention"
           value={retentionMs}
           set={setRetentionMs}
           of={[['', "The cluster's default"], ...RETENTIONS]}

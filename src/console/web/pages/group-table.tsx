@@ -58,7 +58,7 @@ const COLUMNS: readonly (Column<GroupRow> & { isDetail?: true })[] = [
 interface Props {
   groups: readonly GroupRow[];
   isBrief?: boolean;
-  /** What they read goes without saying. */
+  /** Hides the topic column. */
   areOfOneTopic?: boolean;
 }
 
@@ -99,11 +99,11 @@ export function Outlook({ outlook, level }: GroupRow) {
       );
     default:
       return {
-        'falls-behind': 'Falls further behind',
+        'falls-behind': 'Falling behind',
         behind: 'Behind',
-        checking: 'Checking whether it moves',
-        'keeps-up': 'Keeps up',
-        'no-offsets': 'Has committed nothing',
+        checking: 'Checking its progress',
+        'keeps-up': 'Keeping up',
+        'no-offsets': 'No committed offsets',
       }[outlook.kind];
   }
 }

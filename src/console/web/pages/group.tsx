@@ -27,9 +27,9 @@ export function Group({ data, query }: PageProps<'group'>) {
     >
       <Effects
         of={{
-          'Offsets forgotten in': listed(data.topics) || 'no topic',
-          'Records that it has not read': short(lag),
-          'Its next reader begins at': 'its auto.offset.reset',
+          'Offsets deleted for': listed(data.topics) || 'no topic',
+          'Unread records': short(lag),
+          'A new consumer starts at': 'its auto.offset.reset',
         }}
       />
     </DeleteDialog>
@@ -44,8 +44,8 @@ export function Group({ data, query }: PageProps<'group'>) {
             <Outlook {...data} />
           </b>,
           `${counted(lag, 'record')} behind`,
-          members === 0 ? 'goes on when its application starts' : members && counted(members, 'member'),
-          `led by broker ${data.coordinator}`,
+          members === 0 ? 'resumes when its application starts' : members && counted(members, 'member'),
+          `coordinator: broker ${data.coordinator}`,
         ]}
       >
         {canReset && (
@@ -118,7 +118,7 @@ function Partitions({ partitions, lag: total }: DataOf<'group'>) {
           cell: ({ member = '' }) => <Name text={member} />,
           sortBy: ({ member = '' }) => member,
         },
-        { title: 'Where', class: 'w sub', width: 120, cell: ({ host }) => host },
+        { title: 'Host', class: 'w sub', width: 120, cell: ({ host }) => host },
         {
           title: 'Behind',
           class: 'r',
@@ -139,7 +139,7 @@ function Partitions({ partitions, lag: total }: DataOf<'group'>) {
           cell: ({ lag = 0, isStuck }) => <Bar share={lag / total} level={isStuck ? 'act' : 'fine'} />,
         },
         {
-          title: 'Offset now',
+          title: 'Committed',
           class: 'r m',
           width: 120,
           cell: (row) =>

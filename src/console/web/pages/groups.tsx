@@ -6,8 +6,8 @@ import { GroupTable } from './group-table.tsx';
 import type { PageProps } from './page-props.ts';
 
 const FACTS = [
-  [['keeps-up'], 'keeps up', 'keep up'],
-  [['catches-up'], 'catches up', 'catch up'],
+  [['keeps-up'], 'keeping up', 'keeping up'],
+  [['catches-up'], 'catching up', 'catching up'],
   [['checking', 'behind', 'falls-behind'], 'is behind', 'are behind'],
   [['no-offsets'], 'has committed nothing', 'have committed nothing'],
   [['no-members'], 'has no members', 'have no members'],
@@ -31,9 +31,9 @@ await consumer.subscribe({ topics: ['${someTopic}'] });
 await consumer.run({ eachMessage: async ({ message }) => console.log(message) });`;
   return (
     <>
-      <Head title="Groups" facts={[groups.length === 0 && 'Nobody reads yet', ...facts]} />
+      <Head title="Groups" facts={[groups.length === 0 && 'No consumers yet', ...facts]} />
       {groups.length === 0 ? (
-        <Empty title="A group appears here with its first reader">
+        <Empty title="Groups appear here when a consumer starts">
           <Code text={program} />
         </Empty>
       ) : (

@@ -124,7 +124,7 @@ export const TIERS: readonly Column<Data['tiers'][number]>[] = [
     cell: ({ localBytes, storedBytes }) => <Bar share={localBytes / (localBytes + storedBytes)} />,
   },
   {
-    title: 'Waits for upload',
+    title: 'Awaiting upload',
     class: 'r m',
     width: 128,
     cell: ({ waitingBytes }) => sizeText(waitingBytes),
@@ -132,7 +132,7 @@ export const TIERS: readonly Column<Data['tiers'][number]>[] = [
   },
 ];
 
-/** Changes the cluster at once. */
+/** Applies its change without confirmation. */
 function RowButton({ text, run }: { text: string; run(): Promise<void> }) {
   const [isBusy, setBusy] = useState(false);
   async function press(): Promise<void> {

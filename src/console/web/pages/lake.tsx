@@ -17,7 +17,7 @@ import type { PageProps } from './page-props.ts';
 type Data = DataOf<'lake'>;
 
 const TITLE = 'Lake and tiering';
-/** Exports tend to fail together, and for one reason. */
+/** Exports tend to fail together, for the same reason. */
 const PROBLEMS_SHOWN = 3;
 const MODES = [
   ['raw', 'Key, value and headers as they are'],
@@ -34,7 +34,7 @@ export function Lake({ data }: PageProps<'lake'>) {
           title={
             data.isForbidden
               ? 'Shown only to users who may see the cluster'
-              : 'Only Flotilla brokers tell of tables and tiers'
+              : 'Only Flotilla brokers report tables and tiers'
           }
         />
       </>
@@ -50,7 +50,7 @@ export function Lake({ data }: PageProps<'lake'>) {
           exports.length === 0
             ? 'no topic is exported'
             : `${counted(exports.length, 'topic is', 'topics are')} exported, ${exports.length > 1 ? 'the slowest ' : ''}${duration(Math.max(...exports.map(({ lagMs }) => lagMs)))} behind`,
-          failing > 0 && <span class="act-t">{counted(failing, 'export fails', 'exports fail')}</span>,
+          failing > 0 && <span class="act-t">{counted(failing, 'export failing', 'exports failing')}</span>,
           rejected > 0 && (
             <span class="watch-t">
               {!isCounted && 'at least '}
@@ -58,7 +58,7 @@ export function Lake({ data }: PageProps<'lake'>) {
             </span>
           ),
           tiers.length > 0 && `${sizeText(sum(tiers, ({ storedBytes }) => storedBytes))} in the object store`,
-          unheard.length > 0 && <span class="watch-t">broker {listed(unheard)} did not answer</span>,
+          unheard.length > 0 && <span class="watch-t">broker {listed(unheard)} did not respond</span>,
         ]}
       >
         {exportable.length > 0 && (
@@ -73,14 +73,14 @@ export function Lake({ data }: PageProps<'lake'>) {
       {exports.length > 0 && <Rejects {...data} />}
       <Section
         title="Older records in the object store"
-        aside={tiers.length > 0 && 'Readers see one topic. Sizes are of one copy'}
+        aside={tiers.length > 0 && 'Consumers see one topic. Sizes per replica'}
       >
         {tiers.length > 0 ? (
           <Table columns={TIERS} rows={tiers} keyOf={({ topic }) => topic} />
         ) : (
           <>
             <p class="note">
-              No topic is tiered. Where brokers have <code>remote.storage.url</code>, this keeps one day on their disks
+              No topic is tiered. If the brokers set <code>remote.storage.url</code>, this keeps one day on their disks
               and the rest in the store:
             </p>
             <Command
@@ -99,7 +99,7 @@ function Exports({ exports, hasLake }: Data) {
       <>
         <p class="note">
           An exported topic is also an Apache Iceberg table, with each record once.{' '}
-          {hasLake ? 'To export one:' : 'First each broker needs a place for tables in its file of properties:'}
+          {hasLake ? 'To export one:' : "First set a warehouse location in each broker's properties:"}
         </p>
         {hasLake ? (
           <Command words={['topics', 'alter', 'TOPIC', 'iceberg.enable=true']} />
@@ -127,7 +127,7 @@ function Exports({ exports, hasLake }: Data) {
 function Rejects({ exports, rejects }: Data) {
   const uncounted = exports.filter(({ rejected, rejectsError }) => rejected === undefined || rejectsError);
   return (
-    <Section title="Rejected records" aside="They wait in a table of their own; the export goes on without them">
+    <Section title="Rejected records" aside="Kept in a dead-letter table; the export continues without them">
       {rejects.length > 0 && <Table columns={REJECTS} rows={rejects} keyOf={({ topic, reason }) => topic + reason} />}
       {rejects.length + uncounted.length === 0 && <p class="note">None are waiting.</p>}
       {uncounted.length > 0 && (
@@ -151,7 +151,7 @@ function ExportTopic({ topics }: { topics: readonly string[] }) {
     >
       <div class="fields">
         <Choice label="Topic" value={topic} set={setTopic} of={topics.map((name) => [name, name])} />
-        <Choice label="What a row has; it stays so once the table exists" value={mode} set={setMode} of={MODES} />
+        <Choice label="Row format; fixed once the table exists" value={mode} set={setMode} of={MODES} />
       </div>
       <Command words={['topics', 'alter', { operand: topic }, 'iceberg.enable=true', `iceberg.mode=${mode}`]} />
     </Dialog>

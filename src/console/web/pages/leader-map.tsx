@@ -21,12 +21,12 @@ const BANDS_MAX = 5;
 const COLUMN_WIDTHS = [24, 16, 12, 9];
 const NARROW_COLUMN = 5;
 
-/** Each with its word, and the top and height of the boxes that draw it. */
+/** Each role's label, and the tops and height of the boxes that draw it. */
 const ROLES: Readonly<Record<Role, { word: string; tops: readonly number[]; height: number }>> = {
   L: { word: 'leads', tops: [2], height: 13 },
   f: { word: 'follows', tops: [6], height: 5 },
-  c: { word: 'catches up', tops: [2, 6, 10, 14], height: 2 },
-  d: { word: 'is gone', tops: [4.5], height: 8 },
+  c: { word: 'is syncing', tops: [2, 6, 10, 14], height: 2 },
+  d: { word: 'is offline', tops: [4.5], height: 8 },
   n: { word: 'is the new leader', tops: [2], height: 13 },
   x: { word: 'has no leader', tops: [6], height: 5 },
 };
@@ -107,7 +107,7 @@ export function LeaderMap({ topics, brokers }: { topics: Readonly<Data['topics']
 interface BandProps {
   cells: readonly Cell[];
   brokers: Data['brokers'];
-  /** Of a column, and of all. */
+  /** `width` is for one column, and `room` for the whole band. */
   width: number;
   room: number;
   pointed: number;
@@ -125,7 +125,7 @@ function Band({ cells, brokers, width, room, pointed, point }: BandProps) {
     for (const [row, role] of [...roles].entries()) {
       if (role === ' ') continue;
       const { tops, height } = ROLES[role as Role];
-      // An outline lies on half pixels.
+      // Outlines are drawn on half pixels, to stay sharp.
       const inset = role === 'd' ? 1.5 : 1;
       paths[role] =
         (paths[role] ?? '') +

@@ -9,7 +9,7 @@ import { RecordList, type Stops } from './record-list.tsx';
 
 const KEPT = 500;
 
-/** A hidden page gets nothing. When it is back, it goes on where it stopped. */
+/** Pauses while the page is hidden, and then resumes where it stopped. */
 function useLive(selection: InputOf<'live'>) {
   const [report, setReport] = useState<LiveReport>();
   const [{ isOn, error }, setState] = useState<{ isOn: boolean; error?: string }>({ isOn: true });
@@ -27,7 +27,7 @@ function useLive(selection: InputOf<'live'>) {
           setReport({ ...news, rows, seen: seen + news.seen, matched: matched + news.matched }),
         );
       }
-      throw new Error('The console has ended the reading');
+      throw new Error('The console closed the stream');
     }
     run().catch(({ message }: Error) => abort.signal.aborted || setState({ isOn: false, error: message }));
     return () => {
@@ -53,12 +53,12 @@ export function LiveRecords({ selection, stops }: { selection: InputOf<'live'>; 
           <b>{isOn ? (report ? 'Live.' : 'Connecting.') : 'Stopped.'}</b>{' '}
           {selection.text && `${counted(matched, 'match', 'matches')} among `}
           {counted(seen, 'new record')}
-          {matched > KEPT && `, of which the newest ${KEPT} stay here`}
+          {matched > KEPT && `, showing the newest ${KEPT}`}
         </span>
         {matched > shownUpTo && <b class="watch-t">Paused, {whole(matched - shownUpTo)} new</b>}
-        <span class="m last">Point at the rows to pause</span>
+        <span class="m last">Hover over rows to pause</span>
         <button type="button" class="l" aria-keyshortcuts="Space" onClick={toggle}>
-          {isOn ? 'Stop' : 'Go on'}
+          {isOn ? 'Stop' : 'Resume'}
         </button>
       </div>
       <Refusal text={error} />

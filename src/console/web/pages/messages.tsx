@@ -14,7 +14,7 @@ import { SearchResults } from './search-results.tsx';
 const STARTS = { newest: 'Newest, backwards', time: 'A time…', offset: 'An offset…', oldest: 'Oldest' };
 
 export function Messages({ data, query }: PageProps<'messages'>) {
-  // The default topic goes into the address, or another one could take its place during a search.
+  // Put the default topic into the URL, or the default could change during a search.
   useEffect(() => {
     if (query.topic === undefined && data.topic !== undefined)
       navigate(link('messages', { ...query, topic: data.topic }), 'replaceState');
@@ -32,7 +32,7 @@ export function Messages({ data, query }: PageProps<'messages'>) {
   return <TopicMessages data={data} topic={data.topic} query={query} />;
 }
 
-/** The address holds the whole question, so that it can be passed on. */
+/** The URL holds the whole query, so that it can be shared. */
 function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic: string; query: Query }) {
   const { text = '', partition = '' } = query;
   const from = Object.hasOwn(STARTS, query.from ?? '') ? (query.from as keyof typeof STARTS) : 'newest';
@@ -66,7 +66,7 @@ function TopicMessages({ data, topic, query }: { data: DataOf<'messages'>; topic
           </>
         }
       >
-        <fieldset class="seg" aria-label="Way of reading">
+        <fieldset class="seg" aria-label="Mode">
           <button type="button" aria-pressed={!isLive} onClick={() => ask({ live: undefined })}>
             Search
           </button>

@@ -18,9 +18,9 @@ export function Overview({ data }: PageProps<'overview'>) {
   const up = brokers.filter(({ state }) => state === 'up').length;
   if (data.isEmpty) return <FirstRecord brokers={up} />;
   const writes = outage
-    ? 'The cluster does not answer.'
+    ? 'The cluster is unreachable.'
     : data.stopsWrites
-      ? 'Some writes are refused.'
+      ? 'Some writes are failing.'
       : 'Writes are safe.';
   const needs = counts.problems ? (
     <em>{needYou(counts.problems)}.</em>
@@ -44,7 +44,7 @@ export function Overview({ data }: PageProps<'overview'>) {
           </>
         }
         facts={[
-          `${outage ? 'Until then: ' : ''}${up} of ${counted(brokers.length, 'broker')} up`,
+          `${outage ? 'Last known: ' : ''}${up} of ${counted(brokers.length, 'broker')} up`,
           leaderless > 0 ? (
             <b key="leaderless" class="act-t">
               {counted(leaderless, 'partition')} without a leader
@@ -52,7 +52,7 @@ export function Overview({ data }: PageProps<'overview'>) {
           ) : (
             `${counted(data.partitions, 'partition')}, all with a leader`
           ),
-          lackingCopy > 0 ? `${whole(lackingCopy)} with a copy behind` : 'all copies in sync',
+          lackingCopy > 0 ? `${whole(lackingCopy)} under-replicated` : 'all replicas in sync',
         ]}
       />
       <div class="cols">
@@ -62,13 +62,13 @@ export function Overview({ data }: PageProps<'overview'>) {
               <ProblemList problems={problems} />
             </Section>
           )}
-          <Section title="Who lags" aside={<a href="/groups">All groups</a>}>
-            {groups.length === 0 ? <p class="note">No group reads yet.</p> : <GroupTable groups={groups} isBrief />}
+          <Section title="Consumer lag" aside={<a href="/groups">All groups</a>}>
+            {groups.length === 0 ? <p class="note">No consumers yet.</p> : <GroupTable groups={groups} isBrief />}
             {data.otherGroups > 0 && (
               <p class="note below">{counted(data.otherGroups, 'other is', 'others are')} no further behind.</p>
             )}
           </Section>
-          <Section title="Just happened" class="after">
+          <Section title="Recent events" class="after">
             {events.length === 0 && <p class="note">Nothing has changed while the console was open.</p>}
             <ol class="log">
               {events.map(({ atMs, text }) => (
@@ -139,7 +139,7 @@ await producer.send({ topic: 'first.topic', messages: [{ value: 'hello' }] });`;
   return (
     <div class="empty">
       <h1 class="say">
-        {spelled(brokers)} {brokers === 1 ? 'broker is up and waits' : 'brokers are up and wait'} for a first record.
+        {spelled(brokers)} {brokers === 1 ? 'broker is up and ready' : 'brokers are up and ready'} for a first record.
       </h1>
       <p>Any Kafka client works unchanged. With kafkajs:</p>
       <Code text={program} />
@@ -147,7 +147,7 @@ await producer.send({ topic: 'first.topic', messages: [{ value: 'hello' }] });`;
         Or <a href="/topics">create a topic</a> and type records into a terminal:
       </p>
       <Command words={['produce', 'first.topic']} />
-      <p class="note">This page changes by itself when the record is there.</p>
+      <p class="note">This page updates when the record arrives.</p>
     </div>
   );
 }

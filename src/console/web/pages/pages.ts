@@ -16,11 +16,11 @@ import { Topics } from './topics.tsx';
 export interface Page<Name extends PageName> {
   readonly title: string;
   readonly View: FunctionComponent<PageProps<Name>>;
-  /** Its place in the list of pages, and the letter that leads to it after `g`. */
+  /** Its section in the navigation, and the letter that opens it after `g`. */
   readonly rail?: { readonly section: number; readonly letter: string };
-  /** The page that is marked in that list instead. */
+  /** The navigation entry to highlight instead. */
   readonly under?: PageName;
-  /** For the bars that stand in while it loads. */
+  /** The layout of the loading skeleton. */
   readonly hasColumns?: boolean;
 }
 

@@ -30,7 +30,7 @@ export function ProblemList({ problems, isFull }: { problems: readonly Problem[]
               </h3>
               {line('Cause', cause)}
               {isFull && line('If nothing is done', consequence)}
-              {remedy && line('What helps', remedy)}
+              {remedy && line('What to do', remedy)}
               {offered.length > 0 && (
                 <div class="row">
                   {offered.map(({ text, href }, i) => (

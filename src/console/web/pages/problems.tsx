@@ -6,12 +6,12 @@ import { moment } from '../time.ts';
 import type { PageProps } from './page-props.ts';
 import { needYou, ProblemList } from './problem-list.tsx';
 
-const SECTIONS = { act: 'Needs you', watch: 'To be watched', fine: 'Good to know' };
+const SECTIONS = { act: 'Needs you', watch: 'To watch', fine: 'Good to know' };
 
 export function Problems({ data: { problems, solved, atMs, hasDoctor } }: PageProps<'problems'>) {
   const of = (wanted: string) => problems.filter(({ level }) => level === wanted);
   const watched = of('watch').length;
-  const checked = hasDoctor ? 'groups, and all that flotilla doctor checks' : 'brokers, leaders, copies and groups';
+  const checked = hasDoctor ? 'groups, and all that flotilla doctor checks' : 'brokers, leaders, replicas and groups';
   return (
     <>
       <Head
@@ -23,7 +23,7 @@ export function Problems({ data: { problems, solved, atMs, hasDoctor } }: PagePr
               '.'
             ) : (
               <>
-                , <span class="calm">{spelled(watched).toLowerCase()} to be watched.</span>
+                , <span class="calm">{spelled(watched).toLowerCase()} to watch.</span>
               </>
             )}
           </>

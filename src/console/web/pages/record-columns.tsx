@@ -7,7 +7,7 @@ export const keyOfRecord = ({ partition, offset }: RecordRow): string => `${part
 
 const MARKS_MAX = 200;
 
-/** `text` with marks where `sought` is in it. */
+/** Highlights `sought` in `text`. */
 export function marked(text: string, sought: string) {
   if (sought === '') return text;
   const parts = text.split(new RegExp(`(${sought.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'i'));

@@ -7,7 +7,7 @@ import { RecordPanel } from './record-panel.tsx';
 
 export type Stops = DataOf<'messages'>['stops'];
 
-/** A consumer that commits once for each poll stands up to so many records before the one that it fails on. */
+/** A consumer that commits once per poll may be failing up to this many records after its committed offset. */
 const POLL_RECORDS = 500;
 
 interface Props {
@@ -16,7 +16,7 @@ interface Props {
   sought: string;
   stops: Stops;
   opensFirst?: boolean;
-  /** Tells whether somebody points at the rows or reads one, so that they should stand still. */
+  /** Reports whether the user is hovering over the rows or reading one, so that live updates should pause. */
   hold?(isHeld: boolean): void;
 }
 
@@ -25,7 +25,7 @@ export function RecordList({ topic, rows, sought, stops, opensFirst, hold }: Pro
   const [isPointed, setPointed] = useState(false);
   useEffect(() => hold?.(isPointed || picked !== undefined), [isPointed, picked]);
   const columns = useMemo(() => Object.values(recordColumns(sought)), [sought]);
-  // Rows are keyed by their place: when records stream in, only texts change.
+  // Rows are keyed by index, so only their text changes when records stream in.
   return (
     <div class={picked && 'split'}>
       <div onPointerEnter={() => setPointed(true)} onPointerLeave={() => setPointed(false)}>

@@ -16,7 +16,7 @@ interface Props {
   topic: string;
   row: RecordRow;
   sought: string;
-  /** Those that stand at this record, or shortly before it. */
+  /** Groups that are stuck or stopped at this record, or shortly before it. */
   groups: readonly { group: string; offset: number; isStuck: boolean }[];
   close(): void;
 }
@@ -102,9 +102,9 @@ export function RecordPanel({ topic, row: { partition, offset, timeMs }, sought,
       )}
       {value?.isCut && (
         <div class="cut">
-          This is the beginning of {sizeText(value.bytes)}.
+          Showing the start of {sizeText(value.bytes)}.
           {isWhole ? (
-            ' Save has all of it.'
+            ' Save to get it all.'
           ) : (
             <button type="button" onClick={() => setWhole(true)}>
               Show all of it
@@ -126,7 +126,7 @@ function kindOf({ isText, text }: Excerpt): string {
 
 const COLOURED_PIECES = 12;
 
-/** In pieces, of which the browser lays out only those in view. */
+/** Splits the text, so that the browser lays out only the visible pieces. */
 function pieces(text: string, isJson: boolean, sought: string) {
   return text
     .match(/.{1,4000}(?:\n|$)|.{1,4000}/gsu)

@@ -20,14 +20,14 @@ const TARGETS = {
   skip: 'Skip a record',
   time: 'A time…',
   offset: 'An offset…',
-  latest: 'Newest: skip all that waits',
+  latest: 'Newest: skip all unread',
   earliest: 'Oldest: read all again',
 };
 
 const MOVES: readonly Column<Move>[] = [
   { title: 'Topic', class: 'm', width: 220, cell: ({ topic }) => <Name text={topic} /> },
   { title: 'Partition', class: 'r', width: 68, cell: ({ partition }) => partition },
-  { title: 'Offset now', class: 'r m', width: 120, cell: ({ from }) => (from === null ? 'none' : whole(from)) },
+  { title: 'Committed', class: 'r m', width: 120, cell: ({ from }) => (from === null ? 'none' : whole(from)) },
   { title: 'New offset', class: 'r', width: 120, cell: ({ to }) => <b>{whole(to)}</b> },
   { title: 'Effect', cell: effectOf },
 ];
@@ -36,13 +36,13 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
   const linked = query.skip === undefined ? undefined : `${query.topic}:${query.partition}`;
   const [scope, setScope] = useState(linked ?? '');
   const [to, setTo] = useState(linked === undefined ? '' : 'skip');
-  // While a plan is being applied it is not made again.
+  // Keeps the plan from being recomputed while it is applied.
   const [appliedAtMs, setAppliedAtMs] = useState<number>();
   const [time, setTime] = useState(localIso(atMs - HOUR_MS).slice(0, 19));
   const [offset, setOffset] = useState('0');
   const topic = scope.split(':')[0] || undefined;
   const one = partitions.find((each) => `${each.topic}:${each.partition}` === scope);
-  // The record that was chosen stays the one to skip, even if the group moves on meanwhile.
+  // The record to skip stays the same, even if the group advances meanwhile.
   const skipped = useMemo(() => (one && scope === linked ? Number(query.skip) : one?.next), [scope, to]);
   const targets: Record<string, Reset['target'] | undefined> = {
     skip: skipped === undefined ? undefined : { kind: 'offset', offset: skipped + 1 },
@@ -62,14 +62,14 @@ export function ResetOffsets({ data: { name: group, partitions, atMs, members },
     <div id="reset" tabIndex={-1}>
       <Section title="Reset offsets" aside={appliedAtMs === undefined && 'Dry run: nothing changes yet'} class="steps">
         <div class="ask">
-          <Choice label="What" value={scope} set={setScope} of={[['', 'All that it reads'], ...scopes]} />
+          <Choice label="What" value={scope} set={setScope} of={[['', 'All its topics'], ...scopes]} />
           <Choice label="To" value={to} set={setTo} of={Object.entries(TARGETS)} />
           {to === 'time' && <Field label="Time" type="datetime-local" value={time} set={setTime} />}
           {to === 'offset' && <Field label="Offset" type="number" value={offset} set={setOffset} />}
         </div>
         <Refusal text={error} />
         {to === 'skip' && !reset && <p>Choose one partition in which the group has an offset.</p>}
-        {isPast && <p>There is nothing to skip: no record waits at offset {whole(skipped!)}.</p>}
+        {isPast && <p>There is nothing to skip: no unread record at offset {whole(skipped!)}.</p>}
         {reset && plan && !isPast && (
           <>
             <Table columns={MOVES} rows={plan.moves} keyOf={(_, index) => index} />

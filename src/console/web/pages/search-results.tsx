@@ -65,7 +65,7 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
       Number.POSITIVE_INFINITY;
     const lastMs = from === 'newest' || isDone ? Number.POSITIVE_INFINITY : (reachedMs ?? 0);
     const { startMs, stepMs } = histogram;
-    // A few records beside a burst still show.
+    // A minimum height keeps small counts visible beside a burst.
     const least = Math.max(...histogram.values.map(Number)) / 8;
     const values = histogram.values.map((count) => count && Math.max(least, count));
     return {
@@ -88,7 +88,7 @@ export function SearchResults({ search, stops, ask }: { search: Search; stops: S
 
   const more = !isDone && (
     <button type="button" class="l" onClick={toggle}>
-      {isRunning ? 'Stop' : text ? 'Search on' : 'Show more'}
+      {isRunning ? 'Stop' : text ? 'Continue' : 'Show more'}
     </button>
   );
   return (

@@ -9,7 +9,7 @@ export function keptFor(retention: Retention | undefined): string | undefined {
 }
 
 export function readersCell({ reader }: { readonly reader: SlowestReader | undefined }) {
-  if (reader === undefined || reader.keepsUp) return <span class="calm">{reader ? 'Keep up' : 'None'}</span>;
+  if (reader === undefined || reader.keepsUp) return <span class="calm">{reader ? 'Keeping up' : 'None'}</span>;
   return (
     <span class="gauge">
       <Name text={reader.group} />

@@ -28,7 +28,7 @@ const ORIGINS = {
   file: "broker's file",
   default: 'default',
 };
-/** Going back to the old value does not bring back what these have deleted. */
+/** Configs that can delete records, so changes to them cannot be undone. */
 const DELETES = /retention|^cleanup\.policy$|^remote\./;
 
 export function TopicSettings({ version, ...topic }: Props & { version: number }) {
@@ -120,27 +120,27 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
       confirm={loss?.records ? `Let ${counted(loss.records, 'record')} expire` : 'Change the setting'}
       submit={plan && submit}
     >
-      {/* As the first button of the form it keeps Enter in a field from deleting anything. */}
+      {/* A disabled default button keeps Enter in a field from deleting records. */}
       {mayDelete && <button type="submit" disabled hidden />}
       <p class="note">{meaningOf(setting)}</p>
       <div class="fields">
-        {name === 'retention.ms' && <Choice label="Kept for" value={typed} set={setTyped} of={RETENTIONS} />}
-        <Field label="Value; empty for that of the cluster" value={typed} set={setTyped} />
+        {name === 'retention.ms' && <Choice label="Retention" value={typed} set={setTyped} of={RETENTIONS} />}
+        <Field label="Value; empty for the cluster default" value={typed} set={setTyped} />
         {plan && !loss && mayDelete && (
-          <p>Records that the new value does not keep will be deleted for good, a whole segment at a time.</p>
+          <p>Records that the new value does not retain are permanently deleted, a segment at a time.</p>
         )}
       </div>
       <Refusal text={error} />
       {loss && mayDelete && (
         <Effects
           of={{
-            [`Expired, as older than ${moment(loss.cutMs)}`]: `${short(loss.records)} of ${counted(records, 'record')}`,
+            [`Expired (older than ${moment(loss.cutMs)})`]: `${short(loss.records)} of ${counted(records, 'record')}`,
             'Deleted at the next retention check':
               loss.atOnce === loss.records ? 'all of them' : `${short(loss.atOnce)} for certain`,
-            'Freed by each copy, once all are deleted': sizeBytes ? (
+            'Freed per replica, once all are deleted': sizeBytes ? (
               <About>{sizeText((sizeBytes * loss.records) / records)}</About>
             ) : (
-              'not known'
+              'unknown'
             ),
             'Groups that have not read them': listed(loss.unreadBy) || 'none',
           }}
@@ -150,7 +150,7 @@ function ChangeSetting({ topic, records, sizeBytes, setting }: Props & { setting
         <p class="note">
           {loss.atOnce < loss.records &&
             `Brokers delete whole segments. An expired record stays readable until all of its segment has expired, which can take ${duration(loss.segmentMs)} more (segment.ms). `}
-          {loss.isExported && 'Records wait until they are exported, and their rows stay in the table. '}
+          {loss.isExported && 'Records stay until they are exported, and their rows stay in the table. '}
           Deleted records do not come back. A backup keeps its copies for backup.keep.deleted.ms.
         </p>
       )}

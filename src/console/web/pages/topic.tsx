@@ -28,7 +28,7 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
     cell: ({ leader }) => (leader === undefined ? <span class="act-t">none</span> : <Pennant id={leader} />),
   },
   {
-    title: 'Copies',
+    title: 'Followers',
     cell: ({ replicas, leader, inSync }) =>
       replicas
         .filter((id) => id !== leader)
@@ -39,7 +39,7 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
   {
     title: 'Next offset',
     class: 'r',
-    cell: ({ end }) => (end === undefined ? 'no answer' : whole(end)),
+    cell: ({ end }) => (end === undefined ? 'no reply' : whole(end)),
     sortBy: ({ end = 0 }) => end,
   },
   {
@@ -48,7 +48,7 @@ const PARTITIONS: readonly Column<DataOf<'topic'>['partitions'][number]>[] = [
     cell: (row) => row.bytes !== undefined && sizeText(row.bytes),
     sortBy: (row) => row.bytes ?? 0,
   },
-  { title: 'Readers', class: 'm wide', cell: readersCell },
+  { title: 'Consumers', class: 'm wide', cell: readersCell },
 ];
 
 export function Topic({ data }: PageProps<'topic'>) {
@@ -70,7 +70,7 @@ export function Topic({ data }: PageProps<'topic'>) {
           'Records deleted': size === undefined ? short(records) : `${short(records)} (${size})`,
           'Groups that read it now':
             listed(readers.filter(({ members }) => members !== 0).map(({ name }) => name)) || 'none',
-          'Last written': newest?.[0] ? moment(newest[0].timeMs, 'seconds') : 'not known',
+          'Last written': newest?.[0] ? moment(newest[0].timeMs, 'seconds') : 'unknown',
         }}
       />
     </DeleteDialog>
@@ -82,7 +82,7 @@ export function Topic({ data }: PageProps<'topic'>) {
         title={<code>{topic}</code>}
         facts={[
           counted(partitions.length, 'partition'),
-          `on ${counted(partitions[0]?.replicas.length ?? 0, 'broker')} each, ${lacking === 0 ? 'all in sync' : `${lacking} with a copy behind`}`,
+          `on ${counted(partitions[0]?.replicas.length ?? 0, 'broker')} each, ${lacking === 0 ? 'all in sync' : `${lacking} under-replicated`}`,
           retention !== undefined && `kept ${keptFor(retention)}`,
           size,
         ]}
@@ -102,7 +102,7 @@ export function Topic({ data }: PageProps<'topic'>) {
           <Refusal text={error} />
           {newest?.length === 0 ? (
             <div class="fields">
-              <p>There is none. Each line typed after this becomes one:</p>
+              <p>No records. Run this, then type one record per line:</p>
               <Command words={['produce', { operand: topic }]} />
             </div>
           ) : (
@@ -117,9 +117,9 @@ export function Topic({ data }: PageProps<'topic'>) {
         </Section>
         <Written topic={topic} writing={data.writing} />
       </div>
-      <Section title="Readers">
+      <Section title="Consumers">
         {readers.length === 0 ? (
-          <p class="note">No group has an offset in it.</p>
+          <p class="note">No group has committed offsets.</p>
         ) : (
           <GroupTable groups={readers} areOfOneTopic />
         )}
@@ -148,7 +148,7 @@ function WriteRecord({ topic, readers }: { topic: string; readers: number }) {
       confirm="Write"
       submit={({ key = '', value = '' }) => call('writeRecord', { topic, key, value }).then(toast)}
     >
-      <p>{readers > 0 && `${counted(readers, 'group')} will read it. `}It cannot be taken back.</p>
+      <p>{readers > 0 && `${counted(readers, 'group')} will read it. `}This cannot be undone.</p>
       <div class="fields">
         <label class="f">
           Key

@@ -33,20 +33,20 @@ const COLUMNS: readonly Column<Row>[] = [
     cell: (row) => row.bytes !== undefined && sizeText(row.bytes),
     sortBy: (row) => row.bytes ?? 0,
   },
-  { title: 'Kept for', class: 'w', width: 104, cell: ({ retention }) => keptFor(retention) },
-  { title: 'Readers', class: 'm wide', cell: readersCell, sortBy: ({ reader }) => reader?.behindMs ?? -1 },
+  { title: 'Retention', class: 'w', width: 104, cell: ({ retention }) => keptFor(retention) },
+  { title: 'Consumers', class: 'm wide', cell: readersCell, sortBy: ({ reader }) => reader?.behindMs ?? -1 },
 ];
 
 function writtenCell(row: Row) {
   if (row.leaderless > 0) return <span class="act-t">no leader</span>;
-  return row.rate ? short(row.rate) : <span class="calm">{row.rate === 0 ? 'silent' : '–'}</span>;
+  return row.rate ? short(row.rate) : <span class="calm">{row.rate === 0 ? 'idle' : '–'}</span>;
 }
 
 export function Topics({ data }: PageProps<'topics'>) {
   const { topics } = data;
   const stored = sum(topics, (topic) => topic.bytes);
   const facts = [
-    stored > 0 && `${sizeText(stored)} of records, without their copies`,
+    stored > 0 && `${sizeText(stored)} of records, before replication`,
     data.rate !== undefined && `${rate(data.rate)} written`,
   ];
   return (

@@ -20,7 +20,7 @@ function rateAt(counts: Curve | null, ms: number): number | null {
   return count === null ? null : (1000 * count) / counts!.stepMs;
 }
 
-/** The last hour of a topic, or of all. What the console did not watch comes from the timestamps of the records. */
+/** The last hour's writes to one topic or to all. Gaps in polling are filled from record timestamps. */
 export function Written({
   topic,
   writing: { curve, recordRate, byteRate },

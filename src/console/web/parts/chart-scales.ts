@@ -1,4 +1,4 @@
-/** The scales of a chart. Time is a bar of alternating pieces of equal length, as on the edge of a sea chart. */
+/** Chart axes. The time axis is a bar of equal, alternating segments, like the border of a nautical chart. */
 import type uPlot from 'uplot';
 import { DAY_MS, MINUTE_MS } from '../../format.ts';
 import { clockTime, day } from '../time.ts';

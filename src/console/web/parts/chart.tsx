@@ -8,22 +8,22 @@ import { AXIS_HEIGHT, drawScales, roundUp } from './chart-scales.ts';
 interface PlotProps {
   label: string;
   curve: Curve;
-  /** On the same times: a dashed line, or pale bars. */
+  /** A second series on the same time axis, drawn as a dashed line or pale bars. */
   second?: Curve['values'] | undefined;
-  /** Writes a value with its unit. Without it there is no scale of values. */
+  /** Formats a value with its unit. Without it, no value axis is drawn. */
   unit?(value: number): string;
   height?: number;
   hasBars?: boolean;
   isAlarming?: boolean;
   /** The top of the scale, given the largest value. */
   top?(largest: number): number;
-  /** What the right end of the time axis says. */
+  /** The label at the right end of the time axis. */
   end?: string;
   point?(index: number | undefined): void;
   pick?(timeMs: number): void;
 }
 
-/** A plot under its current value, which follows the pointer. */
+/** A plot with a headline that shows the current value, or the value under the pointer. */
 export function Chart({ now, ...plot }: PlotProps & { now: number | string | undefined; unit(value: number): string }) {
   const [index, point] = useState<number>();
   const { startMs, stepMs, values } = plot.curve;
@@ -39,7 +39,6 @@ export function Chart({ now, ...plot }: PlotProps & { now: number | string | und
   );
 }
 
-/** Says what the solid and the dashed line are. */
 export function Legend({ solid, dashed }: { solid: string; dashed: string }) {
   return (
     <span>

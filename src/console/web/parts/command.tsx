@@ -25,7 +25,7 @@ export function Code({ text }: { text: string }) {
   );
 }
 
-/** What a button does, for a terminal. `words` are the arguments of `flotilla`. */
+/** The command-line equivalent of a button. `words` are the arguments of `flotilla`. */
 export function Command({ words }: { words: readonly Word[] }) {
   return <Code text={shellCommand(['flotilla', ...words, '--bootstrap-server', useShell().bootstrapServer])} />;
 }

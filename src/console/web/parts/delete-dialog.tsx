@@ -9,13 +9,13 @@ interface Props {
   name: string;
   confirm: string;
   run(): Promise<string>;
-  /** The page to go to then. */
+  /** The page to open afterwards. */
   after: string;
-  /** What is lost. */
+  /** Describes what will be lost. */
   children: ComponentChildren;
 }
 
-/** For what cannot be undone: the name has to be typed. */
+/** Confirms an irreversible deletion by having the user type the name. */
 export function DeleteDialog({ name, confirm, run, after, children }: Props) {
   const [typed, setTyped] = useState('');
   const wanted = name.length > 30 ? name.slice(-12) : name;

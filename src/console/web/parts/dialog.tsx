@@ -4,7 +4,7 @@ import { Store } from '../shell/store.ts';
 import { useShell } from '../shell/use-frame.ts';
 import { Form, type Submit } from './form.tsx';
 
-/** The one that is open. */
+/** The open dialog, if any. */
 export const dialog = new Store<VNode | undefined>(undefined);
 
 const close = (): void => dialog.set(undefined);
@@ -19,7 +19,7 @@ export function Modal(props: {
   useLayoutEffect(() => {
     const element = ref.current!;
     element.showModal();
-    // A field if there is one, else the harmless button.
+    // Focus the first field, or else the cancel button.
     element.querySelector<HTMLElement>('input, select, textarea, .end button')?.focus();
     return () => element.close();
   }, []);
@@ -30,9 +30,9 @@ interface Props {
   title: ComponentChildren;
   children: ComponentChildren;
   cancel?: string;
-  /** The text of the main button, which repeats the effect. */
+  /** The label of the main button, which names its effect. */
   confirm?: string;
-  /** Undefined: the main button is disabled. The dialog closes when it resolves. */
+  /** The dialog closes when this resolves. If undefined, the main button is disabled. */
   submit?: Submit | undefined;
   isRisky?: boolean;
 }

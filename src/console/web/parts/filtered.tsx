@@ -8,7 +8,6 @@ interface Props<Row> {
   children(rows: readonly Row[]): ComponentChildren;
 }
 
-/** A field that narrows rows by their names. */
 export function Filtered<Row extends { readonly name: string }>({ rows, noun, children }: Props<Row>) {
   const [typed, setTyped] = useState('');
   const shown = rows.filter(({ name }) => name.toLowerCase().includes(typed.trim().toLowerCase()));
@@ -31,7 +30,7 @@ export function Filtered<Row extends { readonly name: string }>({ rows, noun, ch
         children(shown)
       ) : (
         <p class="note">
-          No {noun} has this in its name. <kbd>Esc</kbd> shows all again.
+          No {noun} matches this filter. <kbd>Esc</kbd> clears it.
         </p>
       )}
     </>

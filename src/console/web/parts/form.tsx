@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 export type Submit = (fields: Readonly<Record<string, string>>) => Promise<unknown>;
 
 interface Props {
-  /** Gets the fields that have a name. What it rejects with is shown above the buttons. */
+  /** Receives the named fields. An error is shown above the buttons. */
   submit: Submit;
   buttons: ComponentChildren;
   children?: ComponentChildren;

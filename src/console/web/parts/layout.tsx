@@ -2,10 +2,10 @@ import type { ComponentChildren } from 'preact';
 
 interface HeadProps {
   title: ComponentChildren;
-  /** The title is the one sentence of the page. */
+  /** Styles the title as a summary sentence. */
   isSentence?: boolean;
   above?: ComponentChildren;
-  /** Those that are false or undefined are left out. */
+  /** Falsy entries are omitted. */
   facts?: readonly ComponentChildren[];
   /** Buttons. */
   children?: ComponentChildren;

@@ -1,4 +1,4 @@
-/** The small things that stand in sentences and cells. */
+/** Small inline components for sentences and table cells. */
 import type { ComponentChildren } from 'preact';
 import { isTime, moment, type Precision } from '../time.ts';
 
@@ -8,7 +8,7 @@ export function Mark({ level }: { level: Level }) {
   return <i class={`mk ${level}`} />;
 }
 
-/** A broker is a pattern and its number, never a colour. */
+/** Identifies a broker by a pattern and its id, never by colour. */
 export function Pennant({ id, state }: { id: number; state?: 'dim' | 'late' | undefined }) {
   return (
     <span class={`bk ${state ?? ''}`} title={`Broker ${id}${state === 'late' ? ' is behind' : ''}`}>
@@ -18,7 +18,7 @@ export function Pennant({ id, state }: { id: number; state?: 'dim' | 'late' | un
   );
 }
 
-/** Takes the free width and loses its middle, because names differ at the end. */
+/** Truncates a long name in the middle, because names often differ only at the end. */
 export function Name({ text, href }: { text: string; href?: string }) {
   const cut = text.length <= 12 ? text.length : text.length - 8;
   function copy(event: ClipboardEvent): void {
@@ -47,12 +47,12 @@ export function Bar({ share, level, limit }: { share: number; level?: Level | un
   return (
     <span class={`bar ${level ?? ''}`}>
       <b style={{ width: percent(share) }} />
-      {limit !== undefined && <u style={{ left: percent(limit) }} title="Writes are refused from here on" />}
+      {limit !== undefined && <u style={{ left: percent(limit) }} title="Writes are rejected above this" />}
     </span>
   );
 }
 
-/** `least` keeps noise flat: the line reaches the top only with a value that large. */
+/** `least` is the minimum top of the scale, which keeps noise flat. */
 export function Spark({
   values,
   level,
@@ -75,7 +75,7 @@ export function Spark({
   );
 }
 
-/** Estimates are italic and say so. */
+/** Marks an estimate. */
 export function About({ children }: { children: ComponentChildren }) {
   return <span class="est">about {children}</span>;
 }
@@ -84,7 +84,7 @@ export function Time({ ms, precision }: { ms: number; precision?: Precision }) {
   return <time title={isTime(ms) ? new Date(ms).toISOString() : `${ms}`}>{moment(ms, precision)}</time>;
 }
 
-/** A sentence of the server, in which names stand between backticks. */
+/** Renders text from the server, with names in backticks as code. */
 export function Words({ text }: { text: string }) {
   return <>{text.split('`').map((part, i) => (i % 2 === 1 ? <code key={i}>{part}</code> : part))}</>;
 }

@@ -4,12 +4,12 @@ import { navigate } from '../shell/navigation.ts';
 
 export interface Column<Row> {
   readonly title: string;
-  /** `r`: a number. `w`: leaves below 1180 px. `m`: leaves below 760 px. */
+  /** `r`: right-aligned number. `w`: hidden below 1180 px. `m`: hidden below 760 px. */
   readonly class?: string;
   /** In pixels. Columns without one share what is left. */
   readonly width?: number;
   cell(row: Row): ComponentChildren;
-  /** Makes the header a button that sorts: text from A on, numbers from the largest on. */
+  /** Makes the column sortable. The first click sorts text ascending and numbers descending. */
   sortBy?(row: Row): string | number;
 }
 
@@ -19,13 +19,13 @@ interface Props<Row> {
   keyOf(row: Row, index: number): string | number;
   /** Where a click on the row, or Enter, leads. */
   href?(row: Row): string;
-  /** Instead of `href`: the row was clicked, or reached by keyboard. */
+  /** An alternative to `href`, called when the row is clicked or focused. */
   pick?(row: Row): void;
   isPicked?(row: Row): boolean;
   class?: string;
 }
 
-/** Of longer tables only the rows in view exist. */
+/** Longer tables render only the visible rows. */
 const WHOLE_ROWS_MAX = 200;
 const SPARE_ROWS = 6;
 

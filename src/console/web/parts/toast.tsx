@@ -8,7 +8,6 @@ type Undo = () => Promise<unknown>;
 
 const current = new Store<{ text: string; undo: Undo | undefined } | undefined>(undefined);
 
-/** Says what happened. */
 export function toast(text: string, undo?: Undo): void {
   current.set({ text, undo });
 }
@@ -25,7 +24,7 @@ export function Toast() {
   }, [shown]);
   function undo(): void {
     current.set(undefined);
-    shown?.undo?.().then(() => toast('Taken back'), toastFailure);
+    shown?.undo?.().then(() => toast('Undone'), toastFailure);
   }
   return (
     <div class="toast" role="status">

@@ -17,7 +17,7 @@ export function App({ first }: { first: Frame }) {
   const { page: name, query } = parseLink(current.href);
   const page = Object.entries<Page<never>>(PAGES).find(([key]) => key === name)?.[1];
   const { shell } = frame;
-  // When only the query changes, the page stays until its new data are here, and a field keeps its focus.
+  // When only the query changes, keep the page until the new data arrives, so that a field keeps its focus.
   const shown = parseLink(frame.href);
   const { data, error } = shown.page === name ? frame : ({} as Partial<Frame>);
   const hasData = data !== undefined;
@@ -37,7 +37,7 @@ export function App({ first }: { first: Frame }) {
     if (page === undefined)
       return (
         <Empty title="There is no such page">
-          <a href="/">To the overview</a>
+          <a href="/">Go to overview</a>
         </Empty>
       );
     const View = page.View as FunctionComponent<{ data: unknown; query: Query }>;
@@ -55,15 +55,15 @@ export function App({ first }: { first: Frame }) {
   return (
     <ShellContext.Provider value={shell}>
       <a class="skip" href="#main">
-        To the content
+        Skip to content
       </a>
       {outage && (
         <div class="lost" role="alert">
           <strong>
-            {lostMs === undefined ? 'No broker has' : 'The console has not'} answered since{' '}
+            {lostMs === undefined ? 'No broker has' : 'The console has not'} responded since{' '}
             {moment(outage.sinceMs, 'seconds')}.
           </strong>
-          {hasData && 'What you see was true then. '}Next try within {outage.retryMs / 1000} s.
+          {hasData && 'Showing the last known data. '}Retrying within {outage.retryMs / 1000} s.
           <button type="button" onClick={retry}>
             Try now
           </button>

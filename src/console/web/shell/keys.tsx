@@ -1,4 +1,4 @@
-/** The keys that work on every page. */
+/** Global keyboard shortcuts. */
 import { link } from '../../links.ts';
 import { RAIL } from '../pages/pages.ts';
 import { Dialog, dialog, Effects } from '../parts/dialog.tsx';
@@ -48,7 +48,7 @@ function filter(): void {
   else field.focus();
 }
 
-/** A page gives a button a key with `aria-keyshortcuts`. */
+/** Pages assign shortcuts to their buttons with `aria-keyshortcuts`. */
 function pressShortcut(key: string, target: HTMLElement): boolean {
   if (key === ' ' && target.matches('button')) return false;
   const button = document.querySelector<HTMLElement>(
@@ -64,7 +64,7 @@ export function KeysDialog() {
       <Effects
         of={{
           'Find anything': <kbd>{PALETTE_KEY}</kbd>,
-          'Go to a page; its letter shows': (
+          'Go to a page (letters appear)': (
             <>
               <kbd>g</kbd> then a letter
             </>

@@ -8,7 +8,7 @@ export function Login() {
     <main class="login">
       <Brand />
       <h1 class="t">Log in</h1>
-      <p class="note">As a user of the cluster. You see and do what its rights allow.</p>
+      <p class="note">Use your cluster credentials. Your permissions apply here.</p>
       <Form
         submit={(fields) => post('login', fields).then(() => location.reload())}
         buttons={

@@ -1,4 +1,4 @@
-/** Links change the page without loading it again. */
+/** Client-side navigation. */
 import { Store } from './store.ts';
 
 const here = () => ({ href: location.pathname + location.search, anchor: location.hash.slice(1) });

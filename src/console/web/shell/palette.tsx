@@ -47,7 +47,7 @@ export function Palette() {
     .sort((some, other) => begins(other) - begins(some))
     .slice(0, SHOWN_MAX);
   if (found.length === 0)
-    found.push(to(`Nothing is called “${typed}”`, 'Look for it in messages', link('messages', { text: typed })));
+    found.push(to(`No match for “${typed}”`, 'Look for it in messages', link('messages', { text: typed })));
 
   function choose(entry: Entry | undefined): void {
     dialog.set(undefined);

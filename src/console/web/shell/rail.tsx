@@ -13,7 +13,7 @@ import { useShell } from './use-frame.ts';
 export function Rail({ current }: { current: string }) {
   const { name, counts, user, isReadOnly } = useShell();
   useEffect(() => {
-    // On a phone the pages are a row that scrolls.
+    // On a phone the navigation scrolls horizontally, so keep the current entry in view.
     const row = document.querySelector('nav')!;
     const here = row.querySelector<HTMLElement>('[aria-current]');
     const observer = new ResizeObserver(

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-/** A value that lives outside of components; those that `use` it follow it. */
+/** A value outside the component tree. Components that call `use` re-render when it changes. */
 export class Store<T> {
   #value: T;
   readonly #listeners = new Set<(change: object) => void>();

@@ -6,7 +6,7 @@ const THEMES = [
   { name: 'night', scheme: 'dark' },
 ];
 
-/** Also announces a change of the system's own theme, after which a canvas has to be drawn again. */
+/** Also fires when the system theme changes, so that canvases are redrawn. */
 export const theme = new Store({ name: 'system' });
 
 function apply(index: number): void {
@@ -25,7 +25,7 @@ export function nextTheme(): void {
   localStorage.setItem('theme', theme.value.name);
 }
 
-/** The colours of tokens in the current theme, for a canvas. */
+/** Resolves CSS colour variables in the current theme, for drawing on a canvas. */
 export function colors<Token extends string>(...tokens: Token[]): Record<Token, string> {
   const probe = document.head.appendChild(document.createElement('meta'));
   const entries = tokens.map((token) => {

@@ -5,13 +5,13 @@ import { stream } from '../api.ts';
 import { isHidden } from './navigation.ts';
 
 export const RETRY_MS = 3000;
-/** The server sends a frame every few seconds even when no broker answers. */
+/** The server sends a frame every few seconds, even when no broker responds. */
 const SILENCE_MS = 45_000;
 
 export const ShellContext = createContext<Shell | undefined>(undefined);
 export const useShell = (): Shell => useContext(ShellContext)!;
 
-/** Follows the data of the page at `href` while it can be seen. `lostMs`: since when the server is silent. */
+/** Streams the data of the page at `href` while it is visible. `lostMs` is when contact with the server was lost. */
 export function useFrame(href: string, first: Frame): { frame: Frame; lostMs: number | undefined; retry(): void } {
   const [frame, setFrame] = useState(first);
   const [lostMs, setLostMs] = useState<number>();
