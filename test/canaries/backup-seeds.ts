@@ -1,6 +1,6 @@
 /**
- * Runs backups until one fails: `backup-seeds.ts --seeds A..B`. Each seed is a scenario with a model of a cluster, which is quick; those
- * whose cluster has a backup in the whole-cluster simulation run there, too.
+ * Runs backup seeds until one fails: `backup-seeds.ts --seeds A..B`. Each seed runs the quick model scenarios, and also
+ * the whole-cluster simulation if its plan has a backup.
  */
 import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { runBackupScenario } from '../simulation/backup/backup-scenario.ts';

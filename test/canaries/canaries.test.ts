@@ -6,14 +6,14 @@ import { CANARIES } from './canaries.ts';
 const ROOT = join(import.meta.dirname, '../..');
 
 describe('Canaries', () => {
-  it.each(CANARIES)('$name fits the code: what it replaces is there exactly once', (canary) => {
+  it.each(CANARIES)('$name matches the source exactly once', (canary) => {
     for (const { file, find, replace } of [canary, ...(canary.also ?? [])]) {
       expect(readFileSync(join(ROOT, file), 'utf8').split(find)).toHaveLength(2);
       expect(replace).not.toBe(find);
     }
   });
 
-  it('have names of their own', () => {
+  it('have unique names', () => {
     expect(new Set(CANARIES.map(({ name }) => name)).size).toBe(CANARIES.length);
   });
 });

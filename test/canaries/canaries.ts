@@ -1,6 +1,6 @@
 /**
- * Bugs that others had, put back into a copy of our code one at a time: a harness that does not find them proves nothing. Each is a replacement of a piece of a source file that occurs exactly
- * once; when the code moves on and it does not, the canary says so and is adapted. Production code knows nothing of them.
+ * Canaries are mutants: known bugs that are put into a copy of the code, one at a time, to prove that the tests find
+ * them. Each replaces text that must occur exactly once in a source file.
  */
 
 import type { StoryName } from '../simulation/stories/stories.ts';
@@ -16,20 +16,27 @@ interface Edit {
 
 export interface Canary extends Edit {
   readonly name: string;
-  /** What is wrong then, and where such a bug was seen. */
+  /** The bug, and where one like it was seen. */
   readonly bug: string;
-  /** core: pure Raft cores; raft: cores, driver and WAL with lists; partition: the same with production partitions; cluster: whole brokers and clients; lake: the same, of which topics are exported; backup: the same, with a backup; kafkajs: the same, with such clients; story: one of test/simulation/stories. */
+  /**
+   * - core: pure Raft cores
+   * - raft: cores, driver and WAL, with a list as the state machine
+   * - partition: the same with real partitions
+   * - cluster: whole brokers and clients
+   * - lake, backup, kafkajs: the cluster seeds that have an Iceberg export, a backup or kafkajs clients
+   * - story: a scripted scenario from test/simulation/stories
+   */
   readonly harness: 'core' | 'raft' | 'partition' | 'cluster' | 'lake' | 'backup' | 'kafkajs' | 'story';
-  /** Which story, of that harness. */
   readonly story?: StoryName;
-  /** What else keeps the promise today, taken away as well. */
+  /** Removes other safeguards that would mask the bug. */
   readonly also?: readonly Edit[];
 }
 
 /**
- * A leader that hears nothing, or whose link comes back, probes from behind what is confirmed, as it did once. Alone it breaks no promise, it only costs entries and catch-ups that nobody needs; without it, a leader's
- * first accepted message meets each follower exactly where the logs part: a rejection's hint and the leader's search in its own terms never jump over a point at which both agree, the messages of a term's leader are the
- * only ones that move the follower meanwhile, and a catch-up begins behind all that the follower shares with the leader. So that first message overwrites whatever contradicts the leader, and what it needs to go wrong is gone.
+ * After a silence or a reconnect, the leader probes from the match index. Alone this only wastes entries and snapshot
+ * transfers, but some bugs need it. Normally the first accepted append starts exactly where the logs diverge, and so
+ * overwrites every conflicting entry: rejection hints never skip a matching index, only this leader changes the
+ * follower's log, and a snapshot starts after the shared prefix.
  */
 const PROBE_FROM_THE_BEGINNING: Edit = {
   file: 'src/raft/core/progress.ts',
@@ -37,7 +44,7 @@ const PROBE_FROM_THE_BEGINNING: Edit = {
   replace: 'this.becomeProbe();',
 };
 
-/** Who is told to campaign forgets the leader that was announced to it, as it did once. Today it keeps it, so that it knows whose catch-up it takes. */
+/** A replica that is told to campaign forgets the announced leader, which it needs to accept a snapshot. */
 const LEAVES_ANNOUNCED_LEADER: Edit = {
   file: 'src/raft/core/raft-core.ts',
   find: "(replica.role.kind === 'follower' && !replica.role.held)",
@@ -60,7 +67,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'vote-not-flushed',
-    bug: 'A vote leaves before term and vote are flushed (PySyncObj 202, cornerstone 65)',
+    bug: 'A vote is sent before term and vote are flushed (PySyncObj 202, cornerstone 65)',
     harness: 'core',
     file: 'src/raft/core/replica.ts',
     find: `    if (this.hardStateFlushed) {
@@ -81,7 +88,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'follower-acks-before-flush',
-    bug: 'A follower acknowledges what it has only written (TiKV 994, Redpanda 503)',
+    bug: 'A follower acknowledges entries before they are flushed (TiKV 994, Redpanda 503)',
     harness: 'core',
     file: 'src/raft/core/follower.ts',
     find: 'const matchIndex = logIndex(Math.min(role.verifiedIndex, replica.durability.persistedIndex));',
@@ -129,7 +136,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'no-log-matching',
-    bug: 'Entries are taken without comparing the one before them (Raft, section 5.3)',
+    bug: 'Entries are accepted without checking the previous entry (Raft, section 5.3)',
     harness: 'core',
     file: 'src/raft/core/follower.ts',
     find: 'if (prevIndex > replica.commitIndex && replica.log.termAt(prevIndex) !== message.prevTerm) {',
@@ -142,12 +149,11 @@ export const CANARIES: readonly Canary[] = [
     file: 'src/raft/core/follower.ts',
     find: 'replica.commitTo(logIndex(Math.min(message.commitIndex, role.verifiedIndex)));',
     replace: 'replica.commitTo(logIndex(Math.min(message.commitIndex, replica.log.lastIndex)));',
-    // On its own it changes nothing: see there.
     also: [PROBE_FROM_THE_BEGINNING],
   },
   {
     name: 'stale-append-truncates',
-    bug: 'An old AppendEntries cuts what follows it although nothing contradicts (Redpanda 17895, openraft 511)',
+    bug: 'A stale AppendEntries truncates later entries without a conflict (Redpanda 17895, openraft 511)',
     harness: 'core',
     file: 'src/raft/core/follower.ts',
     find: '  if (known < entries.length) replica.appendFromLeader(entries, known);',
@@ -157,7 +163,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'read-without-quorum',
-    bug: 'A leader answers linearizable reads without asking anybody (etcd 20418, redisraft 19)',
+    bug: 'A leader serves linearizable reads without a quorum (etcd 20418, redisraft 19)',
     harness: 'story',
     story: 'staleCoordinator',
     file: 'src/raft/core/read-index.ts',
@@ -174,7 +180,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'flush-survives-truncation',
-    bug: 'A flush that was under way when the log was cut counts for what came after (Redpanda 2937, 16105)',
+    bug: 'A flush that was in progress during a truncation counts for the new entries (Redpanda 2937, 16105)',
     harness: 'core',
     file: 'src/raft/core/durability.ts',
     find: '    for (let i = 0; i < indexes.length; i++) if (indexes[i]! > end) indexes[i] = end;\n',
@@ -190,7 +196,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'truncation-not-logged',
-    bug: 'The WAL does not say that entries were cut, so a replay brings them back (etcd 22442)',
+    bug: 'The WAL does not record a truncation, so a replay brings the entries back (etcd 22442)',
     harness: 'raft',
     file: 'src/raft/driver/raft-driver.ts',
     find: 'if (effects.truncateFrom !== undefined) lsn = storage.truncate(replicaId, effects.truncateFrom);',
@@ -199,7 +205,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'votes-without-its-state',
-    bug: 'A replica that goes on from a captured state votes before it has it, and an empty log wins (redpanda 9959)',
+    bug: 'A restored replica votes before it has its state, and an empty log wins (Redpanda 9959)',
     harness: 'raft',
     file: 'src/raft/driver/replica-lifecycle.ts',
     find: 'emptyStart(hardState, membership, seed !== undefined)',
@@ -216,7 +222,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'restored-offsets-not-cut',
-    bug: 'Committed offsets behind the end of a restored log stay: consumers wait there, and skip what is written next',
+    bug: 'Committed offsets past the end of a restored log are kept, so consumers skip new records',
     harness: 'story',
     story: 'restoredCluster',
     file: 'src/modules/groups/restored-groups.ts',
@@ -225,7 +231,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'restored-terms-begin-again',
-    bug: 'A restored group begins with the first term, below those that clients and records know (etcd 16028)',
+    bug: 'A restored group starts at term 1, below the epochs in clients and records (etcd 16028)',
     harness: 'story',
     story: 'restoredCluster',
     file: 'src/modules/restore/restore-parts.ts',
@@ -243,7 +249,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'unknown-called-refused',
-    bug: 'A proposal in the log is called refused when the leadership ends (KAFKA-13574)',
+    bug: 'An appended proposal is reported as rejected when leadership is lost (KAFKA-13574)',
     harness: 'raft',
     file: 'src/raft/driver/pending-proposals.ts',
     find: "for (const { proposal } of logged) proposal.done({ kind: 'unknown' });",
@@ -251,7 +257,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'catch-up-throws-log-away',
-    bug: 'A checkpoint replaces a log that contains it, with acknowledged entries behind (openraft 1808)',
+    bug: 'A snapshot replaces a log that has acknowledged entries after it (openraft 1808)',
     harness: 'raft',
     file: 'src/raft/driver/catch-up-receiver.ts',
     find: 'if (item.index <= commitIndex || this.#context.storage.termAt(replicaId, item.index) === item.term) {',
@@ -259,7 +265,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'checkpoint-before-files',
-    bug: 'A checkpoint is current before the files it speaks of are synced (etcd 10219)',
+    bug: 'A checkpoint becomes current before its files are synced (etcd 10219)',
     harness: 'partition',
     file: 'src/broker/partition/partition-checkpoints.ts',
     find: 'const segments = await this.#log.sync(cut);',
@@ -275,7 +281,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'no-deduplication',
-    bug: 'A repeated batch of an idempotent producer is appended again',
+    bug: 'A retried batch of an idempotent producer is appended again',
     harness: 'cluster',
     file: 'src/broker/partition/producer-states.ts',
     find: "return { kind: 'duplicate', original };",
@@ -283,7 +289,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'remembers-one-batch',
-    bug: 'Only the last batch of a producer is remembered, so a repeated one is called out of order (Redpanda 3039)',
+    bug: 'Only the last batch of a producer is remembered, so a retry fails as out of order (Redpanda 3039)',
     harness: 'cluster',
     file: 'src/broker/partition/producer-states.ts',
     find: 'if (state.batches.length === WINDOW_BATCHES) state.batches.shift();',
@@ -306,7 +312,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'sequence-not-checked',
-    bug: 'A batch is taken although the one before it is missing',
+    bug: 'A batch is accepted after a sequence gap',
     harness: 'cluster',
     file: 'src/broker/partition/producer-states.ts',
     find: 'if (baseSequence === (previous === undefined || previous === SEQUENCE_MAX ? 0 : previous + 1)) return APPEND;',
@@ -314,7 +320,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'unknown-producer-begins-anywhere',
-    bug: 'The second of two pipelined batches is taken before the first when a leader changes (Kafka)',
+    bug: 'The second of two pipelined batches is stored first after a leader change (Kafka)',
     harness: 'story',
     story: 'pipelinedProducer',
     file: 'src/broker/partition/new-producers.ts',
@@ -332,7 +338,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'ack-of-unknown',
-    bug: 'A leader that steps down answers success for what it proposed (Redpanda 3003)',
+    bug: 'A leader that steps down reports success for its pending proposals (Redpanda 3003)',
     harness: 'cluster',
     file: 'src/broker/partition/produce-queue.ts',
     find: "outcome.kind === 'refused' ? refusal(outcome.reason) : UNKNOWN;",
@@ -387,7 +393,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'wiped-store-keeps-replicas',
-    bug: 'A broker that lost its store comes back as the replicas that it had (dragonboat 256, ZooKeeper 2268)',
+    bug: 'A broker that lost its data directory returns with its old replica ids (dragonboat 256, ZooKeeper 2268)',
     harness: 'cluster',
     file: 'src/broker/cluster/changes/register-broker.ts',
     find: `        replicaId: replicaId(nextReplicaId++),
@@ -397,7 +403,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'commit-by-one',
-    bug: 'What one voter has flushed is committed',
+    bug: 'An entry is committed once a single voter has flushed it',
     harness: 'cluster',
     file: 'src/raft/core/quorum.ts',
     find: 'const value = valueReachedBy(voters, majority(voters.length), valueFor);',
@@ -429,7 +435,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'catch-up-keeps-old-membership',
-    bug: 'A catch-up leaves the configuration from before in force (openraft 1808)',
+    bug: 'Installing a snapshot keeps the old configuration (openraft 1808)',
     harness: 'core',
     file: 'src/raft/core/replica.ts',
     find: '    this.configurations.reset({ index, membership });\n    this.outbox.membershipChanged = true;\n    this.#commitIndex = index;',
@@ -437,7 +443,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'torn-taken-for-damage',
-    bug: 'A torn tail is taken for damage, so replicas are barred after a power loss (etcd 5230, 14098)',
+    bug: 'A torn tail is treated as corruption, so a power loss quarantines replicas (etcd 5230, 14098)',
     harness: 'cluster',
     file: 'src/wal/recovery.ts',
     find: "if (tail.verdict === 'torn') {",
@@ -453,7 +459,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'leader-decides-early',
-    bug: 'A leader is ready before what earlier leaders committed is applied (Redpanda 5025, 10921, 13614)',
+    bug: 'A leader is ready before it has applied the entries of earlier terms (Redpanda 5025, 10921, 13614)',
     harness: 'story',
     story: 'earlyCoordinator',
     file: 'src/raft/core/replica.ts',
@@ -462,7 +468,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'rejected-takes-offset',
-    bug: 'A batch that was rejected by its sequence takes offsets all the same',
+    bug: 'A batch that is rejected for its sequence still uses up offsets',
     harness: 'cluster',
     file: 'src/broker/partition/partition-state-machine.ts',
     find: "      case 'refused':\n        return",
@@ -471,18 +477,18 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'follower-ahead-stops-leader',
-    bug: 'A leader stops when a follower applied more than it did yet (found by this simulation)',
+    bug: 'A leader crashes when a follower has applied more entries than it has (found by this simulation)',
     harness: 'story',
     story: 'followerAhead',
     file: 'src/broker/partition/partition-state-machine.ts',
     find: 'if (logEndOffset > cut.endOffset) return undefined;',
     replace: "if (logEndOffset > cut.endOffset) throw new Error('Not applied here');",
-    // A leader asks a follower that lacks nothing for its position only if it probes from the beginning.
+    // Otherwise the leader never starts a snapshot transfer to an up-to-date follower.
     also: [PROBE_FROM_THE_BEGINNING],
   },
   {
     name: 'catch-up-forgets-leader',
-    bug: 'A follower that campaigned in vain refuses the catch-ups of its leader (found by this simulation)',
+    bug: 'After a failed campaign, a follower rejects snapshots from its leader (found by this simulation)',
     harness: 'story',
     story: 'campaignBeforeCatchUp',
     file: 'src/raft/driver/catch-up-receiver.ts',
@@ -492,7 +498,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'catch-up-outlives-office',
-    bug: 'A follower waits for the end of a catch-up whose leader lost its office, and takes nothing from the next one until then',
+    bug: 'A follower ignores the new leader while it waits for a snapshot from the deposed one',
     harness: 'story',
     story: 'officeLost',
     file: 'src/raft/driver/message-dispatch.ts',
@@ -501,7 +507,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'catch-up-never-given-up',
-    bug: 'A catch-up whose end did not get through keeps its follower frozen (found by this simulation)',
+    bug: 'A follower stays frozen when the end of a snapshot transfer is lost (found by this simulation)',
     harness: 'story',
     story: 'leaderBeginsAgain',
     file: 'src/raft/driver/catch-up-receiver.ts',
@@ -510,7 +516,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'move-final-too-early',
-    bug: 'A move counts as done when its last configuration is appended, so replicas are deleted whose votes are still needed',
+    bug: 'A reassignment ends before its last configuration is committed, and deletes voters that are still needed',
     harness: 'story',
     story: 'uncommittedMove',
     file: 'src/broker/cluster/reassignment.ts',
@@ -522,7 +528,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'move-by-old-metadata',
-    bug: 'A new leader carries out a move that was cancelled, onto a replica that has its tombstone',
+    bug: 'A new leader carries out a cancelled reassignment to a deleted replica',
     harness: 'story',
     story: 'cancelledMove',
     file: 'src/broker/cluster/reassignment.ts',
@@ -540,7 +546,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'move-to-lost-broker',
-    bug: 'A partition that is on its way to a broker that is lost waits for it for ever',
+    bug: 'A reassignment to a lost broker waits forever',
     harness: 'story',
     story: 'grownAndShrunk',
     file: 'src/broker/cluster/next-moves.ts',
@@ -549,7 +555,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'removal-forgets-its-reason',
-    bug: 'A removal is durable before the deletion that it follows from is known committed, so a restart creates the replica again, empty (found by this simulation)',
+    bug: 'A replica is removed before the commit of its deletion is durable, so a restart recreates it empty (found by this simulation)',
     harness: 'story',
     story: 'removedReplica',
     file: 'src/raft/driver/replica-lifecycle.ts',
@@ -558,13 +564,13 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'campaign-leaves-leader',
-    bug: 'The preferred replica of a new group leaves a leader that was just announced to it for a campaign that nobody supports (found by this simulation)',
+    bug: 'The preferred replica of a new group abandons the announced leader to campaign (found by this simulation)',
     harness: 'core',
     ...LEAVES_ANNOUNCED_LEADER,
   },
   {
     name: 'silent-channel-unnoticed',
-    bug: 'Heartbeats arrive, and the channel beside them that brings the entries does not: nobody makes the link anew (found by corrupt-network)',
+    bug: 'A link is not reset when heartbeats arrive but its append channel is silent (found by corrupt-network)',
     harness: 'cluster',
     file: 'src/raft/driver/liveness.ts',
     find: ' else if (peer.link !== undefined) this.#checkChannels(peer);',
@@ -572,7 +578,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'large-message-not-cut',
-    bug: 'A leader sends an entry that is larger than a link takes in one piece (a record of 17 MB, a group of 20 MB)',
+    bug: 'A leader does not split an entry that exceeds the message limit (a 17 MB record, a 20 MB group)',
     harness: 'story',
     story: 'largeRecord',
     file: 'src/raft/driver/message-parts.ts',
@@ -590,7 +596,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'entry-larger-than-segment',
-    bug: 'A broker with smaller WAL segments than the leader ends when an entry does not fit into them',
+    bug: 'A broker with smaller WAL segments than the leader crashes on an entry that does not fit',
     harness: 'cluster',
     file: 'src/wal/segment-size.ts',
     find: 'if (neededBytes <= this.usualBytes) return this.usualBytes;',
@@ -598,7 +604,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'request-memory-kept',
-    bug: 'What a connection had sent of a request when it broke counts against the memory for requests for ever',
+    bug: 'A connection that breaks in the middle of a request leaks request memory',
     harness: 'cluster',
     file: 'src/broker/network/connection.ts',
     find: '    requestMemory.release(this.#unservedBytes - receivedBytes);\n',
@@ -606,7 +612,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'proposed-bytes-kept',
-    bug: 'What a leader had proposed when it lost its office counts against the limit for ever',
+    bug: 'A leader that steps down leaks the memory budget of its pending proposals',
     harness: 'story',
     story: 'abandonedProposals',
     file: 'src/raft/driver/pending-proposals.ts',
@@ -615,7 +621,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'tail-keeps-everything',
-    bug: 'Pages of the newest records stay in memory when they are in files',
+    bug: 'The tail cache never evicts pages that are already in files',
     harness: 'cluster',
     file: 'src/broker/partition/log/tail-cache.ts',
     find: 'if (this.#usedBytes <= this.budgetBytes || chunk.usedBytes === 0) break;',
@@ -623,7 +629,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'released-pages-kept',
-    bug: 'Pages that their partition let go stay in the list of the newest records until older ones of others have gone',
+    bug: 'Released pages stay in the tail cache until older pages of other partitions are evicted',
     harness: 'cluster',
     file: 'src/broker/partition/log/tail-cache.ts',
     find: '    this.#unlink(chunk);\n',
@@ -631,7 +637,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'level-raised-too-early',
-    bug: 'The feature level is raised although a broker of the older version is there, which stops at what it does not know',
+    bug: 'The feature level is raised while a broker runs the older version, and that broker crashes',
     harness: 'cluster',
     file: 'src/broker/cluster/changes/feature-level.ts',
     find: 'if (highest < level) {',
@@ -639,7 +645,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'stamps-in-steps',
-    bug: 'Records carry the time that the brokers committed last: it moves every ten seconds, and is days behind after days off',
+    bug: 'Records are stamped with the committed cluster time, which moves every 10 s and lags after downtime',
     harness: 'story',
     story: 'wrongClocks',
     file: 'src/broker/cluster/cluster-time.ts',
@@ -677,7 +683,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'days-off-do-not-count',
-    bug: 'The time by which records are deleted goes no faster than the brokers run, so that it stays behind after days off',
+    bug: 'The retention clock does not count the time that the cluster was down',
     harness: 'story',
     story: 'wrongClocks',
     file: 'src/broker/replicas/partitions.ts',
@@ -686,7 +692,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'active-segment-stays',
-    bug: 'The segment that is written to outlives retention.ms, so that an idle topic keeps its records',
+    bug: 'The active segment outlives retention.ms, so an idle topic keeps its records',
     harness: 'story',
     story: 'wrongClocks',
     file: 'src/broker/partition/retention.ts',
@@ -695,7 +701,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'full-disk-stops-everybody',
-    bug: 'One broker without space makes all leaders refuse what clients write',
+    bug: 'One full disk makes all leaders reject writes',
     harness: 'story',
     story: 'diskStaysFull',
     file: 'src/raft/driver/group-replica.ts',
@@ -704,7 +710,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'node-id-given-away',
-    bug: 'A second broker with a copied node.id takes the place of the right one while that restarts, which is then locked out',
+    bug: 'A broker with a copied node.id replaces the original during a restart, and locks it out',
     harness: 'story',
     story: 'copiedNodeId',
     file: 'src/broker/cluster/store-claims.ts',
@@ -713,7 +719,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'watermark-apart',
-    bug: 'Records are appended to a table, and how far it is now is committed behind that: who dies between the two appends them again',
+    bug: 'Rows and watermark are committed separately, so a crash in between duplicates the rows',
     harness: 'lake',
     file: 'src/iceberg/catalog-table.ts',
     find: `    const outcome = await this.#catalog.commit(table, {
@@ -727,7 +733,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'commit-on-stale-base',
-    bug: 'A commit that comes too late is written as a later version of the old state, and drops what was committed between',
+    bug: 'A conflicting table commit is written as the next version, and drops the commit that won',
     harness: 'story',
     story: 'lateCommits',
     file: 'src/iceberg/folder-catalog.ts',
@@ -739,7 +745,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'two-committers',
-    bug: 'An exporter appends behind what another one appended meanwhile: nothing asks whose watermark the table has (iceberg-kafka-connect 280)',
+    bug: 'An exporter appends without checking whether another one moved the watermark (iceberg-kafka-connect 280)',
     harness: 'lake',
     file: 'src/iceberg/catalog-table.ts',
     find: 'positionOf(this.#table.metadata, place).snapshotId !== this.#position.snapshotId;',
@@ -747,7 +753,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'files-of-unknown-commit-deleted',
-    bug: 'The files of an append without an answer are deleted, and the table has them (iceberg 2317)',
+    bug: 'The files of an append with an unknown outcome are deleted, although the table has them (iceberg 2317)',
     harness: 'lake',
     file: 'src/modules/lake/export/table-appender.ts',
     find: 'if (isAgain) await table.refresh();',
@@ -758,7 +764,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'unknown-append-again',
-    bug: 'An append without an answer is tried again, without a look at whether it is there',
+    bug: 'An append with an unknown outcome is retried without checking whether it succeeded',
     harness: 'lake',
     file: 'src/iceberg/catalog-table.ts',
     find: "attempted.lists.push(snapshot['manifest-list']);",
@@ -769,7 +775,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'column-ids-of-the-request',
-    bug: 'Files get the column ids that a new table would have, and not those of the table: readers find nothing in them, or the wrong column',
+    bug: 'Files get the column ids of a new table instead of the existing one, so queries read the wrong columns',
     harness: 'lake',
     file: 'src/iceberg/catalog-table.ts',
     find: 'return exportedSchema(this.#table.metadata, this.#options.columns);',
@@ -786,7 +792,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'lost-records-not-named',
-    bug: 'Records that were deleted before they were exported are missing in the table, and nothing says so',
+    bug: 'Records that were deleted before their export are not reported as lost',
     harness: 'lake',
     file: 'src/modules/lake/export/topic-cursor.ts',
     find: 'this.lost = [...this.lost, ...lost.map((range) => ({ partition, ...range }))];',
@@ -802,7 +808,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'follower-taken-for-the-end',
-    bug: 'What a follower has counts as all that there is up to the end that the leader named: the rest is missing',
+    bug: 'An exporter that reads from a lagging follower skips to the end offset of the leader',
     harness: 'lake',
     file: 'src/modules/lake/export/topic-cursor.ts',
     find: 'const { next, withoutRows, hasGaps } = passed(batches, from);',
@@ -811,7 +817,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'recreated-topic-goes-on',
-    bug: 'The export of a topic that was created anew goes on at the offset at which that of the deleted one ended',
+    bug: 'The export of a recreated topic resumes at the offset of the deleted one',
     harness: 'lake',
     file: 'src/modules/lake/export/topic-tables.ts',
     find: 'return watermark?.topicId === this.#options.source.topicId ? watermark : undefined;',
@@ -819,7 +825,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'earlier-topic-forgotten',
-    bug: 'Rows of a topic that was deleted count as duplicates of those of the one that has its name now',
+    bug: 'Rows of a deleted topic count as duplicates of rows of the recreated topic',
     harness: 'lake',
     file: 'src/modules/lake/export/topic-tables.ts',
     find: 'earlier: exportedRows(before), earlierRejects',
@@ -827,7 +833,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'rejects-after-table',
-    bug: 'A table is appended to before the rejects of the same records: who dies between the two loses them',
+    bug: 'A table is committed before its dead-letter table, so a crash in between loses rejected records',
     harness: 'lake',
     file: 'src/modules/lake/export/export-run.ts',
     find: `      if ((await this.#rejects?.append(append.becomes)) === 'overtaken') return 'overtaken';
@@ -841,7 +847,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'rejects-of-others-again',
-    bug: 'An exporter does not look at what the one before it rejected and did not pass: those records are there twice',
+    bug: 'An exporter ignores dead letters that its predecessor wrote past the watermark, and duplicates them',
     harness: 'story',
     story: 'earlierRejects',
     file: 'src/modules/lake/export/rejects-table.ts',
@@ -850,7 +856,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'replay-forgets-the-rest',
-    bug: 'A replay takes a whole file of rejects away, with those that still do not fit',
+    bug: 'A replay removes a whole dead-letter file, including the records that still do not fit',
     harness: 'lake',
     file: 'src/modules/lake/export/table-repairs.ts',
     find: 'rest: written.rejects.map(factsOf)',
@@ -858,7 +864,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'refused-commit-taken-for-done',
-    bug: 'A catalog refuses a commit because of another one (status 409), and the exporter goes on as if it were there',
+    bug: 'An exporter treats a commit conflict (status 409) as success',
     harness: 'lake',
     file: 'src/iceberg/catalog-table.ts',
     find: "    if (typeof outcome !== 'object') {\n      attempted",
@@ -871,7 +877,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'logs-before-offsets',
-    bug: 'A point of the backup has the logs of a moment before that of the offsets: a restored group is beyond the end of its log, and what comes there is skipped',
+    bug: 'A recovery point captures logs before committed offsets, so a restored group skips new records',
     harness: 'backup',
     file: 'src/modules/remote/backup/backup-round.ts',
     find: 'partitions.filter(({ isCoordinator }) => isCoordinator);',
@@ -886,7 +892,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'point-of-another-keeper',
-    bug: 'A point that was there already is taken for the own one: the next one follows from a point that does not exist, and its data are swept',
+    bug: 'A backup leader mistakes an existing recovery point for its own, and builds on data that is then deleted',
     harness: 'backup',
     file: 'src/modules/remote/backup/create-point.ts',
     find: 'return found !== undefined && bytesEqual(found, bytes);',
@@ -894,7 +900,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'swept-by-the-newest-point',
-    bug: 'Data of the backup are removed as soon as the newest point does not name them, although older ones that are kept do',
+    bug: 'Backup data is deleted although older recovery points still reference it',
     harness: 'backup',
     file: 'src/modules/remote/backup/sweep-backup.ts',
     find: 'const named = await namedBy(folder, judge);',
@@ -909,7 +915,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'hole-in-a-restored-log',
-    bug: 'What is missing in a backup is left out of the middle of a log, whose offsets then have a hole',
+    bug: 'A restore skips a missing object, and leaves an offset gap in the middle of a log',
     harness: 'backup',
     file: 'src/modules/restore/repair-point.ts',
     find: '    if (problem !== undefined) break;\n',
@@ -917,7 +923,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'last-point-thinned',
-    bug: 'The last point that has a deleted topic goes with its neighbors, and the topic comes back as it was an hour earlier, or not at all',
+    bug: 'The last recovery point of a deleted topic is thinned out, so a restore is stale or impossible',
     harness: 'backup',
     file: 'src/modules/remote/backup/sweep-backup.ts',
     find: 'new Set([...held.points, ...noted])',
@@ -925,7 +931,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'deletion-does-not-wait',
-    bug: 'A topic is deleted while its newest records are on the brokers only',
+    bug: 'A topic is deleted before its newest records are backed up',
     harness: 'backup',
     file: 'src/modules/remote/backup/backup.ts',
     find: 'if (!(await this.#until(() => this.#keeper.isDone(wanted), endMs))) break;',
@@ -933,7 +939,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'joined-extents-stay',
-    bug: 'Records that are uploaded again with others stay in the list where they were, too',
+    bug: 'Extents stay listed after they are merged into a new upload',
     harness: 'backup',
     file: 'src/modules/remote/backup/choose-extent.ts',
     find: 'const before = extents.filter(({ next }) => next <= base);',
@@ -1061,7 +1067,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'peer-position-forgotten',
-    bug: "A broker that restarts forgets how far its peers' WALs were, and accepts a snapshot of one",
+    bug: "A restarted broker forgets its peers' WAL positions, and accepts a rolled-back volume",
     harness: 'story',
     story: 'rolledBackVolume',
     file: 'src/raft/identity/wal-witness.ts',
@@ -1088,7 +1094,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'cut-extent-dropped',
-    bug: 'An object in which the log begins now is removed with those before it, and so are the records behind the log start',
+    bug: 'The tiered object that contains the log start is deleted, with the records after the log start',
     harness: 'story',
     story: 'trimmedTieredTopic',
     file: 'src/broker/partition/tier/tier-state.ts',
@@ -1097,7 +1103,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'catch-up-without-extents',
-    bug: 'A replica that is filled again does not learn what is in the bucket: once it leads, old records are gone',
+    bug: 'A snapshot omits the tiered objects, so old records vanish when its receiver becomes leader',
     harness: 'story',
     story: 'refilledTieredReplica',
     file: 'src/broker/partition/partition-state-machine.ts',
@@ -1106,7 +1112,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'dropped-object-removed-at-once',
-    bug: 'An object of a tiered topic goes when its partition drops it, although points of the backup name it instead of having a copy',
+    bug: 'A tiered object is deleted when its partition drops it, although recovery points reference it',
     harness: 'backup',
     file: 'src/modules/remote/backup/tier-needs.ts',
     find: 'isPassed(each) && ',
@@ -1123,7 +1129,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'object-of-an-excluded-topic',
-    bug: 'A topic was in the backup for a while: the points of that time lose its objects as soon as the oldest and the newest one do not have it',
+    bug: 'Tiered objects are deleted although a recovery point between the oldest and the newest references them',
     harness: 'backup',
     file: 'src/modules/remote/backup/tier-needs.ts',
     find: 'if (seen === undefined || (await this.#isNamed(look, topicId))) return -1;',
@@ -1131,7 +1137,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'copied-before-durable',
-    bug: 'A restore is over as soon as all records are copied: if the power fails then, they are neither on the disks nor in a backup that anybody keeps',
+    bug: 'A restore completes before the copied records are durable, so a power loss loses them',
     harness: 'story',
     story: 'restoredCluster',
     file: 'src/broker/partition/partition-state-machine.ts',
@@ -1140,7 +1146,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'two-owners',
-    bug: 'Of two clusters that take over from a third one at the same time, both think that they did',
+    bug: 'Two clusters that take over from a third one concurrently both succeed',
     harness: 'backup',
     file: 'src/modules/remote/backup/ownership.ts',
     find: 'owner = await readOwner(folder, owner);',
@@ -1148,7 +1154,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'old-cluster-backs-up',
-    bug: 'A cluster that another one took over from goes on with its backup, which is not its own any more',
+    bug: 'A cluster keeps writing its backup after another cluster took over',
     harness: 'backup',
     file: 'src/modules/remote/backup/backup-keeper.ts',
     find: '      await this.#checkOwner();\n',
@@ -1156,7 +1162,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'removed-after-reopening',
-    bug: 'Whoever removes the backup of an old cluster does not look whether that one goes on meanwhile, and removes what it uploads',
+    bug: 'The cleanup of an old backup misses that its cluster was reopened, and deletes new uploads',
     harness: 'backup',
     file: 'src/modules/remote/backup/old-backups.ts',
     find: "      if (!(await this.#isOwn(folder, backup))) throw new Error('Another cluster owns it now');\n",
@@ -1164,7 +1170,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'old-cluster-takes-records',
-    bug: 'A cluster that comes back after another one took over serves clients before it looks, and loses what they write',
+    bug: 'A restarted cluster serves clients before it checks for a takeover, and loses their writes',
     harness: 'story',
     story: 'takenOver',
     file: 'src/server/broker-instance.ts',
@@ -1173,7 +1179,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'allow-before-deny',
-    bug: 'An ACL that allows outweighs one that denies',
+    bug: 'An allow ACL overrides a deny ACL',
     harness: 'cluster',
     file: 'src/broker/security/acl-rules.ts',
     find: 'return allowed & ~deniedBy(effect);',
@@ -1181,7 +1187,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'rights-kept',
-    bug: 'What a client may do is kept although an ACL has changed',
+    bug: 'Cached permissions survive an ACL change',
     harness: 'cluster',
     file: 'src/broker/security/authorizer.ts',
     find: 'if (acls !== this.#acls) this.#follow(acls);',
@@ -1215,7 +1221,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'deleted-user-lives-on',
-    bug: 'Connections are closed one by one as their clients ask again, so that a deleted user goes on where nobody looked',
+    bug: 'The open connections of a deleted user are not closed',
     harness: 'story',
     story: 'deletedUser',
     file: 'src/server/client-front.ts',
@@ -1224,7 +1230,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'namesake-keeps-session',
-    bug: 'A user is deleted and created again: connections from before live on where both came at once',
+    bug: 'Old connections survive when a broker applies the deletion and recreation of a user together',
     harness: 'story',
     story: 'deletedUser',
     file: 'src/broker/security/sasl/scram-users.ts',
@@ -1233,7 +1239,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'deletion-forgotten-at-once',
-    bug: 'Compaction removes a deletion together with the record that it deletes: a reader who has that one already never hears of it',
+    bug: 'Compaction removes a tombstone together with its record, so a consumer misses the deletion',
     harness: 'cluster',
     file: 'src/broker/partition/compaction/clean-log.ts',
     find: 'isTombstone && offset < Math.min(removeTo, this.#unreadableOffset)',
@@ -1242,7 +1248,7 @@ export const CANARIES: readonly Canary[] = [
   ...COMPACTION_CANARIES,
   {
     name: 'compacted-start-missing',
-    bug: 'What compaction left out at the start of a log counts as missing on a replica that got everything from its leader',
+    bug: 'A re-replicated replica treats a compaction gap at the start of its log as missing data',
     harness: 'story',
     story: 'compactedReplicas',
     file: 'src/broker/partition/log/incoming-batches.ts',
@@ -1251,7 +1257,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'rows-of-the-lost-cluster',
-    bug: 'The table of a lost cluster keeps rows of records that its heir does not have, and misses those that it has at their offsets',
+    bug: 'After a takeover, the table keeps the rows of lost records and misses new records at their offsets',
     harness: 'story',
     story: 'supersededRows',
     file: 'src/modules/lake/topic-source.ts',
@@ -1260,7 +1266,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'set-aside-twice',
-    bug: 'An exporter that ends between the two tables has the next one copy the superseded rows again',
+    bug: 'A crash between the two table commits makes the next exporter copy the superseded rows again',
     harness: 'story',
     story: 'supersededRows',
     file: 'src/modules/lake/export/superseded-rows.ts',
@@ -1269,7 +1275,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'reject-known-by-offset',
-    bug: "An exporter takes an earlier topic's reject for the record at the same offset, and leaves that record out",
+    bug: "An exporter mistakes a deleted topic's dead letter for the record at the same offset, and skips that record",
     harness: 'story',
     story: 'earlierRejects',
     file: 'src/modules/lake/export/reject-fingerprint.ts',
@@ -1350,7 +1356,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'rebuild-asks-below-log-start',
-    bug: 'A damaged compacted segment that holds the log start is never repaired',
+    bug: 'A corrupt compacted segment that holds the log start is never repaired',
     harness: 'story',
     story: 'trimmedDamage',
     file: 'src/broker/partition/compaction/rebuild-segment.ts',
@@ -1368,7 +1374,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'late-joiner-serves-on',
-    bug: 'A broker that the recovered metadata does not know goes on serving its old partitions',
+    bug: 'A broker that is missing from the recovered metadata keeps serving its old partitions',
     harness: 'story',
     story: 'lateJoiner',
     file: 'src/broker/cluster/broker-registrar.ts',
@@ -1386,7 +1392,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'reopened-without-objects',
-    bug: 'A reopened cluster does not upload the tiered objects that its heir deleted',
+    bug: 'A reopened cluster does not upload the tiered objects that its successor deleted',
     harness: 'story',
     story: 'emptiedFolder',
     file: 'src/modules/remote/tier/tier-repairs.ts',
@@ -1476,7 +1482,7 @@ export const CANARIES: readonly Canary[] = [
   },
   {
     name: 'applies-overtaken-read',
-    bug: 'Entries that were read before a catch-up are applied after it, and the broker stops',
+    bug: 'Entries that were read before a snapshot was installed are applied after it, and the broker crashes',
     harness: 'story',
     story: 'overtakenRead',
     file: 'src/raft/driver/apply-loop.ts',

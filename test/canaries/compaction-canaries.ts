@@ -8,7 +8,7 @@ const MACHINE = { ...STORY, file: 'src/broker/partition/partition-state-machine.
 export const COMPACTION_CANARIES: readonly Canary[] = [
   {
     name: 'deletion-removed-while-away',
-    bug: 'A deletion goes while a follower is away, which keeps the deleted key',
+    bug: 'A tombstone is removed while a follower is offline, so that follower keeps the deleted key',
     ...LEADER,
     find: 'others !== undefined && others >= to && ',
     replace: '',
@@ -37,7 +37,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'compacted-file-removed-early',
-    bug: 'A file that was compacted goes while the checkpoint that a crash falls back to still names it',
+    bug: 'A replaced segment is deleted while the last durable checkpoint still references it',
     ...STORY,
     file: 'src/broker/partition/log/log-files.ts',
     find: 'const fromCheckpoint = this.#checkpoints + 1;',
@@ -53,7 +53,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'round-begins-again-at-gap',
-    bug: 'A round of compaction ends with its last record, so that a gap behind it is never passed (KAFKA-8764)',
+    bug: 'A compaction round ends at its last record, and never gets past a gap after it (KAFKA-8764)',
     ...CLEANING,
     find: 'if (end > from || from >= to) return { table, to: end };',
     replace: 'if (end > from || from >= to) return { table, to: Math.min(end, reached) };',
@@ -68,7 +68,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'any-gap-is-compaction',
-    bug: 'A damaged offset is taken for a gap that compaction left, also where nothing is compacted yet',
+    bug: 'A corrupt offset is treated as a compaction gap, even in the uncompacted part of a log',
     ...STORY,
     file: 'src/broker/partition/log/segment-reader.ts',
     find: '(baseOffset > offset && baseOffset <= gapsTo)',
@@ -76,14 +76,14 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'full-key-table-ends-compaction',
-    bug: 'Keys that find no room in the table are taken for unique',
+    bug: 'Keys that do not fit into the key table are treated as unique',
     ...CLEANING,
     find: 'if (!isTaken) end = storedBaseOffset(batch, at);',
     replace: '',
   },
   {
     name: 'compacted-gap-is-damage',
-    bug: 'A gap that compaction left is taken for damage',
+    bug: 'A compaction gap is treated as corruption',
     ...STORY,
     file: 'src/broker/partition/log/segment-reader.ts',
     find: ' || (baseOffset > offset && baseOffset <= gapsTo)',
@@ -118,14 +118,14 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'last-tombstone-leaves-gap',
-    bug: 'Nothing takes the offset of a tombstone at the end of a log, and readers wait for the end',
+    bug: 'Removing a tombstone leaves a gap at the end of a log, so consumers never reach the end',
     ...CLEANING,
     find: '[kept, this.#fillerAfter(kept, bytes, at)]',
     replace: '[kept]',
   },
   {
     name: 'last-batch-compacted',
-    bug: 'The last batch of a log goes, and readers wait for the end (KAFKA-17076)',
+    bug: 'Compaction removes the last batch of a log, so consumers never reach the end (KAFKA-17076)',
     ...LEADER,
     find: 'log.endOffset - 1',
     replace: 'log.endOffset',
@@ -141,7 +141,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'incomplete-point-called-consistent',
-    bug: 'A point that lacks the first records of a partition is called consistent',
+    bug: 'A recovery point that lacks the first records of a partition is reported as consistent',
     harness: 'story',
     story: 'firstPointOfTopic',
     file: 'src/modules/remote/backup/point.ts',
@@ -168,7 +168,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'compaction-during-upload',
-    bug: 'Compaction goes on between the capture of a partition and its upload, and points are partial',
+    bug: 'Compaction runs between the capture of a partition and its upload, so recovery points are partial',
     harness: 'story',
     story: 'pointsBesideCompaction',
     file: 'src/modules/remote/backup-replica.ts',
@@ -177,7 +177,7 @@ export const COMPACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'restored-taken-for-compacted',
-    bug: 'A restored replica takes its backup for compacted, so tombstones go and deleted keys return',
+    bug: 'A restored replica assumes that its backup is compacted and drops tombstones, so deleted keys return',
     harness: 'backup',
     file: 'src/broker/partition/restored-partition.ts',
     find: 'segments: [],\n    epochs: epochs.rows,',

@@ -169,7 +169,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
   },
   {
     name: 'forwarded-bytes-kept',
-    bug: 'A leader does not give back the memory of forwarded batches',
+    bug: 'A leader leaks the memory budget of forwarded batches',
     harness: 'story',
     story: 'frozenLeader',
     file: 'src/broker/gateway/forwarded-batches.ts',
@@ -178,7 +178,7 @@ export const KAFKAJS_CANARIES: readonly Canary[] = [
   },
   {
     name: 'fetched-bytes-kept',
-    bug: 'A gateway does not give back the memory of records that waited for other leaders',
+    bug: 'A gateway leaks the memory budget of records that waited for other leaders',
     harness: 'kafkajs',
     file: 'src/broker/gateway/forwarded-fetch.ts',
     find: 'this.#parts.responseMemory.release(this.#heldBytes);',

@@ -16,16 +16,11 @@ import { withBundle } from '../simulation/with-bundle.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 
 const command = new Command('npm run canaries --')
-  .description('Shows that each known mistake, planted on purpose, is caught.')
-  .option('--only <NAMES>', 'these canaries, with commas between them', commaList)
-  .option('--seeds <N>', 'most seeds that a canary gets', wholeNumber(1), 300)
-  .option(
-    '--first <SEED>',
-    'the first of them; the seed that caught a canary last time is then not tried',
-    wholeNumber(0),
-    1,
-  )
-  .option('--minutes <M>', 'most time that a canary gets', positiveNumber, 10)
+  .description('Injects known bugs one at a time, and checks that the simulation catches each.')
+  .option('--only <NAMES>', 'comma-separated canaries to run', commaList)
+  .option('--seeds <N>', 'maximum number of seeds per canary', wholeNumber(1), 300)
+  .option('--first <SEED>', 'first seed; ignores the seeds in seeds.json', wholeNumber(0), 1)
+  .option('--minutes <M>', 'time limit per canary', positiveNumber, 10)
   .option('--jobs <N>', 'canaries at a time', wholeNumber(1), 1)
   .option('--save-seeds', 'record the catching seeds in test/canaries/seeds.json', false)
   .allowExcessArguments(false)
@@ -63,7 +58,7 @@ const RANKS: Record<Canary['harness'], number> = {
   kafkajs: 6,
   story: 7,
 };
-/** Seeds of cores cost next to nothing. */
+/** Seeds of the core harness are very cheap. */
 const CORE_SEEDS_FACTOR = 10;
 
 type Outcome =
@@ -72,7 +67,7 @@ type Outcome =
 
 const lastSeeds = JSON.parse(readFileSync(SEEDS_FILE, 'utf8')) as Record<string, number>;
 const chosen = options.only?.map(canaryNamed) ?? CANARIES;
-// What takes longest comes first, so that no job is left alone with it at the end.
+// Start the slowest first, so that the jobs finish at about the same time.
 const waiting = chosen.toSorted((some, other) => RANKS[some.harness] - RANKS[other.harness]);
 const startedMs = performance.now();
 let missed = 0;
@@ -119,7 +114,7 @@ async function release(canary: Canary): Promise<Outcome> {
     const path = join(ROOT, file);
     const text = texts.get(path) ?? readFileSync(path, 'utf8');
     const found = text.split(find).length - 1;
-    if (found !== 1) return { kind: 'missed', why: `${file} has its place ${found} times` };
+    if (found !== 1) return { kind: 'missed', why: `the patch matches ${file} ${found} times` };
     texts.set(
       path,
       text.replace(find, () => replace),
@@ -182,12 +177,16 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
       } else if (isTooLate) resolve({ kind: 'missed', why: `nothing in ${minutes} minutes` });
       else if (code === 0) resolve({ kind: 'missed', why: `nothing in ${seeds} seeds` });
       else
-        resolve({ kind: 'caught', seed: first, check: `the process ends: ${output.trim().split('\n').at(-1) ?? ''}` });
+        resolve({
+          kind: 'caught',
+          seed: first,
+          check: `the process exited: ${output.trim().split('\n').at(-1) ?? ''}`,
+        });
     });
   });
 }
 
-/** Without what differs from run to run, and with nothing that would break a table. */
+/** Strips run-specific details, and characters that would break a Markdown table. */
 function checkOf(message: string): string {
   return message
     .replaceAll('|', '/')

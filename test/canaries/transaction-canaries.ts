@@ -3,7 +3,7 @@ import type { Canary } from './canaries.ts';
 export const TRANSACTION_CANARIES: readonly Canary[] = [
   {
     name: 'committed-read-to-the-end',
-    bug: 'Readers of committed records get what is not decided yet',
+    bug: 'Consumers with read_committed get records of open transactions',
     harness: 'story',
     story: 'transactionSteps',
     file: 'src/broker/partition/partition-reader.ts',
@@ -12,7 +12,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'reader-in-front-of-aborted-records',
-    bug: 'A reader that gets nothing of aborted transactions does not move on (kafkajs 562, 1072)',
+    bug: 'A consumer gets stuck at aborted records that are filtered out (kafkajs 562, 1072)',
     harness: 'story',
     story: 'transactionSteps',
     file: 'src/broker/partition/transactions/committed-read.ts',
@@ -29,7 +29,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'late-end-of-another-transaction',
-    bug: 'The end of a transaction that is told again ends the next one of the same epoch (Jepsen on Bufstream)',
+    bug: 'A retried marker ends the next transaction of the same epoch (Jepsen on Bufstream)',
     harness: 'story',
     story: 'transactionSteps',
     file: 'src/broker/partition/transactions/partition-transactions.ts',
@@ -50,7 +50,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'batch-behind-the-end-of-its-transaction',
-    bug: 'A late batch is taken after its transaction has ended, and opens one that never does (KAFKA-14402)',
+    bug: 'A batch is accepted after its transaction has ended, and opens a hanging transaction (KAFKA-14402)',
     harness: 'story',
     story: 'transactionSteps',
     file: 'src/broker/partition/transactions/producer-transactions.ts',
@@ -105,7 +105,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'markers-left-to-predecessor',
-    bug: 'A new coordinator takes the markers of decided transactions for sent',
+    bug: 'A new coordinator assumes that the markers of decided transactions were sent',
     harness: 'story',
     story: 'slowEndings',
     file: 'src/modules/transactions/transaction-shard.ts',
@@ -132,7 +132,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'repeated-marker-refused',
-    bug: 'A marker that comes again is an error, and is repeated for ever (KAFKA-19999)',
+    bug: 'A duplicate marker fails, and is retried forever (KAFKA-19999)',
     harness: 'story',
     story: 'transactionSteps',
     file: 'src/broker/partition/partition-state-machine.ts',
@@ -148,7 +148,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'second-control-batch',
-    bug: 'A marker that comes again takes another offset (Redpanda 13364)',
+    bug: 'A duplicate marker uses up another offset (Redpanda 13364)',
     harness: 'story',
     story: 'transactionSteps',
     file: 'src/broker/partition/partition-state-machine.ts',
@@ -164,7 +164,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'slow-marker-never-confirmed',
-    bug: 'Each repetition of a marker waits for an entry of its own, which slow disks never commit in time',
+    bug: 'Each retry of a marker waits for its own entry, which slow disks never commit in time',
     harness: 'story',
     story: 'slowEndings',
     file: 'src/modules/transactions/marker-receiver.ts',
@@ -191,7 +191,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'zombie-gets-new-epoch',
-    bug: 'The abort of a fenced producer is taken for a repetition, and gives it the new epoch (KIP-890)',
+    bug: 'The abort of a fenced producer is treated as a retry, and gives it the new epoch (KIP-890)',
     harness: 'story',
     story: 'slowEndings',
     file: 'src/modules/transactions/transaction-state.ts',
@@ -263,7 +263,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'late-init-fences',
-    bug: 'An InitProducerId of a connection that was given up fences the one that repeated it',
+    bug: 'An InitProducerId from an abandoned connection fences its own retry',
     harness: 'story',
     story: 'lateRequests',
     file: 'src/modules/transactions/handlers/init-producer-id.ts',
@@ -272,7 +272,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'late-end-txn',
-    bug: 'An EndTxn of a connection that was given up commits the next transaction (KIP-890)',
+    bug: 'An EndTxn from an abandoned connection commits the next transaction (KIP-890)',
     harness: 'story',
     story: 'lateRequests',
     file: 'src/modules/transactions/handlers/end-txn.ts',
@@ -281,7 +281,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'late-pending-offset',
-    bug: 'Offsets of a connection that was given up replace newer ones',
+    bug: 'Offsets from an abandoned connection replace newer ones',
     harness: 'story',
     story: 'pendingPositions',
     file: 'src/modules/transactions/handlers/txn-offset-commit.ts',
@@ -299,7 +299,7 @@ export const TRANSACTION_CANARIES: readonly Canary[] = [
   },
   {
     name: 'pending-offset-stays',
-    bug: 'An abort leaves its offsets pending for ever (Redpanda 6423)',
+    bug: 'An abort leaves its offsets pending forever (Redpanda 6423)',
     harness: 'story',
     story: 'pendingPositions',
     file: 'src/modules/groups/group-state.ts',

@@ -1,16 +1,13 @@
-/**
- * What every {@link ObjectStore} promises, as a suite that runs against each: what the simulated bucket allows and a real one
- * does not, or the other way round, would make simulation worthless.
- */
+/** Contract tests for every {@link ObjectStore}. They keep the simulated bucket faithful to real ones. */
 import { expect, it } from 'vitest';
 import type { ObjectStore } from '../../src/std/object-store.ts';
 
 export interface StoreUnderTest {
   /** Empty. */
   readonly store: ObjectStore;
-  /** Runs calls of the store to their end: at once on the machine, by virtual time in the simulator. */
+  /** Waits for a call to finish. In the simulator this advances virtual time. */
   settle<T>(promise: Promise<T>): Promise<T>;
-  /** Makes empty objects in a quicker way than the store's own. */
+  /** Creates empty objects faster than the store's API can. */
   fill?(keys: readonly string[]): Promise<void>;
 }
 
@@ -91,7 +88,7 @@ export function itKeepsTheObjectStoreContract(make: () => Promise<StoreUnderTest
     );
   });
 
-  it('takes keys with any characters, and lists them in the order of their bytes', async () => {
+  it('accepts keys with any characters, and lists them in byte order', async () => {
     const { store, settle } = await make();
     const keys = [
       'a b+c.txt',
@@ -142,7 +139,7 @@ export function itKeepsTheObjectStoreContract(make: () => Promise<StoreUnderTest
     expect((await settle(store.list('many/', keys[0]))).isLast).toBe(true);
   });
 
-  it('refuses keys that some store could not keep', async () => {
+  it('rejects keys that are not portable between stores', async () => {
     const { store, settle } = await make();
     for (const key of ['', '/a', 'a/', 'a//b', '../a', 'a/../../b', 'a\0b']) {
       const refused = expect.objectContaining({ name: 'ObjectStoreError', kind: 'refused' });

@@ -1,6 +1,6 @@
 /**
- * What every implementation of {@link Transport} promises, as tests: run against gRPC on loopback and against the simulated
- * network. A world makes brokers and moves time; the contract never waits by the clock.
+ * Contract tests for {@link Transport}, run against gRPC on loopback and against the simulated network. A world starts
+ * brokers and advances time, so the tests never sleep.
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -19,7 +19,7 @@ export type TransportEvent =
   | { readonly kind: 'down'; readonly peer: BrokerId; readonly reason: LinkDownReason }
   | { readonly kind: 'message'; readonly peer: BrokerId; readonly channel: Channel; readonly bytes: Uint8Array };
 
-/** One life of one broker's transport, started, with all its events. */
+/** One session of a broker's transport, with its recorded events. */
 export interface ContractBroker {
   readonly id: BrokerId;
   readonly storeId: string;
@@ -29,17 +29,15 @@ export interface ContractBroker {
 }
 
 export interface TransportWorld {
-  /** Starts a broker, or starts it again (same store, next session) after {@link kill}. Its peers are all others of 1, 2, 3. */
+  /** Starts one of the brokers 1, 2 and 3. After {@link kill}, it keeps its store id and gets the next session. */
   start(id: number): Promise<ContractBroker>;
-  /** Ends a broker without a goodbye; its port refuses connections from then on. */
+  /** Kills a broker abruptly. Its port then refuses connections. */
   kill(id: number): Promise<void>;
   addressOf(id: number): PeerAddress;
-  /** Lets the world go on until `condition` holds. */
   until(condition: () => boolean): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Records what a transport tells its user. */
 export function recordEvents(transport: Transport): TransportEvent[] {
   const events: TransportEvent[] = [];
   transport.handlers = {
@@ -103,7 +101,7 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       expect(up(b, a.id)).toEqual([{ kind: 'up', peer: infoOf(a) }]);
     });
 
-    it('reports a peer that never was there as refused, once', async () => {
+    it('reports a peer that never started as refused, once', async () => {
       const a = await world.start(1);
       const b = await world.start(2);
       await world.until(() => bothUp(a, b) && linkHistory(a, 3).length > 0 && linkHistory(b, 3).length > 0);
@@ -116,7 +114,7 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       await world.until(() => brokers.every((a) => brokers.every((b) => a === b || a.transport.isUp(b.id))));
     });
 
-    it('delivers each channel in order, all, once, in both directions', async () => {
+    it('delivers the messages of each channel exactly once and in order, in both directions', async () => {
       const a = await world.start(1);
       const b = await world.start(2);
       await world.until(() => bothUp(a, b));
@@ -206,7 +204,7 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       });
     }
 
-    it('alternates up and down through many lives, and mixes no messages of two lives', async () => {
+    it('alternates up and down across restarts, and never mixes messages of two sessions', async () => {
       const a = await world.start(1);
       let b = await world.start(2);
       for (let life = 0; life < 4; life++) {
@@ -224,7 +222,7 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       expect(history).toEqual(['up', 'broken', 'up', 'broken', 'up', 'broken', 'up', 'broken', 'up']);
     });
 
-    it('refuses above a budget of queued bytes and says when there is room again', async () => {
+    it('rejects messages above the queue budget, and signals when there is room again', async () => {
       const a = await world.start(1);
       const b = await world.start(2);
       await world.until(() => bothUp(a, b));
@@ -246,7 +244,7 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       expect(a.transport.queuedBytes(b.id, CHANNEL.bulk)).toBe(0);
     });
 
-    it('ends the life of a link on reset, later than the call, and makes the next one', async () => {
+    it('drops a link asynchronously on reset, and reconnects', async () => {
       const a = await world.start(1);
       const b = await world.start(2);
       await world.until(() => bothUp(a, b));
@@ -270,7 +268,7 @@ export function describeTransport(name: string, createWorld: () => Promise<Trans
       }
     });
 
-    it('closes the link to a peer that is no longer one, and makes it again when it is', async () => {
+    it('disconnects a removed peer, and reconnects when it is added again', async () => {
       const a = await world.start(1);
       const b = await world.start(2);
       await world.until(() => bothUp(a, b));

@@ -1,4 +1,4 @@
-/** A cluster of topics in memory for tests of handlers: what a handler asks is answered at once, and what happens is decided by the test. */
+/** An in-memory cluster for handler tests. It responds at once, with outcomes that the test chooses. */
 
 import type { Outcome } from '../../src/broker/cluster/change-outcomes.ts';
 import type { ConfigChange, NewTopic, NewTopicOutcome } from '../../src/broker/cluster/change-requests.ts';
@@ -51,17 +51,15 @@ export class FakePartition implements PartitionLog {
   incomingBytes = 0;
   confirms = true;
   exportedOffset: number | undefined;
-  /** One entry per record: its bytes and its time. */
   readonly records: { bytes: Uint8Array; timestampMs: number }[] = [];
   readonly produced: { records: Uint8Array; options: ProduceOptions; done: (result: ProduceResult) => void }[] = [];
   readonly listeners = new Set<() => void>();
   reads = 0;
-  /** So many records are only in the bucket, and asked for there. */
+  /** The number of records that are only in the bucket. */
   coldRecords = 0;
   readonly prepared: number[] = [];
-  /** The bucket can not be read. */
   isBucketAway = false;
-  /** Set: what is read comes from files, once this resolves. */
+  /** If set, reads wait for this promise, as if they went to disk. */
   files: Promise<void> | undefined;
 
   constructor(topic: string, topicId: string, partition: number, group = groupId(1)) {
@@ -80,7 +78,7 @@ export class FakePartition implements PartitionLog {
     return offset(this.records.length);
   }
 
-  /** A transaction is open from here on. */
+  /** The first offset of an open transaction. */
   openFrom = Number.POSITIVE_INFINITY;
 
   get lastStableOffset(): Offset {
@@ -219,12 +217,12 @@ export class FakeBroker {
   readonly live = new Set<number>([1, 2, 3]);
   readonly changes: ConfigChange[] = [];
   refreshes = 0;
-  /** Runs at each refresh: the newest image arrives. */
+  /** Lets a test deliver new metadata during a refresh. */
   onRefresh: () => void = () => {};
   createOutcome: Outcome = { errorCode: ErrorCode.NONE, errorMessage: null };
   readonly created: NewTopic[] = [];
   featureLevel = 1;
-  /** What becomes of changes of the whole cluster. */
+  /** The outcome of cluster-wide changes. */
   clusterOutcome: Outcome = { errorCode: ErrorCode.NONE, errorMessage: null };
   readonly raises: { level: number; validateOnly: boolean }[] = [];
   readonly unregistered: number[] = [];
@@ -233,7 +231,6 @@ export class FakeBroker {
   producerId = 1000;
   security: SecurityState = NO_SECURITY;
   authorizer: Authorizer = NO_AUTHORIZER;
-  /** Who sends requests. */
   principal: Principal = ANONYMOUS;
   recordRefusal: string | undefined;
   readonly services: HandlerServices;
@@ -356,7 +353,7 @@ export class FakeBroker {
     return context;
   }
 
-  /** As far as users, ACLs and quotas need it. */
+  /** Just enough for users, ACLs and quotas. */
   #planContext(): PlanContext {
     const state = MetadataState.initial('cluster-1').with({
       featureLevel: HIGHEST_FEATURE_LEVEL,

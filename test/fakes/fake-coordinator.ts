@@ -1,4 +1,4 @@
-/** The group coordinator of a {@link FakeBroker} that leads `__consumer_offsets`, whose commands are applied one turn later. */
+/** The group coordinator of a {@link FakeBroker}. Its commands are applied one turn later. */
 
 import { decodeGroupCommand } from '../../src/modules/groups/group-command.ts';
 import { GroupCoordinator } from '../../src/modules/groups/group-coordinator.ts';

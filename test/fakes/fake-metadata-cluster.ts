@@ -1,4 +1,4 @@
-/** The cluster part of several brokers on fake Raft groups and virtual time, without Raft, disk and network. */
+/** The metadata layer of several brokers, on fake Raft groups and virtual time. */
 
 import type { BrokerEndpoints } from '../../src/broker/cluster/broker-endpoints.ts';
 import type { ClusterDefaults } from '../../src/broker/cluster/change-executor.ts';
@@ -43,7 +43,7 @@ export interface FakeClusterOptions {
   readonly racks?: readonly string[];
   /** Default: 1 partition, 3 replicas. */
   readonly defaults?: ClusterDefaults;
-  /** Runs what brokers do beside requests; otherwise they are only registered. */
+  /** Runs the brokers' background tasks. Otherwise the brokers only register. */
   readonly tasks?: boolean;
   /** See ClusterServicesOptions; with `tasks`. */
   readonly firstUsers?: readonly BootstrapUser[];
@@ -132,7 +132,7 @@ export class FakeMetadataCluster {
     return broker;
   }
 
-  /** The broker is started with this version, without a gap in which it is missed. */
+  /** Upgrades the broker to this version without downtime. */
   upgrade(id: number): void {
     this.broker(id).raft.highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
   }

@@ -1,4 +1,4 @@
-/** Partitions that store nothing, for tests of what creates, finds and removes partitions. */
+/** Partitions that store nothing, for testing their creation, lookup and removal. */
 import type { PartitionLog } from '../../src/broker/partition/partition-log.ts';
 import type { RaftGroup } from '../../src/raft/raft-group.ts';
 import type { CatchUpSource, StateCheckpoint, StateMachine } from '../../src/raft/state-machine.ts';

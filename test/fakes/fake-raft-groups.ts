@@ -1,6 +1,7 @@
 /**
- * Raft groups of several brokers in one process, without Raft: one log per group, commits after a moment of virtual time, and faults on demand (leader changes, lost answers, dead and slow
- * brokers). For tests of what stands on {@link RaftGroups}; it keeps the promises of that interface and nothing more.
+ * A fake {@link RaftGroups} for several brokers in one process, with only the guarantees of that interface. Each group
+ * has one shared log that commits after a virtual delay. Tests can inject leader changes, lost responses, and dead or
+ * slow brokers.
  */
 import type { Member, Membership } from '../../src/raft/core/types.ts';
 import type {
@@ -39,15 +40,14 @@ interface SharedGroup {
   term: Term;
   leader: BrokerId | undefined;
   readonly replicas: Map<BrokerId, FakeGroup>;
-  /** Replicas that take nothing. */
+  /** Replicas that receive no entries. */
   readonly outOfSync: Set<ReplicaId>;
 }
 
 export interface FakeNetworkOptions {
   readonly timers: Timers;
-  /** Between a proposal and its being applied, and for each message. */
+  /** The delay of each message, and from a proposal to its apply. */
   readonly delayMs?: number;
-  /** The state machine of a replica, as the driver's factory gives it. */
   makeStateMachine(broker: BrokerId, group: CreateGroup): StateMachine;
 }
 
@@ -62,9 +62,9 @@ export class FakeRaftNetwork {
   readonly faults: ProposalFault[] = [];
   /** New members get nothing, so no group changes its membership. */
   isMembershipStuck = false;
-  /** Messages that get lost although both ends live: (from, to, service) → lost? */
+  /** Selects the messages to drop between live brokers. */
   loses: (from: BrokerId, to: BrokerId, service: string) => boolean = () => false;
-  /** What was heard of each broker's clock. */
+  /** The last reported wall clock of each broker. */
   wallClockOf: (broker: BrokerId) => number | undefined = () => undefined;
   readonly makeStateMachine: FakeNetworkOptions['makeStateMachine'];
 
@@ -80,7 +80,7 @@ export class FakeRaftNetwork {
     return groups;
   }
 
-  /** Makes `broker` the leader of a group in a new term; its no-op is committed after a moment. Undefined: an election that nobody wins. */
+  /** Starts a new term led by `broker`, or without a leader. The no-op commits after a delay. */
   elect(groupId: GroupId, broker: BrokerId | undefined): void {
     const group = this.sharedGroup(groupId);
     group.term = term(group.term + 1);

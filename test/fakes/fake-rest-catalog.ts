@@ -1,4 +1,4 @@
-/** A small server of Iceberg's REST protocol, on loopback, whose answers a test can replace. */
+/** A small Iceberg REST catalog on loopback, whose responses a test can replace. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { stringifyJson } from '../../src/iceberg/exact-json.ts';
@@ -12,7 +12,7 @@ type Intercept = (request: SeenRequest) => CatalogReply | 'drop' | 'applyAndDrop
 
 export class FakeRestCatalog extends RestCatalogTables {
   readonly requests: SeenRequest[] = [];
-  /** An answer in place of the usual one, or none. */
+  /** Can replace or suppress a response. */
   intercept: Intercept = () => undefined;
   readonly #server: Server;
 

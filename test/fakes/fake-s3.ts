@@ -1,4 +1,4 @@
-/** A bucket on a loopback port: as much of S3 as the client needs, strict about checksums, with faults that a test chooses. */
+/** A minimal S3 bucket on a loopback port, with strict checksums and injectable faults. */
 import { createHash, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
@@ -13,7 +13,10 @@ export interface FakeS3Request {
   readonly headers: IncomingMessage['headers'];
 }
 
-/** Instead of a right answer: nothing, ever; a connection that breaks before the request took place, after it, or within the answer; another answer. */
+/**
+ * `freeze` never responds. `break`, `loseAnswer` and `cut` drop the connection before the request executes, after it,
+ * or in the middle of the response. An object replaces the response.
+ */
 export type FakeS3Fault =
   | 'freeze'
   | 'break'

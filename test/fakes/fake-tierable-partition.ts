@@ -1,4 +1,4 @@
-/** A partition that has only what its records in the bucket are about: batches in memory, and the list of extents with the rules that its state has. */
+/** A partition for tiered storage tests: batches in memory, and an extent list that follows the real rules. */
 import { EpochTable } from '../../src/broker/partition/log/epoch-table.ts';
 import {
   stampStoredBatch,
@@ -26,9 +26,9 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
   readonly batches: Uint8Array[] = [];
   readonly heldBytes = 0;
   #index = 0;
-  /** Of what a read gives at most. */
+  /** The maximum size of a read. */
   readonly #readBytes: number;
-  /** How a command ends that adds an extent, besides what the state says of it. */
+  /** The injected outcome of a command that adds an extent. The state can still reject it. */
   outcome: () => Promise<'applied' | 'refused' | 'lost'> = () => Promise.resolve('applied');
 
   constructor(topicId = 'topic', readBytes = 1_000) {
@@ -102,7 +102,7 @@ export class FakeTierablePartition implements TierablePartition, ColdLog {
     return this.batches.filter((batch) => storedNextOffset(batch, 0) > from && storedBaseOffset(batch, 0) < to);
   }
 
-  /** Offset of the first record from `from` on that is as new; batches have one time each. */
+  /** The first offset at or after both `from` and `timestampMs`. Each batch has a single timestamp. */
   firstAsNew(from: number, timestampMs: number): number | undefined {
     const found = this.#between(from, this.end).find((batch) => storedMaxTimestampMs(batch, 0) >= timestampMs);
     return found && Math.max(from, storedBaseOffset(found, 0));

@@ -1,4 +1,4 @@
-/** The transaction coordinator of a fake broker, whose commands are applied one turn later and whose partitions confirm every end. */
+/** A fake broker's transaction coordinator. Commands apply one turn later, and all markers succeed. */
 
 import type { CoordinatorDefinition } from '../../src/broker/coordinator/coordinator.ts';
 import type { HandlerServices } from '../../src/broker/handlers/handler-services.ts';

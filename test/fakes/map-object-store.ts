@@ -1,4 +1,4 @@
-/** Objects in memory, at once and without faults: for tests of what is above a store, on real time. */
+/** An in-memory object store without latency or faults, for tests that run in real time. */
 import { type ByteRange, OBJECTS_PER_PAGE, type ObjectPage, type ObjectStore } from '../../src/std/object-store.ts';
 
 export class MapObjectStore implements ObjectStore {

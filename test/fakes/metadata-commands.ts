@@ -1,4 +1,4 @@
-/** Arbitrary metadata commands: names, ids and brokers come from small sets, so that commands meet each other. */
+/** Arbitrary metadata commands. Names, ids and brokers come from small sets, so that commands collide. */
 import fc from 'fast-check';
 import { applyMetadataCommand } from '../../src/broker/cluster/apply-metadata-command.ts';
 import type { MetadataCommand } from '../../src/broker/cluster/metadata-command.ts';
@@ -15,7 +15,7 @@ const partitions: fc.Arbitrary<BrokerId[][]> = fc.array(brokers, { minLength: 1,
 const configs = fc.uniqueArray(fc.tuple(fc.constantFrom('retention.ms', 'segment.ms', 'ä'), fc.string()), {
   selector: ([name]) => name,
 });
-/** Of a cluster with three partitions, and settings of its own. */
+/** The metadata of a cluster with three partitions and custom configs. */
 export const CAPTURED = encodeMetadataState(
   [
     {
@@ -249,7 +249,7 @@ export const arbitraryHistory: fc.Arbitrary<MetadataCommand[]> = fc
     ...withoutUnplanned(commands),
   ]);
 
-/** From which feature level on there are such commands. */
+/** The feature level that introduced each command. */
 const SINCE: { readonly [Kind in MetadataCommand['kind']]?: number } = {
   restoreCluster: LEVEL.restore,
   restoreTopic: LEVEL.topicRestore,

@@ -1,4 +1,4 @@
-/** Requests that are valid on the wire and otherwise anything: what a schema allows, with values that mean something to a broker mixed with ones that do not. */
+/** Random requests that fit their schema, and mix meaningful values with nonsense. */
 import type { AnyApi } from '../../src/kafka-protocol/api.ts';
 import { encodeRequest } from '../../src/kafka-protocol/headers.ts';
 import { type Fields, type FieldType, includesVersion } from '../../src/kafka-protocol/schema.ts';

@@ -1,4 +1,4 @@
-/** The tables of a REST catalog, and what it answers to requests of Iceberg's REST protocol. Whatever carries them is somebody else's. */
+/** The tables and request handling of an Iceberg REST catalog, without a transport. */
 import type { NewTable } from '../../src/iceberg/catalog.ts';
 import { parseJson } from '../../src/iceberg/exact-json.ts';
 import { newTableMetadata } from '../../src/iceberg/new-table-metadata.ts';
@@ -17,7 +17,7 @@ export interface CatalogReply {
 }
 
 export interface RestCatalogTablesOptions {
-  /** Of the tables: each is in a folder with its name. */
+  /** The parent folder of the tables. */
   readonly location: string;
   readonly nowMs: () => number;
   readonly newUuid: () => string;
@@ -27,7 +27,7 @@ export class RestCatalogTables {
   /** By namespace and name, as they are in paths. */
   readonly tables = new Map<string, TableMetadata>();
   readonly namespaces = new Set<string>();
-  /** What every answer about a table has beside its metadata. */
+  /** Extra fields for every table response. */
   extras: Readonly<Record<string, unknown>> = {};
   readonly #options: RestCatalogTablesOptions;
 
@@ -35,7 +35,7 @@ export class RestCatalogTables {
     this.#options = options;
   }
 
-  /** `seen` is what a reader gets to see: an answer may come from before the last change. */
+  /** Reads are served from `seen`, which may be stale. */
   answer({ method, url, body }: CatalogRequest, seen: ReadonlyMap<string, TableMetadata> = this.tables): CatalogReply {
     const path = url.replace(/\?.*/, '').replace(/^.*?\/v1\//, '');
     if (path === 'config')

@@ -1,6 +1,6 @@
 /**
- * A cluster of Raft cores without driver: disks that flush when told, messages that lie in the network until somebody delivers, drops or repeats them. Transcripts move it by hand,
- * the random test by dice; the invariants are checked in both.
+ * A cluster of Raft cores without a driver. Disks flush on command, and messages wait until they are delivered, dropped
+ * or duplicated. Transcripts and the random test drive it, and every step checks the invariants.
  */
 
 import { RaftCore } from '../../src/raft/core/raft-core.ts';
@@ -23,13 +23,13 @@ export interface CoreReplica {
   core: RaftCore;
   readonly disk: CoreDisk;
   alive: boolean;
-  /** Per read under way: what was committed anywhere when it came. */
+  /** For each pending read: the highest commit index in the cluster when it arrived. */
   readonly readFloors: Map<number, LogIndex>;
 }
 
 export type NetworkMessage = RaftMessage | SnapshotMessage;
 
-/** A catch-up under way: the leader's state at (index, term). */
+/** A snapshot in flight: the leader's state at (index, term). */
 export interface SnapshotMessage {
   readonly kind: 'snapshot';
   readonly from: ReplicaId;
@@ -112,7 +112,7 @@ export class CoreCluster {
     return effects;
   }
 
-  /** Flushes the first `count` writes under way and reports them. */
+  /** Flushes the first `count` pending writes and reports them. */
   flush(replica: CoreReplica, count = Number.POSITIVE_INFINITY): void {
     const write = replica.disk.pendingWrites.slice(0, count).pop();
     if (write === undefined) return;
@@ -120,7 +120,6 @@ export class CoreCluster {
     this.step(replica, { kind: 'persisted', nowMs: this.nowMs, write });
   }
 
-  /** Applies everything that may be applied. */
   apply(replica: CoreReplica): void {
     const index = replica.core.applyIndex;
     if (index > replica.core.appliedIndex) this.step(replica, { kind: 'applied', index });
@@ -134,7 +133,7 @@ export class CoreCluster {
     else this.step(replica, { kind: 'message', nowMs: this.nowMs, message });
   }
 
-  /** A catch-up was lost on the way: its sender notices. */
+  /** Tells the sender that its snapshot was lost. */
   failSnapshot(message: SnapshotMessage): void {
     const leader = this.replicas.get(message.from);
     if (leader?.alive)
@@ -162,7 +161,7 @@ export class CoreCluster {
   #installSnapshot(replica: CoreReplica, message: SnapshotMessage): void {
     const { core, disk } = replica;
     if (core.role === 'leader' || message.term < core.term) return this.failSnapshot(message);
-    // The driver's rule: what the log has already (the entry itself, or a checkpoint behind it) is not installed over it.
+    // Like the driver, skip the snapshot if the log has its entry or a later checkpoint.
     const known = core.commitIndex >= message.index || core.termAt(message.index) === message.indexTerm;
     if (!known) {
       this.step(replica, { kind: 'leaderAnnounced', nowMs: this.nowMs, leader: message.from, term: message.term });
@@ -199,7 +198,7 @@ export class CoreCluster {
   }
 }
 
-/** What a driver does with a range: it reads the entries from the log as it is now. */
+/** Reads a range of entries from the current log, as the driver does. */
 function fetchEntries(replica: CoreReplica, range: AppendRange): RaftMessage {
   const { kind: _, lastIndex, ...rest } = range;
   const entries: Entry[] = [];

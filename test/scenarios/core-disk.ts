@@ -1,6 +1,6 @@
 /**
- * The disk of one replica in core tests: what was written in order, and how much of it is flushed. A crash keeps what was flushed and any prefix of the rest: a kernel may have
- * written it, but nobody was told.
+ * The disk of one replica in core tests. A crash keeps the flushed writes and any prefix of the rest, which the kernel
+ * may have written on its own.
  */
 
 import type { Configuration, Effects, Membership } from '../../src/raft/core/types.ts';
@@ -9,7 +9,7 @@ import { assert } from '../../src/std/assert.ts';
 import { type LogIndex, logIndex, replicaId, type Term, term } from '../../src/std/brands.ts';
 import { ENTRY_KIND, type Entry, type HardState, type TermRun } from '../../src/wal/replica-storage.ts';
 
-/** A log behind a checkpoint, with term and vote. */
+/** The log after a checkpoint, with term and vote. */
 export class LogImage {
   hardState: HardState = { currentTerm: term(0), votedFor: 0 };
   baseIndex: LogIndex = logIndex(0);
@@ -60,7 +60,7 @@ export class LogImage {
     return result;
   }
 
-  /** Moves the base to an entry that is in the state by now. */
+  /** Moves the base to an applied entry. */
   compactTo(index: LogIndex): void {
     if (index <= this.baseIndex) return;
     const configurations = this.configurations(index);
@@ -87,9 +87,9 @@ type Frame =
   | { kind: 'end'; write: number };
 
 export class CoreDisk {
-  /** As written. */
+  /** Includes unflushed writes. */
   readonly memory: LogImage;
-  /** As a crash now would leave it at worst. */
+  /** The part that survives any crash. */
   readonly durable: LogImage;
   #pending: Frame[] = [];
 
@@ -102,7 +102,6 @@ export class CoreDisk {
     return this.#pending.length > 0;
   }
 
-  /** Takes the writes of a step; they are in memory at once. */
   write(effects: Effects): void {
     if (effects.write === 0) return;
     const first = this.#pending.length;
@@ -113,7 +112,6 @@ export class CoreDisk {
     for (let i = first; i < this.#pending.length; i++) applyFrame(this.memory, this.#pending[i]!);
   }
 
-  /** Writes under way: their numbers. */
   get pendingWrites(): number[] {
     return this.#pending.flatMap((frame) => (frame.kind === 'end' ? [frame.write] : []));
   }
@@ -125,7 +123,7 @@ export class CoreDisk {
     for (const frame of this.#pending.splice(0, end + 1)) applyFrame(this.durable, frame);
   }
 
-  /** Loses what is not flushed, except for the first `kept` (0 … 1) of it. */
+  /** Loses the unflushed writes, except for the leading fraction `kept` (0 to 1). */
   crash(kept: number): void {
     const frames = Math.floor(this.#pending.length * kept);
     for (const frame of this.#pending.slice(0, frames)) applyFrame(this.durable, frame);

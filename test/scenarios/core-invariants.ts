@@ -1,6 +1,6 @@
 /**
- * What must hold in a cluster of cores after every event, whatever happened to messages, disks and processes. Knows everything that any replica ever said or
- * wrote; throws an InvariantError at the first contradiction.
+ * Checks Raft's invariants after every event, against all that any replica has sent or written. Throws an
+ * InvariantError at the first violation.
  */
 
 import type { Effects, Member, Membership, OutboundMessage } from '../../src/raft/core/types.ts';
@@ -11,7 +11,7 @@ import type { CoreReplica } from './core-cluster.ts';
 
 const pair = (left: number, right: number): number => left * 2 ** 26 + right;
 
-/** What a replica was before a step. */
+/** A replica's state before a step. */
 interface Before {
   readonly commitIndex: LogIndex;
   readonly membership: Membership;
@@ -36,7 +36,7 @@ export class CoreInvariants {
     return logIndex(this.#committed.length - 1);
   }
 
-  /** After a step of `replica`, its writes taken by the disk, its messages not yet sent. `before`: as it was before the step. */
+  /** Call after a step, once the disk has its writes and before its messages are sent. */
   stepped(replica: CoreReplica, effects: Effects, before: Before): void {
     if (effects.append.length > 0) this.#logMatching(replica, effects.append);
     if (effects.append.length > 0 || effects.truncateFrom !== undefined || effects.membershipChanged)
@@ -101,7 +101,7 @@ export class CoreInvariants {
       const image = this.#replicas.get(id)?.disk.durable;
       return image !== undefined && (image.baseIndex >= after || image.termAt(after) === term);
     };
-    // By the configuration before the step: the commit itself may have put the leader into the next one.
+    // Use the configuration from before the step, because the commit may have activated the next one.
     assert(isQuorum(before.membership, durable), `Commit: ${after} is not flushed by a quorum`);
   }
 
@@ -128,7 +128,7 @@ export class CoreInvariants {
       );
   }
 
-  /** Consecutive configurations of a leader share a voter in any two quorums: one voter more or less, or through a joint one. */
+  /** Quorums of consecutive configurations must overlap: one voter changes, or the change is joint. */
   #configured({ core, disk }: CoreReplica, { membership: before, configurationIndex }: Before): void {
     if (core.role !== 'leader') return;
     assert(configurationIndex <= core.commitIndex, 'Membership: changed while another change was pending');
@@ -151,7 +151,7 @@ export class CoreInvariants {
     }
   }
 
-  /** I6, I8: nothing is said before it is flushed. */
+  /** I6, I8: no message reveals unflushed state. */
   #sent(replica: CoreReplica, message: OutboundMessage): void {
     const { durable } = replica.disk;
     const { currentTerm, votedFor } = durable.hardState;
@@ -161,7 +161,7 @@ export class CoreInvariants {
           currentTerm === message.term && votedFor === replica.core.replicaId,
           'Vote: requested before the own one was flushed',
         );
-        assert(durable.lastIndex >= message.lastIndex, 'Vote: the request boasts of unflushed entries');
+        assert(durable.lastIndex >= message.lastIndex, 'Vote: the request claims unflushed entries');
         return;
       case 'requestVoteResponse':
         assert(currentTerm >= message.term, 'Vote: answered in a term that is not flushed');
@@ -199,24 +199,24 @@ export class CoreInvariants {
   }
 }
 
-/** Shadow of the core's log: what a restart would find if everything written were flushed. */
+/** Checks the core against the log that a restart would find if all writes were flushed. */
 function agreesWithDisk({ core, disk }: CoreReplica): void {
   const { memory } = disk;
-  assert(core.lastIndex === memory.lastIndex, 'Log: the core and what it wrote end differently');
+  assert(core.lastIndex === memory.lastIndex, 'Log: the core and its disk differ in the last index');
   assert(
     core.termAt(core.lastIndex) === memory.termAt(memory.lastIndex),
-    'Log: the core and what it wrote end in other terms',
+    'Log: the core and its disk differ in the last term',
   );
   const configurations = memory.configurations();
   const { index, membership } = configurations[configurations.length - 1]!;
   assert(
     core.configuration.index >= index || index === memory.baseIndex,
-    'Membership: not the last one in the log is in force',
+    'Membership: the active configuration is not the last one in the log',
   );
   assert(
     same(idsOf(core.membership.voters), idsOf(membership.voters)) &&
       same(idsOf(core.membership.votersOutgoing), idsOf(membership.votersOutgoing)),
-    'Membership: not the one in the log is in force',
+    'Membership: the active voters differ from those in the log',
   );
 }
 
@@ -224,7 +224,7 @@ const idsOf = (members: readonly Member[]): Set<ReplicaId> => new Set(members.ma
 const same = (left: ReadonlySet<ReplicaId>, right: ReadonlySet<ReplicaId>): boolean =>
   left.size === right.size && [...left].every((id) => right.has(id));
 
-/** Written again on purpose: a mistake in the core's own arithmetic must not hide itself. */
+/** Deliberately independent of the core's quorum code, so that a bug there cannot hide. */
 function isQuorum(membership: Membership, has: (replica: ReplicaId) => boolean): boolean {
   return [membership.voters, membership.votersOutgoing].every(
     (voters) => voters.length === 0 || 2 * voters.filter((voter) => has(voter.replicaId)).length > voters.length,

@@ -16,7 +16,7 @@ function run(seed: number): RunReport {
   }
 }
 
-test('cores keep every Raft invariant under random faults, and get well when they end', () => {
+test('cores keep every Raft invariant under random faults, and recover afterwards', () => {
   const seeds = ONLY === undefined ? Array.from({ length: SEEDS }, (_, i) => i + 1) : [Number(ONLY)];
   const sum = { events: 0, committed: 0, terms: 0, configurations: 0, reads: 0, snapshots: 0 };
   for (const seed of seeds) {
@@ -24,7 +24,7 @@ test('cores keep every Raft invariant under random faults, and get well when the
     for (const key of Object.keys(sum) as (keyof RunReport)[]) sum[key] += report[key];
   }
   if (ONLY !== undefined) return;
-  // A run in which nothing happens proves nothing: each kind of thing must have occurred often.
+  // Guard against vacuous runs: each kind of event must have occurred often.
   expect(sum.committed / SEEDS).toBeGreaterThan(20);
   expect(sum.terms / SEEDS).toBeGreaterThan(3);
   expect(sum.configurations / SEEDS).toBeGreaterThan(2);

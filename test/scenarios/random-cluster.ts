@@ -1,6 +1,7 @@
 /**
- * A cluster of cores under dice: delays, duplicates, reordering, drops, partitions, crashes that lose what was not flushed, late flushes, membership changes, transfers, checkpoints.
- * Each seed draws its own probabilities (swarm testing), so that some runs are calm in one respect and wild in another. Afterwards everything is healed and the cluster has to get well.
+ * Raft cores under random delays, duplicates, reordering, drops, partitions, crashes, late flushes, membership changes,
+ * transfers and checkpoints. Each seed draws its own probabilities (swarm testing). At the end the faults stop, and the
+ * cluster must recover.
  */
 
 import { allVoters, isJoint, isVoter } from '../../src/raft/core/membership.ts';
@@ -15,7 +16,7 @@ import { members } from './core-disk.ts';
 const NETWORK_MAX = 120;
 const HEAL_ROUNDS = 400;
 
-/** What the driver's liveness would carry: who leads, and who follows it. */
+/** Stands in for the driver's heartbeats, which announce leaders and confirm followers. */
 interface Control {
   readonly kind: 'announce' | 'follows';
   readonly from: ReplicaId;
@@ -48,7 +49,7 @@ export class RandomCluster {
   #configurations = 0;
   #reads = 0;
   #snapshots = 0;
-  /** Which actions this seed likes. */
+  /** This seed's weight for each action. */
   readonly #weights: number[];
   readonly #actions: (() => void)[];
 
@@ -236,7 +237,7 @@ export class RandomCluster {
       this.#cluster.step(replica, { kind: 'leaderLost', nowMs: this.#cluster.nowMs, delayMs: this.#random.below(60) });
   }
 
-  /** Whoever it is and whatever it does then: to be told to campaign is harmless. */
+  /** A request to campaign must be harmless for any replica in any state. */
   #campaign(): void {
     const replica = this.#someone();
     if (replica) this.#cluster.step(replica, { kind: 'campaign', nowMs: this.#cluster.nowMs });
@@ -273,12 +274,12 @@ export class RandomCluster {
     let next: number[];
     let joint = false;
     if (random.chance(0.5)) {
-      // One voter more or less.
+      // Add or remove one voter.
       const id = random.pick(candidates);
       next = voterIds.includes(id) ? voterIds.filter((other) => other !== id) : [...voterIds, id];
     } else {
       next = candidates.filter(() => random.chance(0.5));
-      // Without joint configuration most of these are too much at once and have to be refused.
+      // Without a joint configuration, most of these change too many voters and must be rejected.
       joint = random.chance(0.8);
     }
     const learners = candidates.filter((id) => !next.includes(id) && random.chance(0.5));
@@ -356,7 +357,7 @@ export class RandomCluster {
 
   // -------------------------------------------------------------- liveness
 
-  /** Faults end; a correct driver does its part. Soon there must be one leader whom all members follow, and everything everywhere. */
+  /** Stops the faults and acts as a correct driver. All members must soon follow one leader and catch up. */
   #recover(): void {
     const cluster = this.#cluster;
     this.#heal();
@@ -381,7 +382,7 @@ export class RandomCluster {
         }
       } else if (this.#everywhere(leader, proposed)) return;
     }
-    assert(false, 'Liveness: the healed cluster did not get well');
+    assert(false, 'Liveness: the cluster did not recover after the faults ended');
   }
 
   /** Flushes, deliveries in order, deadlines, and what the drivers tell each other. */

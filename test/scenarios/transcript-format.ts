@@ -1,4 +1,4 @@
-/** One line for each thing that a core does: what the golden transcripts are made of. Entries are written index/term, so `3/2` is the entry at index 3 of term 2. */
+/** Formats a core's actions for the golden transcripts. `3/2` is the entry at index 3 of term 2. */
 
 import type { Effects, Member, Membership, RaftEvent } from '../../src/raft/core/types.ts';
 import { logIndex } from '../../src/std/brands.ts';
@@ -91,7 +91,7 @@ function formatEvent(event: RaftEvent): string {
   }
 }
 
-/** A step: the event, then what came of it, in the order in which a driver acts. */
+/** Formats an event and its effects, in the order in which a driver executes them. */
 export function formatStep(
   replica: CoreReplica,
   event: RaftEvent,

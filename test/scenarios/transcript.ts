@@ -12,13 +12,15 @@
  * | `cluster [narrow]` | start again with nothing; narrow: one entry in a message, two messages under way |
  * | `replicas 1 2 3 [learners 4]` | a group of new replicas |
  * | `replica 1 voters 1 2 3 [learners 4] [term T] [log 1 1 2]` | one replica with a log of these terms |
- * | `campaign 1`, `resign 1`, `lost 1 [ms]`, `barred 1 true`, `announce 1`, `active 1 2 3`, `reset 1 2` | events; announce: leader 1 to all; active: CheckQuorum of 1; reset: peerReset of 2 at 1 |
- * | `propose 1 a b`, `membership 1 voters 2 3 [outgoing 1 2] [learners 4]`, `transfer 1 2`, `read 1 id round`, `confirm 1 2 round` | |
+ * | `campaign 1`, `resign 1`, `lost 1 [ms]`, `barred 1 true` | events at replica 1 |
+ * | `announce 1`, `active 1 2 3`, `reset 1 2` | announce leader 1 to all; CheckQuorum at 1; peerReset of 2 at 1 |
+ * | `propose 1 a b`, `transfer 1 2`, `read 1 id round`, `confirm 1 2 round` | requests to replica 1 |
+ * | `membership 1 voters 2 3 [outgoing 1 2] [learners 4]` | a membership change |
  * | `refuse 2 1` | the driver of 2 throws the next append of 1 away |
- * | `persist 1 [writes]`, `apply 1`, `compact 1 index` | flush all (or so many) writes under way; apply all that may be; checkpoint |
- * | `deliver [1->2 [count]]`, `drop …`, `hold …`, `release 1->2`, `duplicate 1->2` | all messages (or the oldest) that are under way now, of all or of one pair |
+ * | `persist 1 [writes]`, `apply 1`, `compact 1 index` | flush pending writes; apply committed entries; checkpoint |
+ * | `deliver [1->2 [count]]`, `drop …`, `hold …`, `release 1->2`, `duplicate 1->2` | messages in flight, oldest first |
  * | `fail 1->3` | the catch-up from 1 to 3 fails |
- * | `advance ms` | time passes; whoever has a deadline is told |
+ * | `advance ms` | time passes; deadlines that are due fire |
  * | `crash 1 [all]`, `restart 1 [barred]` | what is not flushed is lost, or all of it happens to survive |
  * | `settle` | flush, deliver and apply until nothing moves, without output |
  * | `status [1 …]`, `network` | |
@@ -35,7 +37,7 @@ import { formatMessage, formatStatus, formatStep } from './transcript-format.ts'
 const SETTLE_ROUNDS = 100;
 const NARROW: Partial<ReplicationLimits> = { probeEntriesMax: 1, appendEntriesMax: 1, appendsInFlightMax: 2 };
 
-/** The transcript with its outputs as they are now. */
+/** Returns the transcript with regenerated outputs. */
 export function runTranscript(text: string): string {
   const transcript = new Transcript();
   const output: string[] = [];
@@ -257,7 +259,7 @@ function isPair(message: NetworkMessage, pair: string | undefined): boolean {
   return pair === undefined || pair === `${message.from}->${message.to}`;
 }
 
-/** Numbers behind a keyword, up to the next keyword. */
+/** The numbers after a keyword, up to the next keyword. */
 function section(words: readonly string[], keyword: string): number[] {
   const start = words.indexOf(keyword);
   if (start < 0) return [];

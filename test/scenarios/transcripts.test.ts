@@ -1,4 +1,4 @@
-/** Golden transcripts of the Raft core. `UPDATE_TRANSCRIPTS=1` rewrites their outputs; read the difference before committing it. */
+/** Golden transcripts of the Raft core. `UPDATE_TRANSCRIPTS=1` rewrites them; review the diff before committing. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

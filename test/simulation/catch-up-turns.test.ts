@@ -1,4 +1,4 @@
-/** When a follower gets a catch-up: again while that gains ground, and a voter without waiting for learners. */
+/** Snapshot transfers repeat while they reduce the lag, and voters do not wait for learners. */
 import { expect, test } from 'vitest';
 import type { Member } from '../../src/raft/core/types.ts';
 import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
@@ -16,8 +16,8 @@ test.each([
   { meanwhile: [100], catchUps: 1 },
   { meanwhile: [600, 200, 20], catchUps: 3 },
   { meanwhile: [300, 200], catchUps: 2 },
-])('$meanwhile entries during one after the other make $catchUps', async ({ meanwhile, catchUps }) => {
-  // One piece at a time: each catch-up takes some round trips, in which entries are committed.
+])('needs $catchUps snapshots if $meanwhile entries arrive during the transfers', async ({ meanwhile, catchUps }) => {
+  // With one piece in flight, a transfer takes several round trips, during which entries are committed.
   const { time, network, brokers } = await smallCluster(3, 1, { catchUpWindowBytes: 1 }, 'partition');
   const leader = brokers.find((broker) => broker.driver?.get(GROUP)?.isReady)!;
   const follower = brokers.find((broker) => broker !== leader)!;
@@ -50,7 +50,7 @@ test.each([
   expect(follower.listOf(GROUP)!.items.map(({ id }) => id)).toEqual(ids);
 });
 
-test('a voter does not wait behind the catch-up of a learner', async () => {
+test('a voter does not wait for the snapshot transfer of a learner', async () => {
   const limits = { catchUpsSendingMax: 1, catchUpsReceivingMax: 1 };
   const { time, brokers } = await smallCluster(3, 4, limits, 'partition');
   const leader = brokers.find((broker) => broker.driver?.get(GROUP)?.isReady)!;
@@ -75,7 +75,7 @@ test('a voter does not wait behind the catch-up of a learner', async () => {
   follower.crash(new SeededRandom(1), false);
   await writeWithoutFollower();
 
-  // The learner's catch-up never ends, and the voter's fails until that one has begun.
+  // The learner's transfer never ends, and the voter's fails until the learner's has begun.
   let hasBegun = false;
   moving!.stateMachine.openCatchUp = () => {
     hasBegun = true;

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { groupId } from '../../src/std/brands.ts';
 import { smallCluster } from './small-cluster.ts';
 
-describe('A driver that closes', () => {
-  it('misses nobody while its state machines take their time, although its links are gone', async () => {
+describe('A closing driver', () => {
+  it('reports no lost peers while its state machines are slow to close', async () => {
     const failures: unknown[] = [];
     const { time, brokers } = await smallCluster(3, 4, {}, 'list', (error) => failures.push(error));
     const { driver } = brokers[0]!;

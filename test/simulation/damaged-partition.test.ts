@@ -1,4 +1,4 @@
-/** Partition files of one replica are damaged, while its broker is down or runs: it takes no part until it has everything back from its peers, and then it is as the others are. */
+/** One replica's partition files are corrupted while its broker is down or running. Its peers must repair it. */
 
 import { describe, expect, it } from 'vitest';
 import { groupId } from '../../src/std/brands.ts';
@@ -36,7 +36,7 @@ async function writtenCluster(seed: number, count: number, commandBytes: number)
   await checkpointAll();
   /** All three hold all that was acknowledged, in memory and in their files. */
   const expectSame = async (): Promise<void> => {
-    // One that was just started is linked again within moments, not at once.
+    // A broker that has just started needs a moment to reconnect.
     await time.runFor(3_000);
     for (const broker of brokers) {
       const list = broker.listOf(GROUP)!;
@@ -49,7 +49,7 @@ async function writtenCluster(seed: number, count: number, commandBytes: number)
     broker.start();
     await time.runUntilTrue(() => broker.driver !== undefined, 10_000);
   };
-  /** Nothing is in memory any more but what the files hold. */
+  /** Drops all cached data. */
   const restartAll = async (): Promise<void> => {
     for (const broker of brokers) broker.crash(random, true);
     for (const broker of brokers) await restart(broker);
@@ -69,7 +69,7 @@ const faults: Record<string, (broker: SimulatedBroker) => void> = {
   },
 };
 
-describe('A replica whose partition files are damaged', () => {
+describe('A replica with corrupt partition files', () => {
   // Large commands leave the WAL before the restart, so that the log alone does not suffice.
   for (const [how, commandBytes] of [
     ['by the log', 2_000],
@@ -91,7 +91,7 @@ describe('A replica whose partition files are damaged', () => {
         await write(5);
         await expectSame();
         expect(victim.driver!.metrics.catchUpsInstalled).toBe(how === 'by a catch-up' ? 1 : 0);
-        // For good.
+        // The repair is durable.
         victim.crash(random, true, 'lose');
         await restart(victim);
         expect(victim.driver!.replicas.get(GROUP)!.core!.barred).toBe(false);
@@ -130,7 +130,7 @@ describe('A replica whose partition files are damaged', () => {
     await expectSame();
   });
 
-  it('keeps its files and its log while no leader can give them back', async () => {
+  it('keeps its files and its log while there is no leader to repair it', async () => {
     const { time, brokers, leading, restart } = await writtenCluster(6, 300, 2_000);
     for (const broker of brokers) broker.crash(random, true);
     const [first, second, third] = brokers as [SimulatedBroker, SimulatedBroker, SimulatedBroker];
@@ -151,8 +151,8 @@ describe('A replica whose partition files are damaged', () => {
   });
 });
 
-describe('A replica whose partition files are damaged while it runs', () => {
-  /** Nothing was written for a while, and the next searches for damage find all of it. */
+describe('A replica whose partition files are corrupted while it runs', () => {
+  /** Waits for the scrubber to find and repair all corruption in an idle partition. */
   const expectHealed = async (
     { time, brokers }: Awaited<ReturnType<typeof writtenCluster>>,
     victims: readonly SimulatedBroker[],
@@ -165,7 +165,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
       expect(scrubber!.damagedReplicas).toBe(0);
       expect(scrubber!.metrics.mismatches).toBe(0);
     }
-    // Byte by byte, whatever files each cut.
+    // Compare bytes, regardless of segment boundaries.
     const [first, ...others] = brokers.map((broker) =>
       Buffer.concat(logFiles(broker).map((path) => broker.disk.readBytes(path))),
     );
@@ -175,7 +175,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
 
   for (const role of ['leader', 'follower'] as const) {
     for (const [fault, damage] of Object.entries(faults)) {
-      it(`as ${role}, ${fault}: is found by nobody but the search, and has all back without a restart`, async () => {
+      it(`as ${role}, ${fault}: is found by the scrubber and repaired without a restart`, async () => {
         const cluster = await writtenCluster(7, 120, 2_000);
         const { brokers, leading, write, checkpointAll, expectSame } = cluster;
         const leader = leading()!;
@@ -184,7 +184,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
         victim.expectsDamage = true;
         damage(victim);
         await expectHealed(cluster, [victim]);
-        // It never stopped to be what it was.
+        // Its role never changed.
         expect(leading()).toBe(leader);
         expect(victim.driver!.replicas.get(GROUP)!.core!.term).toBe(term);
         expect(victim.driver!.damagedReplicas()).toEqual([]);
@@ -197,7 +197,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
     }
   }
 
-  it('as follower, in what its leader holds in memory only: is found all the same', async () => {
+  it('as follower: is repaired even if the leader has those records only in memory', async () => {
     const cluster = await writtenCluster(12, 120, 2_000);
     const { time, brokers, leading, write, expectSame } = cluster;
     await write(60);
@@ -213,7 +213,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
     await expectSame();
   });
 
-  it('heals from the others although each of them is damaged at another place', async () => {
+  it('is repaired although every replica is corrupt at a different position', async () => {
     const cluster = await writtenCluster(8, 120, 2_000);
     const { brokers, expectSame } = cluster;
     brokers.forEach((broker, at) => {
@@ -224,7 +224,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
     await expectSame();
   });
 
-  it('has a place back that a reader met, at once', async () => {
+  it('is repaired at once when a read hits the corruption', async () => {
     const cluster = await writtenCluster(9, 60, 2_000);
     const { time, leading, restartAll, expectSame } = cluster;
     await restartAll();
@@ -238,7 +238,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
     await expectSame();
   });
 
-  it('keeps what is left, and serves it, while no other replica is there; and heals when one is', async () => {
+  it('serves its intact records while alone, and is repaired when a peer returns', async () => {
     const cluster = await writtenCluster(10, 60, 2_000);
     const { time, brokers, leading, restart, restartAll, write, expectSame } = cluster;
     await restartAll();
@@ -260,7 +260,7 @@ describe('A replica whose partition files are damaged while it runs', () => {
     await expectSame();
   });
 
-  it('does the same with the same seed', async () => {
+  it('is deterministic for a seed', async () => {
     const story = async (): Promise<readonly unknown[]> => {
       const cluster = await writtenCluster(11, 120, 2_000);
       const victim = cluster.leading()!;

@@ -1,4 +1,4 @@
-/** Entries in the WAL that are found damaged while a broker runs, and the broker that is started again by whoever restarts processes. */
+/** A running broker finds a corrupt WAL entry, stops, and is restarted. */
 
 import { describe, expect, it } from 'vitest';
 import { groupId } from '../../src/std/brands.ts';
@@ -9,7 +9,7 @@ import { smallCluster } from './small-cluster.ts';
 
 const GROUP = groupId(1);
 const COMMAND_BYTES = 2_000;
-/** More than the cache holds, less than a checkpoint by size waits for. */
+/** More than the cache holds, but too few to trigger a checkpoint. */
 const COMMANDS = 900;
 const random = new SeededRandom(1);
 
@@ -41,7 +41,7 @@ async function oneGroup(seed: number, config: Parameters<typeof smallCluster>[2]
       await time.runUntilTrue(() => acked === before + wanted, 10_000);
     }
   };
-  /** In the middle of the payload, wherever it lies in that broker's WAL. */
+  /** Flips a bit in the middle of a command's payload in the WAL. */
   const flipIn = (broker: SimulatedBroker, id: number): void => {
     const needle = Buffer.from(encodeCommand(id, COMMAND_BYTES).subarray(0, 60));
     for (const path of broker.disk.paths().filter((each) => /^wal\/[^/]*\.wal$/.test(each))) {
@@ -72,8 +72,8 @@ async function oneGroup(seed: number, config: Parameters<typeof smallCluster>[2]
   return { ...cluster, failures, leading, propose, write, flipIn, restartAndHeal };
 }
 
-describe('A damaged entry in the WAL that is met while the broker runs', () => {
-  it('stops a leader that has to send it, which is whole again after a restart', async () => {
+describe('A corrupt WAL entry found at run time', () => {
+  it('stops a leader that has to send it, and is repaired after a restart', async () => {
     const { time, brokers, failures, leading, write, flipIn, restartAndHeal } = await oneGroup(1);
     const leader = leading()!;
     const behind = brokers.find((broker) => broker !== leader)!;
@@ -86,7 +86,7 @@ describe('A damaged entry in the WAL that is met while the broker runs', () => {
     await restartAndHeal(leader);
   });
 
-  it('stops a follower that has to apply it, which is whole again after a restart', async () => {
+  it('stops a follower that has to apply it, and is repaired after a restart', async () => {
     const { time, brokers, failures, leading, propose, write, flipIn, restartAndHeal } = await oneGroup(2);
     const follower = brokers.find((broker) => broker !== leading())!;
     const group = follower.driver!.replicas.get(GROUP)!;
@@ -99,7 +99,9 @@ describe('A damaged entry in the WAL that is met while the broker runs', () => {
     group.applyReading = false;
     propose(1);
     await time.runUntilTrue(() => failures.length > 0, 30_000);
-    expect(failures).toMatchObject([{ broker: follower, message: expect.stringMatching(/corrupt.*Restart the broker/) }]);
+    expect(failures).toMatchObject([
+      { broker: follower, message: expect.stringMatching(/corrupt.*Restart the broker/) },
+    ]);
     await restartAndHeal(follower);
   });
 });

@@ -1,11 +1,8 @@
-/**
- * Owns what every {@link Disk} promises, as a suite that runs against each implementation: what the simulator allows and
- * the machine does not, or the other way round, would make simulation worthless.
- */
+/** Contract tests for every {@link Disk}. They keep the simulated disk faithful to the real one. */
 import { expect, it } from 'vitest';
 import type { Disk } from '../../src/std/disk.ts';
 
-/** Runs operations of the disk to their end: at once on the machine, by virtual time in the simulator. */
+/** `settle` waits for an operation to finish. In the simulator it advances virtual time. */
 export interface DiskUnderTest {
   readonly disk: Disk;
   settle<T>(promise: Promise<T>): Promise<T>;
@@ -55,7 +52,7 @@ export function itKeepsTheDiskContract(make: () => Promise<DiskUnderTest>): void
     await settle(file.close());
   });
 
-  it('makes, lists, renames and removes names', async () => {
+  it('creates, lists, renames and removes files and directories', async () => {
     const { disk, settle } = await make();
     await settle(disk.makeDirectory('x/y'));
     await settle(disk.makeDirectory('x/y'));

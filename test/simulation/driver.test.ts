@@ -26,7 +26,7 @@ const kinds = (outcomes: readonly ProposalOutcome[]) =>
   outcomes.map((outcome) => (outcome.kind === 'refused' ? outcome.reason : outcome.kind));
 
 describe('RaftDriver', () => {
-  it('ends a link over which an entry arrived damaged, stores nothing of it, and goes on', async () => {
+  it('drops a link that delivers a corrupt entry, discards the entry, and recovers', async () => {
     const { time, network, leader, followers, outcomes, propose } = await oneGroup(1);
     let flips = 1;
     network.onWire = (from, to, channel, bytes) => {
@@ -42,7 +42,7 @@ describe('RaftDriver', () => {
     expect(followers.map((follower) => follower.listOf(GROUP)!.items.length)).toEqual([1, 1]);
   });
 
-  it('ends a link that carries anything but messages', async () => {
+  it('drops a link that delivers garbage', async () => {
     const { time, network, leader, followers } = await oneGroup(2);
     let garbage = true;
     network.onWire = (from, to, _channel, bytes) => {
@@ -55,7 +55,7 @@ describe('RaftDriver', () => {
     expect(followers[0].driver!.leaderOf(GROUP)?.leader).toBe(leader.brokerId);
   });
 
-  it('holds the answer back until as many voters flushed as the proposal asks for', async () => {
+  it('delays the result until the required number of voters have flushed', async () => {
     const { time, followers, outcomes, propose } = await oneGroup(4);
     followers[0].pause();
     propose({ requiredFlushes: 3 });
@@ -68,7 +68,7 @@ describe('RaftDriver', () => {
     expect(kinds(outcomes)).toEqual(['applied', 'applied']);
   });
 
-  it('refuses what is above its limits and never logs it', async () => {
+  it('rejects proposals above its limits without logging them', async () => {
     const { time, outcomes, propose, leader } = await oneGroup(5, { groupProposedBytesMax: 5_000 });
     for (let at = 0; at < 4; at++) propose();
     await time.runFor(100);
@@ -101,7 +101,7 @@ describe('RaftDriver', () => {
     expect(time.now - startMs).toBeLessThan(20);
   });
 
-  it('carries requests and answers between brokers, and says so when there is none', async () => {
+  it('carries requests and responses between brokers, and reports failures', async () => {
     const { time, network, brokers } = await oneGroup(8);
     const [some, other] = [brokers[0]!, brokers[1]!];
     other.driver!.serve('echo', async (from, payload) => Buffer.from(`${from}:${Buffer.from(payload)}`));
@@ -124,7 +124,7 @@ describe('RaftDriver', () => {
     expect(await time.settle(pending)).toMatch(/went down/);
   });
 
-  it('knows after a restart that what a removal followed from is committed, and never creates the replica again', async () => {
+  it('remembers across a restart that a deletion is committed, and never recreates the replica', async () => {
     const { time, random, brokers, leader, followers } = await oneGroup(9);
     const voters = brokers.map((broker, at) => ({
       replicaId: replicaId(100 + at),
@@ -145,7 +145,7 @@ describe('RaftDriver', () => {
     expect(appliedIndex).toBeGreaterThan(1);
     await time.settle(follower.driver!.remove(GROUP, follower.driver!.get(GROUP)!.replicaId));
     for (const broker of brokers) broker.crash(random, true);
-    // Nobody is there who could tell it.
+    // No peer is running to supply the commit index.
     follower.start();
     await time.runFor(1_000);
     expect(follower.driver!.get(GROUP)).toBeUndefined();

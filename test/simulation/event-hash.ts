@@ -1,6 +1,4 @@
-/**
- * A hash of everything that happens in a run, in its order, so that two runs can be compared. Numbers go in by their bits: writing a time in decimal costs more than the event that it belongs to.
- */
+/** An order-sensitive hash of a run's events. Numbers are hashed by their bits, because formatting them is slow. */
 import { crc32c } from '../../src/std/crc32c.ts';
 
 const double = new Float64Array(1);

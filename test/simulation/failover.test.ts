@@ -50,7 +50,7 @@ describe('RaftDriver, when a leader goes away', () => {
     expect([...cut.driver!.all()].filter((group) => group.role === 'leader')).toEqual([]);
   });
 
-  it("knows its peers' clocks, also of one that is away", async () => {
+  it("tracks its peers' clocks, including that of an offline peer", async () => {
     const { time, random, brokers } = await smallCluster(7, 3);
     const [first, second] = brokers as [SimulatedBroker, SimulatedBroker];
     (second.driver!.clock as SimulatedMachineTime).wallOffsetMs = -40 * 24 * 3_600_000;
@@ -74,7 +74,7 @@ describe('RaftDriver, when a leader goes away', () => {
     expect([...stalled.driver!.all()].filter((group) => group.role === 'leader')).toEqual([]);
   });
 
-  it('spends nothing on groups in which nothing happens', async () => {
+  it('does no work for idle groups', async () => {
     const messages: number[] = [];
     const passes: number[] = [];
     for (const groups of [3, 90]) {

@@ -1,4 +1,4 @@
-/** Entries, states and answers around every limit on their way: taken whole by all replicas, or refused before anything is written. */
+/** Entries, states and responses near each size limit are either fully replicated or rejected before any write. */
 import { describe, expect, it } from 'vitest';
 import type { ProposalOutcome } from '../../src/raft/raft-group.ts';
 import { brokerId, groupId } from '../../src/std/brands.ts';
@@ -7,11 +7,11 @@ import { type SmallClusterSizes, smallCluster } from './small-cluster.ts';
 
 const GROUP = groupId(1);
 const KIB = 1024;
-/** A link takes a bit more than a piece of a catch-up; parts have a sixteenth of it. */
+/** Slightly more than a snapshot piece. Message parts are a sixteenth of this. */
 const MESSAGE_BYTES_MAX = 1_200 * KIB;
 const ENTRY_BYTES_MAX = 3_000 * KIB;
 const WAL = { segmentBytes: 256 * KIB, bytesLimit: 8_192 * KIB, cacheBytes: 256 * KIB };
-/** What a broker of the first release takes with such a WAL. */
+/** The largest entry that the first release accepts with this WAL. */
 const RELEASED_BYTES_MAX = 64 * KIB - 24;
 const CONFIG = { entryBytesMax: ENTRY_BYTES_MAX, releasedEntryBytesMax: RELEASED_BYTES_MAX };
 
@@ -38,7 +38,7 @@ async function cluster(
 }
 
 describe('Entries around the limits', () => {
-  it('are replicated up to the largest, and refused above it', async () => {
+  it('are replicated up to the maximum size, and rejected above it', async () => {
     const { time, random, brokers, propose, counts } = await cluster(1);
     const limits = [WAL.segmentBytes / 4, WAL.segmentBytes, MESSAGE_BYTES_MAX / 8, MESSAGE_BYTES_MAX, ENTRY_BYTES_MAX];
     const sizes = limits.flatMap((limit) => [limit - 200, limit - 1, limit, limit + 1]);
@@ -70,7 +70,7 @@ describe('Entries around the limits', () => {
     await time.runUntilTrue(() => counts().every((count) => count === 1), 60_000);
   });
 
-  it('are held to what the first release takes, while the cluster is at its feature level', async () => {
+  it('keep the size limit of the first release at its feature level', async () => {
     const { time, propose, counts } = await cluster(2, { clusterLevel: () => 1 });
     expect(await propose(RELEASED_BYTES_MAX)).toBe('applied');
     expect(await propose(RELEASED_BYTES_MAX + 1)).toBe('tooLarge');
@@ -78,7 +78,7 @@ describe('Entries around the limits', () => {
     expect(counts()).toEqual([1, 1, 1]);
   });
 
-  it('are not refused for good by a broker that did not know yet that the level was raised', async () => {
+  it('are not rejected permanently by a broker with a stale feature level', async () => {
     let level = 1;
     const refreshClusterLevel = (): Promise<boolean> => {
       level = 2;
@@ -92,7 +92,7 @@ describe('Entries around the limits', () => {
 });
 
 describe('Requests between brokers', () => {
-  it('and their answers have the size of the largest entry, and one that is too large is said to be', async () => {
+  it('and their responses may be as large as an entry, and fail with a clear error above that', async () => {
     const { time, brokers } = await cluster(4, { old: new Set([brokerId(3)]) });
     for (const { driver } of brokers) driver!.serve('double', async (_, payload) => Buffer.concat([payload, payload]));
     const ask = (to: number, bytes: number): Promise<number | string> =>

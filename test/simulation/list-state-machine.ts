@@ -1,6 +1,7 @@
 /**
- * The smallest state machine that can show every error of Raft and WAL: an append-only list of command ids with a hash over (index, term, id). Every apply is shown to an oracle, so
- * two replicas that differ are found at the first entry in which they do. State lives in one file per checkpoint; a catch-up sends the ids that the follower lacks.
+ * A minimal state machine for testing Raft and the WAL: an append-only list of command ids with a hash over (index,
+ * term, id). An oracle sees every apply, so it finds the first entry at which replicas diverge. Each checkpoint is one
+ * file, and a snapshot sends the ids that the follower lacks.
  */
 
 import { StateDamageError } from '../../src/raft/state-damage-error.ts';
@@ -29,7 +30,7 @@ export interface ListItem {
 export interface ListObserver {
   /** A replica applied (or skipped, id undefined) this index. */
   applied(index: number, term: number, id: number | undefined): void;
-  /** A replica's state is now that at `index`, without applying: restored or caught up. */
+  /** A replica reached `index` from a checkpoint or a snapshot. */
   jumped(index: number, items: readonly ListItem[]): void;
   leadershipChanged(): void;
 }
@@ -97,8 +98,8 @@ export class ListStateMachine implements StateMachine {
     if (checkpoint !== undefined) {
       keep = Buffer.from(checkpoint.payload).toString();
       if ((await this.#disk.sizeOf(`${this.#directory}/${keep}`)) === undefined) {
-        // Of the checkpoint before the last one, if that is damaged in the WAL.
-        assert(this.#mayBeDamaged(), 'The file of a current checkpoint is there');
+        // If the last checkpoint is corrupt in the WAL, the file of the one before may be gone.
+        assert(this.#mayBeDamaged(), 'The file of the current checkpoint must exist');
         throw new StateDamageError(`The list in ${keep} is gone`);
       }
       this.#items = await this.#readFile(keep);
@@ -142,7 +143,7 @@ export class ListStateMachine implements StateMachine {
     const bytes = await file.read(0, await file.size());
     await file.close();
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    assert(crc32c(bytes.subarray(4)) === view.getUint32(0), 'A checkpoint that is current reads back whole');
+    assert(crc32c(bytes.subarray(4)) === view.getUint32(0), 'The current checkpoint must be intact');
     return decodeItems(bytes.subarray(4));
   }
 
@@ -150,7 +151,7 @@ export class ListStateMachine implements StateMachine {
     for (const [index, name] of this.#fileOfCheckpoint) {
       if (index >= durable) continue;
       this.#fileOfCheckpoint.delete(index);
-      // Whether this comes true before a crash does not matter: restore removes what is not named.
+      // The removal need not survive a crash, because restore deletes unreferenced files.
       this.#disk.removeFile(`${this.#directory}/${name}`).catch(() => undefined);
     }
   }

@@ -1,4 +1,7 @@
-/** A channel of a link breaks while the others work: with real sockets, a flipped bit in a length makes the receiver wait for bytes that never come (found by the chaos scenario corrupt-network). */
+/**
+ * One channel of a link stalls while the others work. On real sockets, a flipped bit in a length field makes the
+ * receiver wait for bytes that never come.
+ */
 import { expect, it } from 'vitest';
 import { RAFT_DRIVER_DEFAULTS } from '../../src/raft/driver/raft-driver-config.ts';
 import { CHANNEL } from '../../src/raft/transport.ts';
@@ -9,13 +12,13 @@ import { smallCluster } from './small-cluster.ts';
 const SILENCE_MAX_MS = RAFT_DRIVER_DEFAULTS.channelSilenceMaxMs;
 
 for (const channel of [CHANNEL.append, CHANNEL.bulk, CHANNEL.forward]) {
-  it(`ends a link whose channel ${channel} brings nothing although heartbeats do, and only then`, async () => {
+  it(`drops a link only when channel ${channel} is silent while heartbeats arrive`, async () => {
     const { time, network, brokers } = await smallCluster(3, 3);
     const group = groupId(1);
     const leader = brokers.find((broker) => broker.driver!.get(group)!.role === 'leader')!;
     const follower = brokers.find((broker) => broker !== leader)!;
     const links = (broker: SimulatedBroker): number => broker.driver!.metrics.linksUp;
-    // An hour in which there is nothing to carry ends no link.
+    // An idle hour drops no link.
     const before = brokers.map(links);
     await time.runFor(3_600_000);
     expect(brokers.map(links)).toEqual(before);

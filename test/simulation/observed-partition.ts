@@ -1,6 +1,6 @@
 /**
- * The production partition in the place of the list of the Raft simulation: each command becomes a record batch that carries its id and index, so that what an oracle must know can be read back from
- * the log. Whatever a restart, a checkpoint or a catch-up left is read as a consumer would, and shown.
+ * Runs the production partition in the Raft simulation. Each command becomes a record batch with its id and index.
+ * After a restart, checkpoint or snapshot, the log is read back and shown to the oracle.
  */
 
 import { PARTITIONS_DIRECTORY } from '../../src/broker/partition/log/log-files.ts';
@@ -70,7 +70,7 @@ export class ObservedPartition implements StateMachine {
 
   #create(): PartitionStateMachine {
     const replicaId = this.#replicaId;
-    // Replicas cut their files differently, which must not matter.
+    // Replicas roll their segments at different sizes, which must not matter.
     const settings = { segmentBytes: 16_384 + 3_000 * (replicaId % 7), segmentMs: 1e12, indexIntervalBytes: 256 };
     return new PartitionStateMachine({
       resources: this.#resources,
@@ -115,7 +115,7 @@ export class ObservedPartition implements StateMachine {
     try {
       await this.#readBack();
     } catch (error) {
-      // Looks closer than a start does; what it finds is taken for what a start finds.
+      // This check is stricter than startup's. Treat its errors as if startup had found them.
       await this.#machine.close();
       this.#machine = this.#create();
       throw error;
@@ -135,7 +135,7 @@ export class ObservedPartition implements StateMachine {
     return checkpoint;
   }
 
-  /** As a consumer of the files reads it; undefined, and reported, where it is damaged. */
+  /** Reads the log as a consumer would. Reports corruption and then returns undefined. */
   async readLog(endOffset: number): Promise<readonly ListItem[] | undefined> {
     try {
       return await this.#read(endOffset);

@@ -1,4 +1,4 @@
-/** A few seeds of the Raft simulation with the production partition as its state machine; `npm run simulate -- --scenario partition` runs as many as wanted. */
+/** The Raft simulation with production partitions. `npm run simulate -- --scenario partition` runs more seeds. */
 import { describe, expect, it } from 'vitest';
 import { importBundled } from './import-bundled.ts';
 

@@ -1,15 +1,15 @@
-/** What seeds can be run of beside whole clusters: drivers and WALs alone, with lists or production partitions as state machines, and stories. */
+/** The scenarios other than the whole cluster: drivers and WALs with lists or real partitions, and stories. */
 import { RaftSimulation } from './raft-simulation.ts';
 import type { MachineKind } from './simulated-broker.ts';
 import { STORIES } from './stories/stories.ts';
 
 export interface PlainResult {
-  /** Of all that was done; undefined where it is not computed. */
+  /** The event hash, if the scenario computes one. */
   readonly hash: number | undefined;
   readonly counts: Readonly<Record<string, number>>;
 }
 
-/** Rejects with what went wrong. `trace` is told what happens, where the scenario can say it. */
+/** Rejects on failure. Not every scenario supports `trace`. */
 export type PlainScenario = (seed: number, trace: ((line: string) => void) | undefined) => Promise<PlainResult>;
 
 function drivers(machines: MachineKind): PlainScenario {

@@ -1,4 +1,4 @@
-/** What is done to brokers, disks, links and groups while they work, and what an operator does about damage. */
+/** Injects faults into brokers, disks, links and groups, and handles corruption as an operator would. */
 import type { Channel } from '../../src/raft/transport.ts';
 import type { BrokerId } from '../../src/std/brands.ts';
 import { Violation } from './raft-oracle.ts';
@@ -32,7 +32,7 @@ export interface RaftFaultsOptions {
   readonly faults: readonly RaftFault[];
   /** Mean time between faults. */
   readonly faultEveryMs: number;
-  /** One millisecond of the fastest network. */
+  /** Multiplies network latencies. */
   readonly latencyScale: number;
 }
 
@@ -44,7 +44,7 @@ export class RaftFaults {
   readonly #workload: RaftWorkload;
   readonly #options: RaftFaultsOptions;
   readonly counts: Record<string, number> = {};
-  /** Promises that brokers may still make before they crash. */
+  /** The number of votes or acknowledgements that each broker may send before it crashes. */
   readonly #armed = new Map<BrokerId, number>();
   #isActive = true;
 
@@ -79,7 +79,7 @@ export class RaftFaults {
     broker.start();
   }
 
-  /** A message leaves a broker. One armed by `crashOnPromise` loses power in the moment in which it tells somebody of a vote or a flush. */
+  /** A broker that is armed by `crashOnPromise` loses power just as it sends a vote or an acknowledgement. */
   sent(from: BrokerId, channel: Channel, bytes: Uint8Array): void {
     const { oracle, brokers, random, time, log } = this.#stage;
     if (!oracle.sent(channel, bytes)) return;
@@ -98,18 +98,18 @@ export class RaftFaults {
     });
   }
 
-  /** A process is up; one whose store is damaged beyond use gets another. */
+  /** Replaces the data directory of a broker that starts with irreparable corruption. */
   started(broker: SimulatedBroker): void {
     const { victim, fail } = this.#stage;
     if (!broker.isCrippled) {
       this.#groups.reconcile(broker);
       return;
     }
-    if (broker !== victim) fail(new Violation(`Broker ${broker.brokerId} calls a store damaged that nobody damaged`));
+    if (broker !== victim) fail(new Violation(`Broker ${broker.brokerId} reports unexpected corruption`));
     this.#replaceStore(broker);
   }
 
-  /** A process ended by itself: that of the damaged broker may. */
+  /** Only the broker with injected corruption may stop by itself. */
   brokerFailed(error: unknown, broker: SimulatedBroker): void {
     const { victim, random, time, log, fail } = this.#stage;
     if (broker !== victim || !(error instanceof Error) || !/damage|corrupt/i.test(`${error.name} ${error.message}`)) {
@@ -125,7 +125,7 @@ export class RaftFaults {
     }
   }
 
-  /** What an operator does with a store that may have lost votes: an empty one under a new id, whose replicas are new ones. */
+  /** A data directory that may have lost votes is replaced by an empty one, with a new id and new replicas. */
   #replaceStore(broker: SimulatedBroker): void {
     const { random, time, log } = this.#stage;
     log(`broker ${broker.brokerId} gets a new store`);
@@ -246,8 +246,8 @@ export class RaftFaults {
   }
 
   /**
-   * A follower flushes a group's last entries, but its answers are lost, and so is what the leader says of their commit. Then the leader has them in a checkpoint only and believes that the follower
-   * needs a catch-up: one whose checkpoint is in the follower's log.
+   * A follower flushes a group's last entries, but its acknowledgements and the leader's commit index are lost. The
+   * leader then checkpoints, and sends a snapshot whose index is already in the follower's log.
    */
   #loseAnswers(group: SimulatedGroup): void {
     const { random, time, network } = this.#stage;
@@ -266,7 +266,7 @@ export class RaftFaults {
     const meetAgain = (): void => {
       const replica = leader.driver?.get(group.groupId);
       leader.driver?.checkpoint(group.groupId);
-      // Until other groups need the room, the log reaches back behind its checkpoint.
+      // The log keeps entries before its checkpoint until other groups need the space.
       const hasLog =
         replica !== undefined && leader.driver!.storage.firstIndex(replica.replicaId) <= replica.appliedIndex;
       if (this.#isActive && hasLog && time.now < giveUpMs) {

@@ -1,14 +1,11 @@
-/**
- * Knows what must be true across all replicas and restarts of a simulated cluster, and says so the moment it is not. It sees only what a replica does to the world outside: what it
- * applies, acknowledges and says to others.
- */
+/** Checks Raft's invariants across replicas and restarts, from only what replicas apply, acknowledge and send. */
 
 import { isPart } from '../../src/raft/driver/message-parts.ts';
 import { decodePeerMessage } from '../../src/raft/driver/peer-codec.ts';
 import type { Channel } from '../../src/raft/transport.ts';
 import type { ListItem } from './list-state-machine.ts';
 
-/** A broken promise of the system under test. */
+/** The system under test broke a guarantee. */
 export class Violation extends Error {
   override name = 'Violation';
 }
@@ -20,14 +17,14 @@ interface GroupFacts {
   readonly refused: Set<number>;
   readonly acked: Map<number, number>;
   ackedIndex: number;
-  /** Commands up to each index that is known; to compare a state that came in one piece. */
+  /** The leader of each term. */
   readonly leaders: Map<number, number>;
 }
 
 export class RaftOracle {
   readonly #groups = new Map<number, GroupFacts>();
   readonly #votes = new Map<string, number>();
-  /** Latest vote that each replica let anybody know. */
+  /** The latest vote that each replica has sent. */
   readonly #lastVotes = new Map<number, { readonly term: number; readonly candidate: number }>();
   ackedTotal = 0;
 
@@ -47,7 +44,7 @@ export class RaftOracle {
     return facts;
   }
 
-  /** A group goes on from what it had elsewhere: as good as acknowledged. */
+  /** The initial state of a restored group counts as acknowledged. */
   seeded(groupId: number, items: readonly ListItem[]): void {
     const facts = this.#group(groupId);
     for (const { index, term, id } of items) {
@@ -143,10 +140,10 @@ export class RaftOracle {
     leaders.set(term, replicaId);
   }
 
-  /** What leaves a broker: a replica votes once in a term, over all its restarts. True if it contains a vote or an acknowledgement. */
+  /** Checks that a replica votes once per term. Returns whether the message has a vote or an acknowledgement. */
   sent(_channel: Channel, bytes: Uint8Array): boolean {
     let promises = false;
-    // Those who promise anything are small.
+    // Votes and acknowledgements are too small to be split.
     if (isPart(bytes)) return promises;
     for (const item of decodePeerMessage(bytes)) {
       if (item.kind !== 'raft') continue;
@@ -160,7 +157,7 @@ export class RaftOracle {
     return promises;
   }
 
-  /** A replica is back after a restart: whatever it let others know of its term and vote must be there. */
+  /** A restarted replica must remember every vote that it has sent. */
   restarted(replicaId: number, term: number, votedFor: number): void {
     const vote = this.#lastVotes.get(replicaId);
     if (vote === undefined || term > vote.term || (term === vote.term && votedFor === vote.candidate)) return;

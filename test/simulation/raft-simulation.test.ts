@@ -6,7 +6,7 @@ const { RaftSimulation } = await importBundled<typeof import('./raft-simulation.
   'test/simulation/raft-simulation.ts',
 );
 
-/** `SEEDS=1..2000 npx vitest run test/simulation/raft-simulation` runs more; a failure is replayed with `npm run simulate -- --scenario raft --seed N --trace`. */
+/** `SEEDS=1..2000` runs more. Replay a failure with `npm run simulate -- --scenario raft --seed N --trace`. */
 const [first, last] = (process.env.SEEDS ?? '1..14').split('..').map(Number) as [number, number];
 
 async function run(seed: number): Promise<SimulationResult> {
@@ -20,7 +20,7 @@ async function run(seed: number): Promise<SimulationResult> {
 }
 
 describe('RaftSimulation', () => {
-  it(`keeps every promise under faults and settles afterwards (seeds ${first} to ${last})`, async () => {
+  it(`keeps its guarantees under faults and settles afterwards (seeds ${first} to ${last})`, async () => {
     let acked = 0;
     let faults = 0;
     let segmentsReused = 0;
@@ -37,7 +37,7 @@ describe('RaftSimulation', () => {
     if (seeds >= 14) expect(segmentsReused).toBeGreaterThan(0);
   }, 600_000);
 
-  it('does exactly the same for the same seed', async () => {
+  it('is deterministic for a seed', async () => {
     const [some, other] = [await run(3), await run(3)];
     expect(other).toEqual(some);
   }, 120_000);

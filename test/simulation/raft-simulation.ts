@@ -1,6 +1,7 @@
 /**
- * A whole cluster of brokers (cores, driver, WAL) in one process and on one seed: random commands, reads and membership changes under random faults, then everything heals and the
- * cluster must become quiet and complete. The seed also chooses which faults there are and how often (swarm testing), so that seeds differ in kind, not only in order.
+ * Runs Raft cores, drivers and WALs in one process, with random commands, reads, membership changes and faults. After
+ * the faults are healed, the cluster must settle with nothing lost. The seed also chooses the kinds and rate of faults
+ * (swarm testing).
  */
 
 import { brokerId as toBrokerId } from '../../src/std/brands.ts';
@@ -128,7 +129,6 @@ export class RaftSimulation {
     );
   }
 
-  /** Runs the seed to its end. Rejects with what went wrong. */
   async run(): Promise<SimulationResult> {
     freshBufferPool();
     try {
@@ -207,7 +207,7 @@ export class RaftSimulation {
 
   // -------------------------------------------------------------- the end
 
-  /** Every group gets a leader, finishes what was begun and takes commands; all replicas end at the same place. */
+  /** Every group must elect a leader, finish pending changes and accept commands. All replicas must converge. */
   async #converge(): Promise<void> {
     // A stop that was under way ends first.
     const started = await this.#runUntil(this.#time.now + CONVERGE_MS, () => {
@@ -248,7 +248,7 @@ export class RaftSimulation {
     return this.#groups.problem();
   }
 
-  /** What the brokers look like, for a failure's story. */
+  /** The state of every replica, for a failure report. */
   #describe(): string[] {
     const lines: string[] = [];
     for (const { brokerId, state, driver } of this.#brokers) {
@@ -296,7 +296,9 @@ export class RaftSimulation {
         const { commitIndex: commit, appliedIndex: applied, currentTerm: term } = group;
         const seen = this.#seen.get(group) ?? { commit: 0, applied: 0, term: 0 };
         if (commit < seen.commit || applied < seen.applied || term < seen.term) {
-          throw new Violation(`Replica ${group.replicaId} of group ${group.groupId} goes back`);
+          throw new Violation(
+            `Replica ${group.replicaId} of group ${group.groupId} moved an index or its term backwards`,
+          );
         }
         if (applied > commit) throw new Violation(`Replica ${group.replicaId} applied what is not committed`);
         this.#seen.set(group, { commit, applied, term });

@@ -1,4 +1,4 @@
-/** What the parts of a simulation of drivers share: one virtual machine, one source of chance, one judge. */
+/** The state that the parts of the Raft simulation share. */
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 import type { RaftOracle } from './raft-oracle.ts';
 import type { SimulatedBroker } from './simulated-broker.ts';
@@ -13,7 +13,7 @@ export interface RaftStage {
   readonly brokers: readonly SimulatedBroker[];
   /** The one broker whose disk may be damaged: a minority of every group. */
   readonly victim: SimulatedBroker | undefined;
-  /** Some groups go on from a state that they had elsewhere. */
+  /** Some groups start from a restored state. */
   readonly hasSeeds: boolean;
   /** Ends the run; the first error counts. */
   readonly fail: (error: unknown) => void;

@@ -1,4 +1,4 @@
-/** Who uses the groups: commands and reads, mostly at leaders, sometimes anywhere; all that is answered goes to the judge. */
+/** Sends commands and reads, mostly to leaders, and reports all results to the oracle. */
 import type { GroupId } from '../../src/std/brands.ts';
 import { encodeCommand } from './list-state-machine.ts';
 import { Violation } from './raft-oracle.ts';

@@ -1,4 +1,4 @@
-/** A catch-up whose content does not hold: nothing of it is believed, the follower goes on as it was, and the next one is taken. */
+/** A follower rejects an invalid snapshot, keeps its state, and accepts the next snapshot. */
 
 import { describe, expect, it } from 'vitest';
 import { decodeCatchUpPiece, encodeCatchUpPiece } from '../../src/broker/partition/catch-up-codec.ts';
@@ -10,11 +10,11 @@ import { encodeCommand } from './list-state-machine.ts';
 import { smallCluster } from './small-cluster.ts';
 
 const GROUP = groupId(1);
-/** More of them than a WAL holds. */
+/** Together the commands exceed the WAL. */
 const COMMAND_BYTES = 200_000;
 const COMMANDS = 120;
 
-/** The message of a piece with batches, changed by a wire; or by who sent it, so that the checksum of the piece holds. */
+/** Ways to corrupt a piece: in transit, or at the sender so that the piece's checksum still matches. */
 const flaws: Record<string, { readonly reason: RegExp; change(piece: Uint8Array, batches: Uint8Array): void }> = {
   'a bit that flipped on its way': {
     reason: /A snapshot piece has a checksum mismatch/,
@@ -41,9 +41,11 @@ const flaws: Record<string, { readonly reason: RegExp; change(piece: Uint8Array,
   },
 };
 
-describe('A catch-up whose content does not hold', () => {
+describe('An invalid snapshot', () => {
   for (const [name, { reason, change }] of Object.entries(flaws)) {
-    it(`because of ${name}: is refused with the reason, and the next one is taken`, { timeout: 60_000 }, async () => {
+    it(`because of ${name}: is rejected with the reason, and the next one is accepted`, {
+      timeout: 60_000,
+    }, async () => {
       const { time, network, brokers } = await smallCluster(3, 1, {}, 'partition');
       const leading = () => brokers.find((broker) => broker.driver?.get(GROUP)?.isReady);
       let acked = 0;
@@ -90,7 +92,7 @@ describe('A catch-up whose content does not hold', () => {
       await time.runUntilTrue(() => follower.driver?.metrics.catchUpsInstalled === 1, 60_000);
       expect(changed).toBe(1);
       expect(aborts.filter((text) => reason.test(text))).toHaveLength(1);
-      // Nothing of what was refused was taken over.
+      // No part of the rejected snapshot was installed.
       expect(Math.max(...itemsWhenRefused)).toBeLessThanOrEqual(3);
       await write(3);
       await time.runFor(3_000);

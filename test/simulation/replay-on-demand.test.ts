@@ -19,7 +19,7 @@ async function written() {
   return { ...cluster, follower, applied };
 }
 
-describe('What a start recovered', () => {
+describe('The log recovered at startup', () => {
   it('is applied as soon as the group has a leader', async () => {
     const { time, random, follower, applied } = await written();
     follower.crash(random, false);
@@ -30,14 +30,14 @@ describe('What a start recovered', () => {
     expect(applied()).toBeGreaterThanOrEqual(COMMANDS - 1);
   });
 
-  it('waits while there is none, but not for ever', async () => {
+  it('waits for a leader, but not forever', async () => {
     const { time, random, brokers, follower, applied } = await written();
     for (const broker of brokers) broker.crash(random, false);
     follower.start();
     await time.runFor(1_000);
     expect([follower.driver!.isReplaying, applied()]).toEqual([true, 0]);
     await time.runFor(2_000);
-    // That the last one is committed, only a leader can say.
+    // Only a leader can confirm that the last entry is committed.
     expect([follower.driver!.isReplaying, applied()]).toEqual([false, COMMANDS - 1]);
   });
 });

@@ -1,4 +1,4 @@
-/** Runs seeds of a scenario that is smaller than a cluster, one after the other in this process, and says how far they got. */
+/** Runs the seeds of a non-cluster scenario in this process, and prints progress. */
 import type { PlainResult, PlainScenario } from './plain-scenarios.ts';
 import type { RunRange } from './run-range.ts';
 
@@ -10,7 +10,7 @@ export interface PlainRunOptions extends RunRange {
 
 const REPORT_EVERY_MS = 30_000;
 
-/** Gives the number of failed seeds. */
+/** Returns the number of failed seeds. */
 export async function runPlain(options: PlainRunOptions): Promise<number> {
   const { scenario, name, first, last, repeatEvery } = options;
   const startedMs = performance.now();

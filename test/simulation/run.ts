@@ -1,4 +1,4 @@
-/** Seeds of the simulation; `npm run simulate -- --help` says how. */
+/** The simulation's command line. See `npm run simulate -- --help`. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { commaList, positiveNumber, seedRange, wholeNumber } from '../../src/cli/option-values.ts';
 import { CLUSTER_FAULTS } from './cluster/cluster-plan.ts';
@@ -35,40 +35,35 @@ if (process.argv.includes(WORKER_OPTION)) {
 }
 
 const CLUSTER = 'cluster';
-/** Options that mean something with any scenario. */
+/** Options that apply to every scenario. */
 const COMMON = new Set(['scenario', 'seed', 'seeds', 'minutes', 'trace', 'repeatEvery', 'keepGoing']);
 
 const command = new Command('npm run simulate --')
   .description(
-    'Runs seeds of the simulation: whole brokers and their clients under faults, or a smaller scenario (drivers and WALs with lists or partitions on them, or one of the stories).',
+    'Runs the deterministic simulation: whole brokers and clients under faults, or a smaller scenario (Raft and WAL only, or a scripted story).',
   )
   .addOption(
-    new Option('--scenario <NAME>', 'what a seed decides')
+    new Option('--scenario <NAME>', 'the scenario to run')
       .choices([CLUSTER, ...Object.keys(PLAIN_SCENARIOS)])
       .default(CLUSTER),
   )
-  .option('--seed <N>', 'this one only', wholeNumber(0))
-  .option('--seeds <FIRST..LAST>', 'these', seedRange, [1, 100] as const)
-  .option('--minutes <M>', 'from the first of --seeds on until the time is over', positiveNumber)
-  .option('--trace', 'tell what happens', false)
-  .option(
-    '--repeat-every <K>',
-    'every K-th seed runs twice and must do exactly the same; 0 for none',
-    wholeNumber(0),
-    50,
-  )
-  .option('--keep-going', 'a failed seed does not end the run', false)
-  .option('--jobs <N>', 'processes (this and all below: cluster only)', wholeNumber(1), 1)
-  .option('--totals <FILE>', 'runs add up in it and go on where they ended')
-  .option('--commit <NAME>', 'stands in --totals (default: what is checked out)')
+  .option('--seed <N>', 'run a single seed', wholeNumber(0))
+  .option('--seeds <FIRST..LAST>', 'the range of seeds', seedRange, [1, 100] as const)
+  .option('--minutes <M>', 'run for this long, starting at the first of --seeds', positiveNumber)
+  .option('--trace', 'print events as they happen', false)
+  .option('--repeat-every <K>', 'run every K-th seed twice to check determinism; 0 disables this', wholeNumber(0), 50)
+  .option('--keep-going', 'continue after a failed seed', false)
+  .option('--jobs <N>', 'worker processes (this and the options below: cluster only)', wholeNumber(1), 1)
+  .option('--totals <FILE>', 'accumulate results in this file, and resume from it')
+  .option('--commit <NAME>', 'the commit to record in --totals (default: the checked-out one)')
   .option('--hashes', 'print the hash of each seed', false)
   .option('--shrink', 'look for a smaller plan under which a failing seed still fails', false)
-  .option('--only-faults <A,B|none>', 'cuts the plan down: of its faults only these', faultList)
-  .option('--seconds <S>', 'cuts the plan down: length of its dense part', positiveNumber)
-  .option('--calm-seconds <S>', 'cuts the plan down: length of the calm stretch', positiveNumber)
-  .option('--topics <N>', 'cuts the plan down', wholeNumber(1))
-  .option('--partitions <N>', 'cuts the plan down', wholeNumber(1))
-  .option('--group-members <N>', 'cuts the plan down', wholeNumber(0))
+  .option('--only-faults <A,B|none>', 'limit the plan to these faults', faultList)
+  .option('--seconds <S>', 'limit the length of the busy period', positiveNumber)
+  .option('--calm-seconds <S>', 'limit the length of the calm period', positiveNumber)
+  .option('--topics <N>', 'upper limit for the plan', wholeNumber(1))
+  .option('--partitions <N>', 'upper limit for the plan', wholeNumber(1))
+  .option('--group-members <N>', 'upper limit for the plan', wholeNumber(0))
   .allowExcessArguments(false)
   .parse();
 const options = command.opts<Options>();
@@ -78,11 +73,11 @@ const [first, lastGiven] = options.seed === undefined ? options.seeds : [options
 const last = minutes === undefined || options.seed !== undefined ? lastGiven : Number.POSITIVE_INFINITY;
 const range = { first, last, minutes, trace, repeatEvery, keepGoing };
 const failed = await run();
-// A pipe may not have taken a failure's whole story yet.
+// Flush stderr, or a pipe may lose the end of a failure report.
 await new Promise((resolve) => process.stderr.write('', resolve));
 process.exit(failed === 0 ? 0 : 1);
 
-/** Gives the number of failed seeds. */
+/** Returns the number of failed seeds. */
 function run(): Promise<number> {
   const scenario = PLAIN_SCENARIOS[name];
   if (scenario !== undefined) {

@@ -1,4 +1,4 @@
-/** A group that goes on from a state which was captured elsewhere. */
+/** A group that starts from a restored state. */
 import { expect, it } from 'vitest';
 import { groupId, logIndex, replicaId, term } from '../../src/std/brands.ts';
 import { encodeCommand, encodeItems } from './list-state-machine.ts';
@@ -11,7 +11,7 @@ const ITEMS = [
   { index: 50, term: 4, id: -2 },
 ];
 
-it('has a leader once a majority has the state, and gives it to those that can not read it', async () => {
+it('elects a leader once a majority has the state, and sends it to replicas that cannot read it', async () => {
   let answers = 0;
   const { time, oracle, brokers } = await smallCluster(1, 0, {}, 'list', undefined, {
     async *readSeed() {

@@ -1,4 +1,4 @@
-/** One simulated broker: a disk that outlives its processes, and at most one process with a WAL, a driver and list state machines. */
+/** A broker of the Raft simulation: a WAL, a driver and state machines, on a disk that outlives the process. */
 
 import type { PartitionResources } from '../../src/broker/partition/log/partition-resources.ts';
 import type { ScrubTarget } from '../../src/broker/partition/scrub/partition-repair.ts';
@@ -22,11 +22,11 @@ import type { SimulatedNetwork } from './simulated-network.ts';
 
 export type MachineKind = 'list' | 'partition';
 
-/** A state machine that shows what it holds. */
+/** A state machine that exposes its contents. */
 type ObservedMachine = StateMachine & {
   readonly items: readonly ListItem[];
   readonly index: LogIndex;
-  /** What the files hold; undefined if they are found damaged, which is reported. */
+  /** Reads the files. Reports corruption and then returns undefined. */
   readLog?(endOffset: number): Promise<readonly ListItem[] | undefined>;
 };
 
@@ -43,16 +43,16 @@ export interface SimulatedBrokerOptions {
   readonly random: SeededRandom;
   readonly brokerId: BrokerId;
   readonly peers: readonly BrokerId[];
-  /** What it says in its handshakes; the highest if not set. */
+  /** The level announced in handshakes. Default: the highest. */
   readonly featureLevel?: number;
-  /** That the cluster is at; the highest if not set. */
+  /** Default: the highest level. */
   readonly clusterLevel?: (() => number) | undefined;
   readonly refreshClusterLevel?: (() => Promise<boolean>) | undefined;
   readonly wal: { readonly segmentBytes: number; readonly bytesLimit: number; readonly cacheBytes: number };
   readonly config: NonNullable<RaftDriverOptions['config']>;
   /** What the groups replicate: a list by default. */
   readonly machines?: MachineKind | undefined;
-  /** States that groups begin with, read in the time of this machine. */
+  /** Reads the initial state of a restored group, using this machine's timers. */
   readonly readSeed?: ((groupId: GroupId, timers: Timers) => AsyncIterable<Uint8Array>) | undefined;
   /** Something broke that no injected fault explains. */
   readonly failed: (error: unknown, broker: SimulatedBroker) => void;
@@ -71,9 +71,9 @@ export class SimulatedBroker {
   #driver: RaftDriver | undefined;
   #scrubber: Scrubber | undefined;
   #machines = new Map<RaftGroup, ObservedMachine>();
-  /** Somebody damaged its disk; if nobody did, damage that is found in the state of a replica is a failure. */
+  /** Corruption was injected. Otherwise any corruption that a replica finds fails the run. */
   expectsDamage = false;
-  /** Lags the sync of a slow disk, in milliseconds. */
+  /** The delay of each sync. */
   slowDiskMs = 0;
   /** Syncs that begin before this time take until then: a stalled disk. */
   stalledUntilMs = 0;
@@ -106,14 +106,14 @@ export class SimulatedBroker {
     return Buffer.from(this.#storeId).toString('hex');
   }
 
-  /** An operator gives a broker that is down an empty store: a new identity. */
+  /** Returns a stopped broker an empty data directory, and thus a new identity. */
   reformat(): void {
     if (this.#machine !== undefined) throw new Error('A running broker cannot be formatted');
     this.#disk = this.#newDisk();
     this.#storeId = this.#options.random.bytes(16);
   }
 
-  /** Flips bits of a WAL that nobody has open, or does worse to partition files. */
+  /** Flips bits in a closed WAL, or corrupts or deletes partition files. */
   damage(random: SeededRandom): void {
     this.expectsDamage = true;
     const stored = this.#disk.paths().filter((path) => path.startsWith('topics/'));
@@ -137,7 +137,7 @@ export class SimulatedBroker {
     else this.#disk.loseFile(path);
   }
 
-  /** Replicas that lost so much to damage that they may not act under their ids any more. */
+  /** Whether corruption has cost a replica so much that it may no longer act under its id. */
   get isCrippled(): boolean {
     return [...(this.driver?.replicas.values() ?? [])].some((replica) => replica.damage?.kind === 'identity');
   }
@@ -192,7 +192,8 @@ export class SimulatedBroker {
     const machines: ObservedMachines =
       this.#options.machines === 'partition'
         ? observedPartitions(mount, machine, failed, (replicaId, error) => {
-            if (!this.expectsDamage) failed(new Error(`Replica ${replicaId} is damaged by nobody: ${error.message}`));
+            if (!this.expectsDamage)
+              failed(new Error(`Replica ${replicaId} reports unexpected corruption: ${error.message}`));
             for (const target of this.#targets()) {
               if (target.group.replicaId === replicaId) this.#scrubber?.damageMet(target, error);
             }
@@ -256,7 +257,7 @@ export class SimulatedBroker {
     }
   }
 
-  /** Looks for damage in partition files; undefined unless its process runs and has partitions. */
+  /** Undefined unless the process is running and has partitions. */
   get scrubber(): Scrubber | undefined {
     return this.state === 'running' ? this.#scrubber : undefined;
   }
@@ -283,7 +284,7 @@ export class SimulatedBroker {
     return machine;
   }
 
-  /** Ends the process: kill -9, or with the power for the disk. */
+  /** kill -9, or a power loss if `power` is set. */
   crash(random: SeededRandom, power: boolean, loss?: LossMode): void {
     const machine = this.#machine;
     if (machine === undefined) return;

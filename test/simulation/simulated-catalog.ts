@@ -1,8 +1,6 @@
 /**
- * Owns a REST catalog in virtual time that outlives the simulated processes using it. A process gets an {@link HttpClient} from
- * {@link SimulatedCatalog.connect}; once it is killed its requests never settle, and each one under way takes place or does not.
- *
- * Whoever runs the simulation switches faults on and off, see {@link CatalogFaults}.
+ * A REST catalog in virtual time that outlives the simulated processes. A process gets an {@link HttpClient} from
+ * {@link SimulatedCatalog.connect}. Once it is killed, its requests never settle, and may or may not take effect.
  */
 import { stringifyJson } from '../../src/iceberg/exact-json.ts';
 import { newUuid } from '../../src/iceberg/identities.ts';
@@ -12,25 +10,25 @@ import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { type CatalogReply, RestCatalogTables, refusal } from '../fakes/rest-catalog-tables.ts';
 import type { SimulatedMachineTime, SimulatedTime } from './simulated-clock.ts';
 
-/** What goes wrong from now on; shares are of the requests that change something, but for `staleReads`. */
+/** The active faults. Shares refer to write requests, except for `staleReads`. */
 export interface CatalogFaults {
   /** Connections are refused. */
   unavailable: boolean;
-  /** Nobody has the rights for anything. */
+  /** All requests are forbidden. */
   denied: boolean;
-  /** Share that is answered with status 503 and does not take place. */
+  /** Fail with status 503, without effect. */
   failedChanges: number;
-  /** Share that takes place, and the connection breaks. */
+  /** Take effect, and then the connection breaks. */
   lostAnswers: number;
-  /** Share that is not answered before its deadline, and takes place up to {@link LATE_MS} later. */
+  /** Time out, and take effect up to {@link LATE_MS} later. */
   lateChanges: number;
-  /** Share that a proxy gives a second time because it lost the first answer: the second one says that the first was not there. */
+  /** Are retried by a proxy that lost the response, so the client sees a failure although they took effect. */
   repeatedChanges: number;
-  /** Share of the commits that are answered with status 409 although nothing stands against them. */
+  /** Commits that fail with a spurious status 409. */
   refusedCommits: number;
-  /** Share of the tables that are shown as they were some commits ago: a reader is behind a cache. */
+  /** Table reads that are some commits old, as if from a cache. */
   staleReads: number;
-  /** Times as long that requests take. */
+  /** Multiplies the latency. */
   slowness: number;
 }
 
@@ -48,15 +46,13 @@ export const HEALTHY_CATALOG: Readonly<CatalogFaults> = {
 
 const LATE_MS = 60_000;
 const TOKEN_LIFE_S = 60;
-/** As far back a cache may be, in commits. */
 const STALE_COMMITS_MAX = 4;
 const TOKENS = '/v1/oauth/tokens';
 
 export interface SimulatedCatalogOptions {
   readonly seed: number;
-  /** Where its tables are. */
   readonly location: string;
-  /** Virtual duration of a request, both ways. */
+  /** The round trip of a request. */
   readonly latencyMs: (random: SeededRandom) => number;
   /** Called with each state that a table gets. */
   readonly changed: (name: string, metadata: TableMetadata) => void;
@@ -66,11 +62,10 @@ export class SimulatedCatalog {
   readonly uri = 'http://catalog';
   readonly faults: CatalogFaults = { ...HEALTHY_CATALOG };
   calls = 0;
-  /** Changes that were refused because of others. */
   conflicts = 0;
-  /** Changes of which nobody heard what became of them. */
+  /** Changes that got no response. */
   unanswered = 0;
-  /** That became the current one of a table. */
+  /** Snapshots that became current. */
   snapshots = 0;
   readonly #tables: RestCatalogTables;
   readonly #time: SimulatedTime;
@@ -91,20 +86,19 @@ export class SimulatedCatalog {
     this.#tables = new RestCatalogTables({ location, nowMs: () => time.wallMs(), newUuid: () => newUuid(random) });
   }
 
-  /** As one process reaches it; without a machine, one that never ends. */
+  /** A client for one process. Without a machine, the process never dies. */
   connect(machine: SimulatedMachineTime = this.#time.machine()): HttpClient {
     return { send: (request) => this.#run(request, machine) };
   }
 
-  /** As somebody reaches it for whom no time passes and nothing goes wrong. */
+  /** A client without latency or faults. */
   readonly direct: HttpClient = { send: async (request) => toHttp(this.#take(request)) };
 
-  /** The next commit of a snapshot takes place, and who made it gets no answer. `lost` is called right after that; undefined: none is lost. */
+  /** Drops the response to the next snapshot commit, then calls `lost`. Undefined cancels this. */
   loseNextSnapshot(lost: (() => void) | undefined): void {
     this.#lost = lost;
   }
 
-  /** Whoever has one must ask for another. */
   revokeTokens(): void {
     this.#tokens = new Set();
   }
@@ -140,7 +134,7 @@ export class SimulatedCatalog {
     });
   }
 
-  /** Before anything takes place. */
+  /** Checked before a request has any effect. */
   #refusal({ url, headers }: HttpClientRequest): CatalogReply | undefined {
     if (url.endsWith(TOKENS)) return undefined;
     if (!this.#tokens.has(headers.authorization ?? '')) return refusal(401, 'NotAuthorizedException');

@@ -48,7 +48,7 @@ describe('SimulatedTime', () => {
     await expect(time.drain()).rejects.toThrow('broken');
   });
 
-  it('what comes right after a resume does not overtake what came during the pause, even in several pauses', async () => {
+  it('keeps events in order across pauses and resumes', async () => {
     const time = new SimulatedTime();
     const machine = time.machine();
     const seen: string[] = [];

@@ -1,11 +1,11 @@
 /**
- * Owns virtual time. Everything that happens in a simulation is an event in one queue, ordered by (time, order of
- * scheduling); one event runs at a time and all promise jobs it caused are drained before the next one. Nothing here waits for real time, so a simulated hour costs what its events cost.
+ * Virtual time. All events are in one queue, ordered by time and then by order of scheduling. One event runs at a time,
+ * and its promise jobs are drained before the next. Nothing waits for real time.
  */
 import { assert } from '../../src/std/assert.ts';
 import type { Clock, TimerHandle, Timers } from '../../src/std/environment.ts';
 
-/** Is its own handle, and knows the machine that it belongs to: millions of them are made. */
+/** Doubles as its timer handle and holds its machine, to save allocations: a run creates millions. */
 class ScheduledEvent implements TimerHandle {
   readonly atMs: number;
   readonly order: number;
@@ -25,7 +25,7 @@ class ScheduledEvent implements TimerHandle {
   }
 }
 
-/** How many events are queued in one go; Node drains promise jobs between two immediates, so a burst needs no loop turn per event. */
+/** Immediates queued at once. Node drains promise jobs between them, so events need no loop turn each. */
 const BURST_EVENTS = 64;
 
 export class SimulatedTime implements Clock, Timers {
@@ -53,12 +53,12 @@ export class SimulatedTime implements Clock, Timers {
     return Math.floor(this.#wallStartMs + this.#nowMs);
   }
 
-  /** All wall clocks go on by so much, and nothing happens meanwhile: for the days in which no machine runs. */
+  /** Advances all wall clocks without running events, to simulate days of downtime. */
   leap(byMs: number): void {
     this.#wallStartMs += byMs;
   }
 
-  /** With a `machine`, as that sees it: later while it is paused, never once it is killed. */
+  /** With a `machine`, the callback is delayed while it is paused, and dropped once it is killed. */
   after(delayMs: number, callback: () => void, machine?: SimulatedMachineTime): TimerHandle {
     assert(delayMs >= 0, 'A timer cannot run in the past');
     const event = new ScheduledEvent(this.#nowMs + delayMs, this.#order++, callback, machine);
@@ -88,7 +88,7 @@ export class SimulatedTime implements Clock, Timers {
     await this.runUntil(this.#nowMs + durationMs);
   }
 
-  /** Runs events until `condition` holds after one of them. Throws if the queue runs dry or virtual time passes `limitMs` first. */
+  /** Runs events until `condition` holds. Throws if the queue runs empty or `limitMs` passes first. */
   async runUntilTrue(condition: () => boolean, limitMs = 3_600_000): Promise<void> {
     const endMs = this.#nowMs + limitMs;
     await this.#run(() => {
@@ -201,18 +201,18 @@ function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
 }
 
 /**
- * Clock and timers of one simulated process. Killed, none of its callbacks ever runs again; paused (SIGSTOP), they wait
- * and run in order on resume, while its clocks go on, as they do on a real machine.
+ * The clock and timers of one simulated process. After a kill, its callbacks never run. During a pause (SIGSTOP) its
+ * clocks keep running, and its callbacks wait and then run in order.
  */
 export class SimulatedMachineTime implements Clock, Timers {
   readonly #time: SimulatedTime;
   readonly #monotonicOffsetMs: number;
-  /** How fast its clocks run, and so how early its timers ring; 1 is right. */
+  /** The speed of its clocks and timers. 1 is exact. */
   readonly #rate: number;
   /** Added to the wall clock; a test may make it jump at any time. */
   wallOffsetMs: number;
   #state: 'running' | 'paused' | 'killed' = 'running';
-  /** What came while it was paused, and since then until all of that has run: a stream's bytes stay in order. */
+  /** Callbacks held by a pause. New ones queue here until all have run, so that streams stay in order. */
   readonly #held: (() => void)[] = [];
   #catchingUp = false;
 
@@ -243,14 +243,14 @@ export class SimulatedMachineTime implements Clock, Timers {
     this.after(0, callback);
   }
 
-  /** Runs something that came from outside (a disk completion, a message) as this process would see it: now, on resume, or never. */
+  /** Delivers an external event, such as a message or a disk completion: now, on resume, or never. */
   deliver(callback: () => void): void {
     if (this.#state === 'killed') return;
     if (this.#state === 'paused' || this.#catchingUp) this.#held.push(callback);
     else callback();
   }
 
-  /** The time of an event of this process has come. One that is held can still be canceled. */
+  /** Runs an event that is due. A held event can still be canceled. */
   run(event: ScheduledEvent): void {
     if (this.#state === 'running' && !this.#catchingUp) event.callback?.();
     else this.deliver(() => event.callback?.());

@@ -32,7 +32,7 @@ describe('SimulatedDisk', () => {
     expect(platter.readBytes('a', 512, 1)).toEqual(Uint8Array.of(2));
   });
 
-  it('keeps what is durable apart from what is written, also when it is given Buffers', async () => {
+  it('separates durable from written bytes, even when given Buffers', async () => {
     const page = Buffer.alloc(4096, 1);
     const { time, platter, file } = await withFile({ sync: false });
     await time.settle(file.write(0, [page]));

@@ -1,10 +1,10 @@
 /**
- * Owns a virtual disk that outlives the simulated processes using it. A process gets a {@link Disk} from
- * {@link SimulatedDisk.mount}; when it is killed or loses power its handles never call back.
+ * A virtual disk that outlives the simulated processes. A process gets a {@link Disk} from {@link SimulatedDisk.mount}.
+ * After a kill or a power loss, its handles never call back.
  *
- * Models: writes and names that only a sync makes durable, power loss that keeps any subset of sectors and names,
- * in-flight operations cut anywhere by a kill, injected errors, delays and damage, a full disk. Every operation enters
- * a hash, so two runs of a seed can be compared.
+ * Writes and directory entries are durable only after a sync. A power loss keeps any subset of the rest, and a kill
+ * cuts operations in flight anywhere. Tests can inject errors, delays, corruption and a full disk. Every operation is
+ * hashed, so that two runs of a seed can be compared.
  */
 import { assert } from '../../src/std/assert.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
@@ -39,7 +39,7 @@ export interface DiskOperation {
   readonly length: number;
 }
 
-/** What a hook may ask for: an error instead of the effect, the effect later, or the end of the process with the operation in flight. */
+/** A hook can fail an operation, delay it, or kill the process while it is in flight. */
 export interface DiskFault {
   readonly error?: string;
   readonly delayMs?: number;
@@ -73,7 +73,7 @@ export class SimulatedDisk {
   #mount: SimulatedMount | undefined;
   /** May be lowered and raised while running; a write that needs more fails with ENOSPC. */
   capacityBytes: number;
-  /** For a new file: who sees what becomes durable in it. */
+  /** Returns an observer for the pages that become durable in a new file. */
   watchSyncs: (path: string) => ((pages: readonly Uint8Array[]) => void) | undefined = () => undefined;
   /** Called for each operation before its effect. */
   onOperation: (operation: DiskOperation) => DiskFault | undefined = () => undefined;
@@ -88,14 +88,14 @@ export class SimulatedDisk {
       options.latencyMs ?? ((operation, random) => (operation.kind === 'sync' ? 0.1 : 0.01) * (0.5 + random.next()));
   }
 
-  /** The disk as one process sees it. `machine` delivers completions; without one, a machine that only a crash can stop. At most one mount lives at a time. */
+  /** Mounts the disk for one process at a time. `machine` delivers the completions. */
   mount(machine?: SimulatedMachineTime): SimulatedMount {
     assert(this.#mount === undefined || this.#mount.dead, 'The disk is already mounted by a live process');
     this.#mount = new SimulatedMount(this, machine ?? this.#time.machine());
     return this.#mount;
   }
 
-  /** Kills the process (kill -9): what it completed stays visible, each write in flight is applied wholly, partly or not. */
+  /** kill -9: completed writes stay visible, and each write in flight is applied fully, partly or not at all. */
   kill(random: SeededRandom): void {
     this.#mount?.die((file, position, bytes) => {
       const share = random.pick([0, 1, random.next()]);
@@ -114,7 +114,7 @@ export class SimulatedDisk {
     this.#loseNames(() => (chosen === 'lose' ? false : chosen === 'keep' ? true : random.chance(0.5)));
   }
 
-  /** Kills the process and cuts the power, with the test choosing which sector of which un-synced write survives. Names survive. */
+  /** A power loss in which the test chooses the unsynced sectors that survive. Directory entries survive. */
   crashChoosing(keep: (path: string, sector: number) => boolean): void {
     this.#mount?.die((file, position, bytes) => file.write(position, bytes));
     this.#mount = undefined;
@@ -161,7 +161,7 @@ export class SimulatedDisk {
     return copy;
   }
 
-  // What tests see and do behind the process's back.
+  // Direct access for tests.
 
   paths(): string[] {
     return [...this.#names]
@@ -184,7 +184,7 @@ export class SimulatedDisk {
     this.damage(path, position, Uint8Array.of(byte ^ (1 << bit)));
   }
 
-  /** A sector of what was flushed last in a file is what it was before. False if there is none that differs. */
+  /** Reverts one sector of a file's last flushed write. Returns false if nothing changes. */
   goStale(path: string, random: SeededRandom): boolean {
     return this.#file(path).goStale(random);
   }
@@ -210,7 +210,7 @@ export class SimulatedDisk {
     return used;
   }
 
-  // The mount's side.
+  // Called by the mount.
 
   /** Counts and hashes an operation and asks the hook. */
   begin(

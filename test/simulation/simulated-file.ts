@@ -1,6 +1,6 @@
 /**
- * Owns the bytes of one simulated file: what the running system sees, what a power loss leaves, and the operations in
- * between. Pages are immutable once stored, so the two views share them and zero-filled files cost nothing.
+ * One simulated file: its visible bytes, its durable bytes, and the operations in between. Pages are immutable, so the
+ * two views share them and zero-filled files cost nothing.
  */
 import type { SeededRandom } from '../../src/std/seeded-random.ts';
 
@@ -67,11 +67,11 @@ export class SimulatedFile {
   }
 
   write(position: number, given: Uint8Array): void {
-    // A Buffer's slice is a view: pages made with it would share memory, and what was written later would change what is durable.
+    // Copy, because a Buffer's slice is a view, through which later writes would change durable pages.
     this.writeOwned(position, new Uint8Array(given));
   }
 
-  /** As {@link write}, of bytes that nobody changes any more: whole pages become views of them. */
+  /** Like {@link write}, but takes ownership of the bytes instead of copying whole pages. */
   writeOwned(position: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     const written = new Map<number, Uint8Array>();
@@ -111,7 +111,10 @@ export class SimulatedFile {
     if (flushed.length > 0) this.onDurable?.(flushed);
   }
 
-  /** A failed sync: the system forgets that these writes are dirty, so they stay visible and no later sync saves them (ATC'20, "Can applications recover from fsync failures?"). */
+  /**
+   * A failed sync marks the writes clean, so they stay visible and no later sync saves them (ATC'20, "Can applications
+   * recover from fsync failures?").
+   */
   failSync(covered: number, random: SeededRandom): void {
     for (const operation of this.#settle(covered)) {
       if (random.chance(0.3)) this.#makeDurable(operation, () => random.chance(0.5));
@@ -124,7 +127,7 @@ export class SimulatedFile {
     return operations;
   }
 
-  /** What a power loss leaves becomes what the system sees. */
+  /** Resets the visible bytes to those that survive a power loss. */
   losePower(random: SeededRandom, mode: LossMode): void {
     const keepShare = mode === 'lose' ? 0 : mode === 'keep' ? 1 : random.pick([0.1, 0.5, 0.9]);
     for (const operation of this.#pending) {
@@ -135,7 +138,7 @@ export class SimulatedFile {
     this.#becomeDurable();
   }
 
-  /** As {@link losePower}, with the caller choosing sectors: `keep(index)` for the index-th sector of all pending writes. */
+  /** Like {@link losePower}, but `keep` chooses sectors by their index among all pending writes. */
   losePowerChoosing(keep: (sector: number) => boolean): void {
     let sector = 0;
     for (const operation of this.#pending) this.#makeDurable(operation, () => keep(sector++));
@@ -157,7 +160,7 @@ export class SimulatedFile {
     this.sync(this.operations);
   }
 
-  /** A sector that was flushed shows what was there before, as if the disk had dropped the write. False if nothing differs. */
+  /** Reverts a flushed sector, as if the disk had dropped the write. Returns false if nothing changes. */
   goStale(random: SeededRandom): boolean {
     if (this.#replaced.length === 0) return false;
     const [page, content] = random.pick(this.#replaced);

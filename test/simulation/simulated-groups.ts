@@ -1,4 +1,4 @@
-/** Which groups there are and who shall hold them, and what makes it so: what metadata is to partitions. Survives all brokers. */
+/** Stands in for the cluster metadata: it places groups on brokers, reconciles them, and survives all crashes. */
 import type { Member, Membership } from '../../src/raft/core/types.ts';
 import type { GroupSeed } from '../../src/raft/raft-group.ts';
 import {
@@ -17,7 +17,7 @@ import type { SimulatedBroker } from './simulated-broker.ts';
 export interface SimulatedGroup {
   readonly groupId: GroupId;
   readonly initial: Membership;
-  /** Where it goes on from, and what it has there. */
+  /** The restored state that the group starts from. */
   readonly seed: (GroupSeed & { readonly items: readonly ListItem[] }) | undefined;
   /** Voters wanted; reached when `changing` is false. */
   target: readonly Member[];
@@ -25,7 +25,7 @@ export interface SimulatedGroup {
   asking: boolean;
   /** Replicas that must exist. */
   placed: Map<BrokerId, Member>;
-  /** Replicas that must go, and did not say yet that they are gone. */
+  /** Replicas whose deletion is not confirmed yet. */
   readonly tombstones: Map<BrokerId, Member[]>;
   deleted: boolean;
   /** Nobody sends it commands until this time. */
@@ -35,13 +35,13 @@ export interface SimulatedGroup {
 const RECONCILE_MS = 200;
 const SEED_INDEX_MAX = 200;
 const SEED_TERM_MAX = 20;
-/** The process that was asked for a change may die without an answer. */
+/** The process that was asked for a change may die without a response. */
 const ANSWER_MS = 20_000;
 
 export class SimulatedGroups {
   readonly #stage: RaftStage;
   readonly #groups = new Map<GroupId, SimulatedGroup>();
-  /** Where groups have the states from which they go on may not answer. */
+  /** Reads of restored states may fail. */
   losesSeeds = true;
   #nextGroup = 1;
   #nextReplica = 1;
@@ -78,7 +78,7 @@ export class SimulatedGroups {
     for (const broker of brokers) this.reconcile(broker);
   }
 
-  /** Some commands that the group had elsewhere; ids below 0 are nobody's here. */
+  /** Creates a restored state. Its command ids are negative, so that they cannot collide with the workload's. */
   #newSeed(groupId: GroupId): SimulatedGroup['seed'] {
     const { random, oracle } = this.#stage;
     const index = random.between(1, SEED_INDEX_MAX);
@@ -90,7 +90,7 @@ export class SimulatedGroups {
     return { index: logIndex(index), term: term(random.between(1, SEED_TERM_MAX)), items };
   }
 
-  /** In pieces, slowly, and not always to the end. */
+  /** Reads slowly and in pieces, and may fail midway. */
   async *readSeed(groupId: GroupId, timers: Timers): AsyncGenerator<Uint8Array> {
     const { random } = this.#stage;
     const items = this.#groups.get(groupId)?.seed?.items ?? [];
@@ -108,7 +108,7 @@ export class SimulatedGroups {
     for (const broker of this.#stage.brokers) this.reconcile(broker);
   }
 
-  /** Gives the group other voters, some of which may be the same. */
+  /** Returns the group other voters, some of which may be the same. */
   changeMembers(group: SimulatedGroup): void {
     if (group.changing || group.deleted) return;
     group.changing = true;
@@ -121,7 +121,7 @@ export class SimulatedGroups {
     for (const broker of this.#stage.brokers) this.reconcile(broker);
   }
 
-  /** The broker's store is another one: nothing that was placed on it is there, or comes back. */
+  /** Forgets all replicas of a broker whose data directory was replaced. */
   forgetStore(broker: SimulatedBroker): void {
     for (const group of this.#groups.values()) {
       group.tombstones.delete(broker.brokerId);
@@ -188,14 +188,14 @@ export class SimulatedGroups {
     });
   }
 
-  /** Any of those that think that they lead. */
+  /** A random broker that believes it is the leader. */
   leaderOf(groupId: GroupId): SimulatedBroker | undefined {
     const { brokers, random } = this.#stage;
     const leaders = brokers.filter((broker) => broker.driver?.get(groupId)?.role === 'leader');
     return leaders.length === 0 ? undefined : random.pick(leaders);
   }
 
-  /** Why the groups are not as they shall be on all brokers, undefined if they are. */
+  /** Describes why the groups have not converged, if they have not. */
   problem(): string | undefined {
     for (const group of this.#groups.values()) {
       const problem = this.#problemOf(group);

@@ -1,6 +1,6 @@
 /**
- * Owns one simulated process's view of a simulated disk: the production {@link Disk} interface with latency, injected
- * faults and checks that the caller keeps the interface's rules (alignment, buffers left alone until a write settles).
+ * The {@link Disk} of one simulated process, with latency and injected faults. It also checks that callers align their
+ * memory and leave buffers unchanged until a write settles.
  */
 import { assert } from '../../src/std/assert.ts';
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from '../../src/std/disk.ts';
@@ -15,7 +15,6 @@ interface WriteInFlight {
   readonly bytes: Uint8Array;
 }
 
-/** One process's view of a {@link SimulatedDisk}. */
 export class SimulatedMount implements Disk {
   readonly #disk: SimulatedDisk;
   readonly #machine: SimulatedMachineTime;
@@ -129,7 +128,7 @@ export class SimulatedMount implements Disk {
     return new Uint8Array(length);
   }
 
-  /** Runs one operation: hook, delay, then `effect` and its completion in one event. Never settles once the process is dead. */
+  /** Runs the hook, waits, then runs `effect` and completes in one event. Never settles in a dead process. */
   operate<T>(
     kind: DiskOperationKind,
     path: string,

@@ -1,8 +1,10 @@
 /**
- * Owns the virtual network: a {@link Transport} for each simulated process, links with latency that can break, stall in one direction, or be cut by a partition. Keeps the
- * promises of transport.ts: within one life of a link the messages of a channel arrive in order, all, once; both sides see its end before its next beginning.
+ * The virtual network: a {@link Transport} for each simulated process. Links have latency, and can break, stall in one
+ * direction, or be partitioned. As transport.ts requires, one connection (a `Life`) delivers each channel's messages in
+ * order and exactly once, and both sides see it end before the next one begins.
  *
- * A dead process refuses connections; one behind a partition does not answer at all. A paused process answers nothing and hears everything when it goes on.
+ * A dead process refuses connections, and a partitioned one does not respond. A paused one receives everything when it
+ * resumes.
  */
 
 import { isPart, sizeOf } from '../../src/raft/driver/message-parts.ts';
@@ -31,7 +33,7 @@ interface Message {
   readonly readyMs: number;
 }
 
-/** One direction of one life of a link. */
+/** One direction of a connection. */
 class Lane {
   readonly from: BrokerId;
   readonly to: BrokerId;
@@ -64,9 +66,9 @@ interface Pair {
   readonly high: BrokerId;
   life: Life | undefined;
   dialing: boolean;
-  /** In vain, since there was a link. */
+  /** Failed attempts since the last connection. */
   attempts: number;
-  /** Two processes are examining each other, or have. */
+  /** The pending or finished handshake. */
   admission: Admission | undefined;
 }
 
@@ -76,20 +78,19 @@ interface Admission {
   verdict: 'pending' | 'admitted' | 'refused';
 }
 
-/** Whether a process wants to hear a peer; what its handshake decides. May take virtual time. */
+/** Decides in the handshake whether to accept a peer. May take virtual time. */
 export type Admit = (peer: LinkInfo) => Promise<boolean>;
 
 export interface SimulatedNetworkOptions {
   readonly latencyMs?: (random: SeededRandom) => number;
   /** Bytes under way per (link, direction, channel). */
   readonly budgetBytes?: number;
-  /** Bytes of these that a process which does not read, because it is paused, takes from the network. */
+  /** How many of those bytes a paused process can buffer. */
   readonly windowBytes?: number;
-  /** Largest message that is taken. */
   readonly messageBytesMax?: number;
 }
 
-/** Far less than real links take, and a bit more than a piece of a catch-up: so that records and groups can be larger. */
+/** Far below the real limit and just above a snapshot piece, so that records and group states can exceed it. */
 export const SMALL_MESSAGE_BYTES_MAX = 1_126 * 1024;
 
 export class SimulatedNetwork {
@@ -109,7 +110,10 @@ export class SimulatedNetwork {
   /** Sees every message when it is sent. */
   onSend: (from: BrokerId, to: BrokerId, channel: Channel, bytes: Uint8Array) => void = () => undefined;
 
-  /** Whether a channel has no room at the moment, beside what its budget says: messages of others fill it. Who is refused is not told when there is room again; use it for messages that are not tried again. */
+  /**
+   * Simulates a channel that other traffic has filled. The sender is not told when there is room again, so use this
+   * only for messages that are not retried.
+   */
   isFull: (from: BrokerId, to: BrokerId, channel: Channel) => boolean = () => false;
 
   /** May change a message on its way, in place. */
@@ -124,7 +128,7 @@ export class SimulatedNetwork {
     this.messageBytesMax = options.messageBytesMax ?? MESSAGE_BYTES_MAX;
   }
 
-  /** Of all messages delivered, and changes of links. */
+  /** Covers all delivered messages and link changes. */
   get hash(): number {
     return this.#hash.value;
   }
@@ -149,7 +153,7 @@ export class SimulatedNetwork {
     for (const pair of this.#pairs.values()) {
       if (pair.low !== brokerId && pair.high !== brokerId) continue;
       const other = pair.low === brokerId ? pair.high : pair.low;
-      // Whoever cannot hear it does not hear its end either.
+      // A peer behind a partition does not notice the death.
       if (this.isBlocked(brokerId, other)) {
         for (const lane of pair.life?.lanes ?? []) for (const queue of lane.queues) queue.length = 0;
       } else this.breakLink(brokerId, other);
@@ -190,7 +194,7 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Ends the life of a link; what was under way is lost. It is dialed again. */
+  /** Drops a connection with its messages in flight, and redials. */
   breakLink(some: BrokerId, other: BrokerId): void {
     const pair = this.#pair(some, other);
     const { life } = pair;
@@ -206,7 +210,7 @@ export class SimulatedNetwork {
     this.#redial(pair, 1 + this.random.next() * 5);
   }
 
-  /** What is sent on this channel from now on does not arrive until the link is made anew, and nobody is told. False if there is no link, or it does so already. */
+  /** Silently drops this channel's messages until the link reconnects. Returns false if it is down or already muted. */
   muteChannel(from: BrokerId, to: BrokerId, channel: Channel): boolean {
     const lanes = this.#pair(from, to).life?.lanes;
     const lane = lanes?.find((each) => each.from === from);
@@ -252,7 +256,7 @@ export class SimulatedNetwork {
         if (high?.wants(pair.low) && low === undefined) high.deliverDown(pair.low, 'refused', 0.1);
       }
     }
-    // Further and further apart, or links that are cut for long would be most of what happens.
+    // Back off, or long partitions would dominate the event count.
     pair.attempts++;
     this.#redial(pair, Math.min(5 * pair.attempts, REDIAL_MAX_MS) * (1 + this.random.next()));
   }
@@ -279,7 +283,7 @@ export class SimulatedNetwork {
     const { low, high } = admission;
     const admits = (some: SimulatedTransport, other: SimulatedTransport): Promise<boolean> =>
       some.admit?.(other.info) ?? Promise.resolve(true);
-    // A process that dies meanwhile never answers; whatever comes after it is examined anew.
+    // A process that dies meanwhile never responds. Its successor gets a new handshake.
     void Promise.all([admits(low, high), admits(high, low)]).then((verdicts) => {
       admission.verdict = verdicts.every((verdict) => verdict) ? 'admitted' : 'refused';
     });
@@ -402,9 +406,9 @@ export class SimulatedTransport implements Transport {
   readonly #machine: SimulatedMachineTime;
   readonly admit: Admit | undefined;
   readonly #peers = new Set<BrokerId>();
-  /** Life of the link as this process knows it. */
+  /** The connection number of each link, as this process knows it. */
   readonly #lives = new Map<BrokerId, number>();
-  /** Why there is no link, as told last. */
+  /** The last reported reason why each link is down. */
   readonly #refused = new Map<BrokerId, LinkDownReason>();
   #started = false;
   #closed = false;
@@ -463,7 +467,7 @@ export class SimulatedTransport implements Transport {
     return Promise.resolve();
   }
 
-  // The network's side.
+  // Called by the network.
 
   wants(peer: BrokerId): boolean {
     return this.#started && this.#peers.has(peer);
@@ -473,7 +477,7 @@ export class SimulatedTransport implements Transport {
     return this.#machine.state === 'running';
   }
 
-  /** Does this process believe in a link? */
+  /** Whether this process believes that the link is up. */
   isTold(peer: BrokerId): boolean {
     return this.#lives.has(peer);
   }

@@ -20,7 +20,7 @@ describe('SimulatedBucket', () => {
     return { store, settle: (promise) => time.settle(promise) };
   });
 
-  it('loses answers of writes that took place', async () => {
+  it('loses the responses to successful writes', async () => {
     const { time, bucket, store } = setUp({ lostAnswers: 1 });
     await expect(time.settle(store.create('a', [A]))).rejects.toEqual(failure('unavailable'));
     expect(bucket.contentOf('a')).toEqual(A);
@@ -28,7 +28,7 @@ describe('SimulatedBucket', () => {
     expect(await time.settle(store.create('a', [B]))).toBe('exists');
   });
 
-  it('fails writes that do not take place, or take place later', async () => {
+  it('fails writes, which take effect later or never', async () => {
     const { time, bucket, store } = setUp({ failedWrites: 1 });
     await expect(time.settle(store.create('a', [A]))).rejects.toEqual(failure('unavailable'));
     await time.runFor(LATE_MS);
@@ -40,7 +40,7 @@ describe('SimulatedBucket', () => {
     expect(bucket.keys()).toEqual(['a']);
   });
 
-  it('fails everything while it is away or the credentials are refused', async () => {
+  it('fails all calls while it is unavailable or denies access', async () => {
     const { time, bucket, store } = setUp({ unavailable: true });
     await expect(time.settle(store.list(''))).rejects.toEqual(failure('unavailable'));
     Object.assign(bucket.faults, { unavailable: false, denied: true });

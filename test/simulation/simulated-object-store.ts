@@ -1,9 +1,7 @@
 /**
- * Owns a bucket in virtual time that outlives the simulated processes using it. A process gets an {@link ObjectStore} from
- * {@link SimulatedBucket.connect}; once it is killed its calls never settle, and each write under way takes place or does not.
- *
- * Whoever runs the simulation switches faults on and off, see {@link BucketFaults}. Every call enters a hash, so two runs of a
- * seed can be compared.
+ * A bucket in virtual time that outlives the simulated processes. A process gets an {@link ObjectStore} from {@link
+ * SimulatedBucket.connect}. Once it is killed, its calls never settle, and may or may not take effect. Every call is
+ * hashed, so that two runs of a seed can be compared.
  */
 import { assert } from '../../src/std/assert.ts';
 import { checkObjectKey, compareObjectKeys } from '../../src/std/object-key.ts';
@@ -19,21 +17,20 @@ import { SeededRandom } from '../../src/std/seeded-random.ts';
 import { EventHash } from './event-hash.ts';
 import type { SimulatedMachineTime, SimulatedTime } from './simulated-clock.ts';
 
-/** What goes wrong from now on; shares are of the calls that write (create, put, remove). */
+/** The active faults. Shares refer to write calls (create, put, remove). */
 export interface BucketFaults {
-  /** No call is answered with anything but `unavailable`, and nothing happens. */
+  /** All calls fail as `unavailable`, without effect. */
   unavailable: boolean;
   /** The same with `denied`. */
   denied: boolean;
-  /** There is no room for objects. */
   full: boolean;
-  /** Share that fails as `unavailable` without taking place. */
+  /** Fail as `unavailable`, without effect. */
   failedWrites: number;
-  /** Share that takes place and fails as `unavailable`. */
+  /** Take effect, but fail as `unavailable`. */
   lostAnswers: number;
-  /** Share that fails as `unavailable` and takes place up to {@link LATE_MS} later: a request that was still under way. */
+  /** Fail as `unavailable`, and take effect up to {@link LATE_MS} later. */
   lateWrites: number;
-  /** Times as long that calls take. */
+  /** Multiplies the latency. */
   slowness: number;
 }
 
@@ -47,7 +44,7 @@ export const HEALTHY_BUCKET: Readonly<BucketFaults> = {
   slowness: 1,
 };
 
-/** After so long, nothing of a call that failed is under way any more. */
+/** The longest time after which a failed call can still take effect. */
 export const LATE_MS = 60_000;
 
 interface StoredContent {
@@ -60,7 +57,7 @@ type Operation = 'create' | 'put' | 'remove' | 'read' | 'sizeOf' | 'list';
 export interface SimulatedBucketOptions {
   readonly seed?: number;
   readonly name?: string;
-  /** Virtual duration of a call, both ways. */
+  /** The round trip of a call. */
   readonly latencyMs?: (random: SeededRandom) => number;
 }
 
@@ -72,13 +69,13 @@ export class SimulatedBucket {
   onCall: (operation: Operation, key: string) => void = () => undefined;
   /** Whether the creation of a key is answered with success although nothing is stored. */
   swallows: (key: string) => boolean = () => false;
-  /** Called for each object that is there, or another one, from now on. */
+  /** Called when an object is created or replaced. */
   onStored: (key: string, content: Uint8Array) => void = () => undefined;
   readonly #time: SimulatedTime;
   readonly #random: SeededRandom;
   readonly #latencyMs: (random: SeededRandom) => number;
   readonly #objects = new Map<string, StoredContent>();
-  /** Checks ask for them at every step. */
+  /** Cached, because the oracles list the keys at every step. */
   #sortedKeys: readonly string[] | undefined;
   readonly #hash = new EventHash();
 
@@ -89,7 +86,7 @@ export class SimulatedBucket {
     this.location = `s3://${options.name ?? 'simulated'}`;
   }
 
-  /** The bucket as one process sees it; without a machine, one that never ends. */
+  /** A client for one process. Without a machine, the process never dies. */
   connect(machine: SimulatedMachineTime = this.#time.machine()): ObjectStore {
     return new SimulatedObjectStore(this, machine);
   }
@@ -99,7 +96,7 @@ export class SimulatedBucket {
     return this.#hash.value;
   }
 
-  // What tests see and do behind the processes' backs.
+  // Direct access for tests.
 
   keys(): string[] {
     this.#sortedKeys ??= [...this.#objects.keys()].sort(compareObjectKeys);
@@ -117,9 +114,9 @@ export class SimulatedBucket {
     else this.store(key, content);
   }
 
-  // The connection's side.
+  // Called by the clients.
 
-  /** One call: a way there, `effect`, a way back. Settles as the machine lives to see it. */
+  /** Runs `effect` between the request and response latencies. Settles only if the machine is still alive. */
   run<T>(
     machine: SimulatedMachineTime,
     call: { readonly operation: Operation; readonly key: string; readonly content?: Uint8Array },
@@ -217,7 +214,7 @@ class SimulatedObjectStore implements ObjectStore {
     });
   }
 
-  /** Each key is a call of its own: some may be gone and others not. */
+  /** Not atomic: each key is a separate call. */
   async remove(keys: readonly string[]): Promise<void> {
     for (const key of keys) checkObjectKey(key);
     for (const key of keys) {

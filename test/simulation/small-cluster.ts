@@ -1,4 +1,4 @@
-/** Three simulated brokers without faults, for tests that tell one story. */
+/** Three simulated brokers without faults, for scripted tests. */
 
 import type { RaftDriverConfig } from '../../src/raft/driver/raft-driver-config.ts';
 import { type BrokerId, brokerId, groupId, replicaId } from '../../src/std/brands.ts';
@@ -16,9 +16,8 @@ export interface SmallClusterSizes {
   readonly wal?: SimulatedBrokerOptions['wal'];
   /** Bytes under way per (link, direction, channel). */
   readonly budgetBytes?: number;
-  /** Largest message that a link takes. */
   readonly messageBytesMax?: number;
-  /** Brokers that say that they are of the first release. */
+  /** Brokers that act as the first release. */
   readonly old?: ReadonlySet<BrokerId>;
   /** Feature level of the cluster; the highest if not set. */
   readonly clusterLevel?: () => number;
@@ -32,7 +31,7 @@ export async function smallCluster(
   groups: number,
   config: Partial<RaftDriverConfig> = {},
   machines?: MachineKind,
-  /** Takes what a broker fails with; without it any failure ends the test. */
+  /** Receives broker failures. By default any failure ends the test. */
   failed?: (error: unknown, broker: SimulatedBroker) => void,
   { wal = WAL, old, clusterLevel, refreshClusterLevel, readSeed, ...sizes }: SmallClusterSizes = {},
 ) {

@@ -1,7 +1,4 @@
-/**
- * Owns what WAL tests share: a store on a simulated disk that can be opened, crashed and opened again, and short ways to
- * write entries.
- */
+/** A WAL on a simulated disk that tests can open, crash and reopen, with functions to create entries. */
 import { type LogIndex, logIndex, type ReplicaId, replicaId, term } from '../../src/std/brands.ts';
 import { crc32c } from '../../src/std/crc32c.ts';
 import { SeededRandom } from '../../src/std/seeded-random.ts';
@@ -16,7 +13,7 @@ export const STORE_ID = Uint8Array.from({ length: 16 }, (_, i) => i + 1);
 export const R1 = replicaId(1);
 export const R2 = replicaId(2);
 
-/** Virtual time after which something that should end is taken for stuck. */
+/** The timeout in virtual time. */
 const LIMIT_MS = 1000;
 
 export type FixtureOptions = Partial<Omit<WalOptions, 'disk' | 'clock' | 'timers'>> & { disk?: SimulatedDiskOptions };
@@ -36,7 +33,7 @@ export class WalFixture {
     this.platter = from?.platter ?? new SimulatedDisk(this.time, options.disk);
   }
 
-  /** Begins to open; the caller runs the time. */
+  /** Starts opening. The caller must advance time. */
   opening(): Promise<Wal> {
     this.machine = this.time.machine();
     this.mount = this.platter.mount(this.machine);
@@ -79,7 +76,7 @@ export class WalFixture {
     this.platter.crash(new SeededRandom(seed), mode);
   }
 
-  /** The same disk content for another life, independent of this one. */
+  /** An independent fixture with a copy of the disk. */
   fork(): WalFixture {
     return new WalFixture(this.options, { time: this.time, platter: this.platter.clone() });
   }
@@ -123,7 +120,7 @@ export async function readAll(
   return entries;
 }
 
-/** What two entries must agree in, whatever pieces their payloads are in. */
+/** A comparable form of an entry, regardless of how its payload is split. */
 export function plain(entry: Entry): { index: number; term: number; kind: number; checksum: number; payload: string } {
   const bytes = Buffer.concat(entry.payload);
   return {

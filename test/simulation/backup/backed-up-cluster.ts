@@ -1,6 +1,6 @@
 /**
- * A cluster that has only what its backup looks at, in virtual time: logs whose records are their offsets, a coordinator that commits
- * offsets, leaders and keepers that change. It remembers what each partition was at each index.
+ * A model of a cluster for backup tests, in virtual time. Records contain their own offsets, a coordinator commits
+ * offsets, and partition and backup leaders change. Each partition's state is kept for every index.
  */
 import { Backup, type BackupOptions } from '../../../src/modules/remote/backup/backup.ts';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
@@ -20,7 +20,7 @@ import { CLUSTER_ID, ModelPartition, RECORD_BYTES } from './model-partition.ts';
 import { ModelTier } from './model-tier.ts';
 
 const READ_RECORDS = 8;
-/** After so long without a word the link to a broker ends. */
+/** The link to a broker drops after this much silence. */
 const SILENT_MS = 1_000;
 const DELETION_TIMEOUT_MS = 6_000;
 const NO_LOG: Log = { debug() {}, info() {}, warn() {}, error() {} };
@@ -38,7 +38,7 @@ export interface Predecessor {
 export class BackedUpCluster {
   readonly clusterId: string;
   readonly predecessors: Predecessor[] = [];
-  /** Of its backup, as all brokers know. */
+  /** The owner of the backup, as known to all brokers. */
   owner: Owner | undefined;
   readonly partitions = new Map<string, ModelPartition>();
   readonly backups = new Map<
@@ -46,10 +46,10 @@ export class BackedUpCluster {
     { readonly backup: Backup; readonly tier: ModelTier; readonly machine: SimulatedMachineTime }
   >();
   featureLevel = 6;
-  /** The second one does not know yet that it is none. */
+  /** The backup leader, and a deposed one that has not noticed yet. */
   keepers: readonly (number | undefined)[] = [1, undefined];
   metadataIndex = 0;
-  /** Questions that wait for an answer: they end with the link. */
+  /** Pending requests by target broker. They fail when the link drops. */
   readonly #asked = new Map<number, Set<(error: Error) => void>>();
   readonly #time: SimulatedTime;
   readonly #random: SeededRandom;
@@ -70,7 +70,7 @@ export class BackedUpCluster {
     this.#settings = settings;
   }
 
-  /** A process of a broker begins; an earlier one of it is dead. */
+  /** Starts a broker. Its previous process must be dead. */
   start(broker: number): void {
     const machine = this.#time.machine();
     const environment = { clock: machine, timers: machine, random: this.#random.fork() };
@@ -113,7 +113,7 @@ export class BackedUpCluster {
     for (const partition of this.partitions.values()) if (partition.leader === broker) partition.leader = undefined;
   }
 
-  /** Its process stands still, and does not notice. */
+  /** Pauses a broker's process. */
   freeze(broker: number, durationMs: number): void {
     const { machine } = this.backups.get(broker)!;
     machine.pause();
@@ -126,12 +126,11 @@ export class BackedUpCluster {
     this.#asked.delete(broker);
   }
 
-  /** Its leader copies records of a partition up to `to`. */
+  /** Makes the leader tier a partition's records up to `to`. */
   copy(partition: ModelPartition, to: number): void {
     void this.backups.get(partition.leader ?? 0)?.tier.copy(partition, to);
   }
 
-  /** Brokers that can lead something. */
   get running(): readonly number[] {
     return [...this.backups].filter(([, { machine }]) => machine.state === 'running').map(([broker]) => broker);
   }
@@ -142,7 +141,7 @@ export class BackedUpCluster {
     this.metadataIndex++;
   }
 
-  /** Asks any broker first, as clients do. Gives whether the backup had everything in time. */
+  /** Goes through a random broker, as clients do. Returns whether the topic was fully backed up in time. */
   async deleteTopic(topicId: string): Promise<boolean> {
     const { backup, machine } = this.#random.pick([...this.backups.values()]);
     await this.#pass(machine);
@@ -210,7 +209,7 @@ export class BackedUpCluster {
       nowMs: () => this.#time.wallMs(),
       ask: (to, kind, question, timeoutMs) =>
         new Promise((resolve, fail) => {
-          // Else a process that is dead or frozen would go on.
+          // Otherwise a dead or frozen process would keep running.
           const reject = (error: Error): void => machine.deliver(() => fail(error));
           machine.after(timeoutMs, () => reject(new Error('The request timed out')));
           this.#asked.set(to, (this.#asked.get(to) ?? new Set()).add(reject));
@@ -264,7 +263,7 @@ export class BackedUpCluster {
     };
   }
 
-  /** Between processes, or to a disk and back. */
+  /** A network or disk delay. */
   #pass(machine: SimulatedMachineTime): Promise<void> {
     return new Promise((resolve) => void machine.after(this.#random.next() * 20, resolve));
   }

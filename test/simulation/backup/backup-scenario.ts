@@ -1,4 +1,7 @@
-/** A backup in which everything changes and dies, in virtual time: quick, as its cluster is a model. Every point that appears is restored and compared with what was. */
+/**
+ * Runs the backup against a model cluster with random changes and crashes, in virtual time. Every recovery point is
+ * restored and compared with the cluster's history.
+ */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
@@ -15,11 +18,11 @@ import { compacted, tableOf } from './compacted-records.ts';
 import { CLUSTER_ID, type ModelPartition, type Moment, offsetsIn, recordsOf } from './model-partition.ts';
 
 const TOPICS = Array.from('ABCDEFGHIJKLMN', (letter) => `${letter.repeat(21)}A`);
-/** That are there at a time, deleted ones apart. */
+/** Excludes deleted topics. */
 const TOPICS_MAX = 4;
 const COORDINATOR = { topicId: 'OOOOOOOOOOOOOOOOOOOOOA', partition: -1 };
 const INTERVAL_MS = 1_000;
-/** Longer than all points are kept. */
+/** Longer than the retention of recovery points. */
 const FROZEN_MS = 30_000;
 export const SETTINGS = {
   intervalMs: INTERVAL_MS,
@@ -29,46 +32,45 @@ export const SETTINGS = {
 };
 
 interface Deletion {
-  /** Of its partitions, when somebody asked. */
+  /** The index of each partition when the deletion was requested. */
   readonly indexes: ReadonlyMap<string, number>;
   atMs: number;
   isCovered: boolean;
 }
 
-/** A cluster to which everything happens, and its backup. */
 export class Scenario {
   readonly time = new SimulatedTime();
   readonly random: SeededRandom;
   readonly bucket: SimulatedBucket;
   readonly cluster: BackedUpCluster;
   readonly folder: BackupFolder;
-  /** Also of partitions that are deleted. */
+  /** Includes deleted partitions. */
   readonly known = new Map<string, ModelPartition>();
   readonly restored = { points: 0, even: 0, incomplete: 0, deleted: 0, tiered: 0, compacted: 0 };
-  /** Half of the partitions have records in the bucket themselves. */
+  /** Half of the partitions use tiered storage. */
   isTiered = true;
   /** By topic. */
   readonly #deleted = new Map<string, Deletion>();
-  /** The keeper stands still with the next such call, and goes on with an answer that is old. */
+  /** The backup leader freezes at the next such call, and resumes with a stale response. */
   #freezesAt: 'list' | 'sizeOf' | undefined;
 
   constructor(seed: number) {
     this.random = new SeededRandom(seed);
     this.bucket = new SimulatedBucket(this.time, { seed, latencyMs: (random) => 5 + random.next() * 30 });
     this.cluster = new BackedUpCluster(this.time, this.random.fork(), this.bucket, SETTINGS);
-    // Points are kept for longer than a request can be under way: here that would take all of the time.
+    // Real recovery points outlive any request in flight. These are too short-lived, so their writes are never late.
     this.bucket.onCall = (operation, key) => {
       const { faults } = this.bucket;
       if (faults.lateWrites > 0) faults.lateWrites = key.includes('/points/') ? Number.MIN_VALUE : 0.3;
       if (operation === this.#freezesAt) this.#freezeKeeper();
     };
     this.folder = new BackupFolder(new DirectStore(this.bucket), 'prod/', CLUSTER_ID);
-    // Points name nothing of tiered topics then, as brokers of an older version would remove it.
+    // At this level recovery points reference no tiered objects, because older brokers would delete them.
     if (seed % 5 === 0) this.cluster.featureLevel = 5;
     for (const broker of [1, 2, 3]) this.cluster.start(broker);
     this.create(COORDINATOR);
     this.create({ topicId: TOPICS[0]!, partition: 0 });
-    // There before the backup began.
+    // Records that predate the backup.
     for (let i = 0; i < 60; i++) this.logs[0]!.append(this.random.between(1, 5), this.time.wallMs());
   }
 
@@ -81,7 +83,7 @@ export class Scenario {
     for (const [name, partition] of this.cluster.partitions) this.known.set(name, partition);
   }
 
-  /** Something happens to the cluster. */
+  /** Performs one random action. */
   act(): void {
     const { random, cluster, time } = this;
     const nowMs = time.wallMs();
@@ -156,7 +158,7 @@ export class Scenario {
     });
   }
 
-  /** The last point of a deleted topic is there for as long as it is promised, with all that there was when somebody asked. */
+  /** A deleted topic's last recovery point must be retained, with all records up to the deletion request. */
   async #checkDeleted(): Promise<void> {
     const nowMs = this.time.wallMs();
     for (const [topicId, { indexes, atMs, isCovered }] of this.#deleted) {
@@ -175,7 +177,7 @@ export class Scenario {
     }
   }
 
-  /** Others take over what it leads. */
+  /** Other brokers take over its leaderships. */
   #freezeKeeper(): void {
     this.#freezesAt = undefined;
     const { cluster, random } = this;
@@ -195,7 +197,7 @@ export class Scenario {
     this.cluster.start(broker);
   }
 
-  /** Everybody leads again, and nothing changes. */
+  /** Stops the faults and gives everything a leader. */
   heal(): void {
     this.#freezesAt = undefined;
     Object.assign(this.bucket.faults, HEALTHY_BUCKET);
@@ -221,7 +223,7 @@ export class Scenario {
     for (const point of await this.points()) await this.check(point);
   }
 
-  /** Restores a point, and compares it with what was. */
+  /** Restores a recovery point, and compares it with the history. */
   async check(point: Point): Promise<void> {
     const ends = new Map<string, number>();
     let offsets: Readonly<Record<string, number>> = {};
@@ -261,7 +263,7 @@ export class Scenario {
     }
   }
 
-  /** Whoever reads all of it must know of each key what it was, and of none that was deleted. */
+  /** A full read must give the last value of each key, and no deleted key. */
   #compareCompacted(what: string, row: PointRow, { end, compaction }: Moment, pieces: readonly Uint8Array[]): void {
     const start = firstOffset(row);
     const offsets = pieces.flatMap((piece, i) => {
@@ -279,7 +281,7 @@ export class Scenario {
     const needed = compacted(start, end, compaction).filter((offset) => offset >= compaction.to);
     ok(
       needed.every((offset) => there.has(offset)),
-      `${what} lacks what its state says that nobody removed`,
+      `${what} lacks records from the uncompacted part of the log`,
     );
     const actual = tableOf(offsets.filter((offset) => offset >= start));
     deepEqual(
@@ -290,7 +292,7 @@ export class Scenario {
     if (offsets.length < end - start) this.restored.compacted++;
   }
 
-  /** What a restore would lose now is not older than the backup says. */
+  /** The reported age of the backup must cover every record that a restore would lose. */
   async checkAge(): Promise<void> {
     const keeper = this.cluster.keepers[0]!;
     const age = this.cluster.backups.get(keeper)?.backup.recoveryPointAgeMs();
@@ -305,7 +307,7 @@ export class Scenario {
     }
   }
 
-  /** The newest point has everything. */
+  /** The newest recovery point must be complete. */
   async checkNewest(): Promise<void> {
     const { gaps, rows } = (await this.points()).at(-1)!;
     deepEqual(gaps, []);
@@ -321,13 +323,13 @@ export class Scenario {
     }
   }
 
-  /** Every object that no point names is gone. */
+  /** Objects that no recovery point references must have been deleted. */
   async checkLeftovers(): Promise<void> {
     const named = new Set((await this.points()).flatMap(({ objects }) => [...objects.keys()]));
     const newest = (await this.folder.pointNumbers()).at(-1)!;
     const left: string[] = [];
     for await (const { key } of this.folder.list(DATA)) if (!named.has(key)) left.push(key);
-    // Those of the newest points are looked at when some of these go.
+    // Objects of the newest recovery points are only swept once some of those expire.
     deepEqual(
       left.filter((key) => dataNumberOf(key)! < newest - SETTINGS.retention.recentPoints),
       [],
@@ -341,15 +343,15 @@ export class Scenario {
 }
 
 export interface RestoredPoints {
-  /** Looks at topics that were deleted. */
+  /** The number of checks of deleted topics. */
   readonly deleted: number;
   readonly points: number;
   readonly even: number;
   /** Partitions whose first records were not uploaded yet. */
   readonly incomplete: number;
-  /** That name objects of tiered topics. */
+  /** Recovery points that reference tiered objects. */
   readonly tiered: number;
-  /** Partitions that lack what compaction removed before it was uploaded. */
+  /** Partitions that were compacted before their upload. */
   readonly compacted: number;
 }
 
@@ -357,7 +359,6 @@ function recordsFrom(start: number, end: number): number[] {
   return Array.from({ length: end - start }, (_, i) => start + i);
 }
 
-/** Rejects with what is wrong. */
 export async function runBackupScenario(seed: number): Promise<RestoredPoints> {
   const scenario = new Scenario(seed);
   const { time, random } = scenario;

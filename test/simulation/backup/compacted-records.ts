@@ -1,10 +1,10 @@
-/** What compaction leaves of a log of the model, and what a reader makes of it. */
+/** Models compaction, and a consumer's view of a compacted log. */
 const KEYS = 40;
 
 export interface Compaction {
-  /** Below, the last record of a key stays. */
+  /** Below this offset, only the last record of each key is kept. */
   readonly to: number;
-  /** Below, deletions go, too. */
+  /** Below this offset, tombstones are removed too. */
   readonly removeTo: number;
 }
 
@@ -18,7 +18,7 @@ function isDeletion(offset: number): boolean {
   return (Math.imul(offset, 40_503) >>> 3) % 3 === 0;
 }
 
-/** Of the records from one offset to another. */
+/** The offsets in [from, end) that survive compaction. */
 export function compacted(from: number, end: number, { to, removeTo }: Compaction): number[] {
   const last = new Map<number, number>();
   for (let offset = 0; offset < to; offset++) last.set(keyOf(offset), offset);

@@ -1,4 +1,4 @@
-/** A partition of the model: its records are their offsets, and it remembers what it was at each index. */
+/** A model partition. Its records contain their offsets, and it keeps its state for every index. */
 
 import type { DroppedExtent, TieredExtent } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import type { PartitionId } from '../../../src/modules/remote/backup/backup-keys.ts';
@@ -7,7 +7,7 @@ import { type Compaction, compacted, NOT_COMPACTED } from './compacted-records.t
 export const CLUSTER_ID = 'Zm9yIGEgdGVzdCBvbmx5IQ';
 export const RECORD_BYTES = 10;
 
-/** Never changed, but replaced. */
+/** Immutable. */
 export interface TierOfModel {
   readonly extents: readonly TieredExtent[];
   readonly dropped: readonly DroppedExtent[];
@@ -23,12 +23,12 @@ export function withoutFirst({ extents, dropped }: TierOfModel, count: number, i
   return { extents: extents.slice(count), dropped: [...dropped, ...gone] };
 }
 
-/** Of a partition, after the command of an index. */
+/** A partition's state after one command. */
 export interface Moment {
   readonly atMs: number;
   readonly start: number;
   readonly end: number;
-  /** Committed offsets by partition, of the coordinator. */
+  /** Coordinators only: committed offsets by partition. */
   readonly offsets: Readonly<Record<string, number>>;
   readonly compaction: Compaction;
 }
@@ -43,16 +43,14 @@ export class ModelPartition {
   readonly topicId: string;
   readonly partition: number;
   readonly isCoordinator: boolean;
-  /** Its topic is. */
   readonly isCompacted: boolean;
   readonly moments: Moment[] = [];
   /** First offsets of batches, and the end. */
   readonly borders = [0];
   term = 1;
   leader: number | undefined;
-  /** What it has in the bucket itself. */
   tier = NO_TIER;
-  /** The leader before, as it thinks that it is. */
+  /** The stale view of the previous leader. */
   deposed: (TierOfModel & { readonly leader: number | undefined; readonly term: number }) | undefined;
   /** Left out of the backup. */
   isExcluded = false;
@@ -95,7 +93,7 @@ export class ModelPartition {
     this.tier = withoutFirst(this.tier, this.tier.extents.filter(({ next }) => next <= start).length, this.index);
   }
 
-  /** It is not tiered any more. */
+  /** Turns tiering off. */
   untier(atMs: number): void {
     this.apply({}, atMs);
     this.tier = withoutFirst(this.tier, this.tier.extents.length, this.index);
@@ -111,7 +109,7 @@ export class ModelPartition {
     if (next.to > compaction.to) this.apply({ compaction: next }, atMs);
   }
 
-  /** Some batches from the one that holds `from` on; what is left of them. */
+  /** Reads the surviving records of some batches, starting with the batch that holds `from`. */
   read(from: number, to: number, records: number): Run {
     const { borders, now } = this;
     let at = borders.findLastIndex((border) => border <= from);
@@ -136,7 +134,6 @@ export class ModelPartition {
   }
 }
 
-/** What batches of these offsets consist of. */
 export function recordsOf(from: number, to: number): Buffer {
   return textOf(Array.from({ length: to - from }, (_, i) => from + i));
 }

@@ -1,4 +1,4 @@
-/** The records that partitions of the model have in the bucket themselves. What removes them is real: the rules of topics, and what the backup needs. */
+/** Tiered storage for model partitions. Uploads are modelled, but deletion uses the production code. */
 
 import type { TierablePartition } from '../../../src/broker/partition/tier/tierable-partition.ts';
 import { type TieredExtent, tieredKey } from '../../../src/broker/partition/tier/tiered-extent.ts';
@@ -30,7 +30,7 @@ interface ModelTierOptions {
   topicIds(): Promise<ReadonlySet<string> | undefined>;
 }
 
-/** The part of one process. */
+/** One per broker process. */
 export class ModelTier {
   readonly #options: ModelTierOptions;
   readonly #views = new Map<ModelPartition, TierablePartition>();
@@ -88,7 +88,7 @@ export class ModelTier {
         return;
       }
     } catch {
-      // It may be there all the same.
+      // The upload may have succeeded anyway.
     }
     this.#failed.push({ key, atMs: machine.monotonicMs(), isNeeded });
   }
@@ -100,7 +100,7 @@ export class ModelTier {
     return over.filter(({ isNeeded }) => !isNeeded()).map(({ key }) => key);
   }
 
-  /** As this broker sees it: one that was deposed may not know it yet. */
+  /** This broker's view, which is stale if it was deposed. */
   #viewOf(partition: ModelPartition): TierablePartition {
     const { broker, machine } = this.#options;
     const known = this.#views.get(partition);

@@ -1,6 +1,6 @@
 /**
- * Two clusters want the place of a third one, which is not as dead as they think. One gets it, and removes in the end what the old one left. The old one writes nothing, until somebody takes it back:
- * perhaps while the other one is removing.
+ * Two clusters race to take over from a third one that is still alive. The winner eventually deletes the old backup.
+ * The old cluster must write nothing until it is reopened, possibly during that deletion.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { BackupFolder } from '../../../src/modules/remote/backup/backup-folder.ts';
@@ -13,17 +13,16 @@ import { CLUSTER_ID } from './model-partition.ts';
 
 const HEIRS = ['Zmlyc3QgaGVpcg', 'c2Vjb25kIGhlaXI'];
 const BROKERS = [1, 2, 3];
-/** A round that had begun is over. */
+/** Long enough for a running backup round to finish. */
 const NOTICED_MS = 5_000;
 const FROZEN_MS_MAX = 10_000;
 const REMOVED_MS = SETTINGS.retention.retentionMs + 20_000;
 
 export interface TakenOver {
-  /** The old cluster went on while something was left of its backup. */
+  /** The old cluster was reopened before its backup was fully deleted. */
   readonly isReopenedEarly: boolean;
 }
 
-/** Rejects with what is wrong. */
 export async function runTakeOverScenario(seed: number): Promise<TakenOver> {
   const scenario = new Scenario(seed);
   try {
@@ -36,7 +35,7 @@ export async function runTakeOverScenario(seed: number): Promise<TakenOver> {
 
 async function run(scenario: Scenario): Promise<TakenOver> {
   const { time, random, cluster, bucket } = scenario;
-  // They go with the backup.
+  // Tiered objects would be deleted with the backup.
   scenario.isTiered = false;
   await live(scenario, 200);
   scenario.heal();
@@ -66,7 +65,7 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   await write(heir, scenario, 10_000);
   deepEqual([...snapshot(scenario)], [...before], 'The old cluster touches the backup');
 
-  // Whoever removes the backup stands still in the middle of it, and goes on when the old cluster does, too.
+  // The successor freezes in the middle of the deletion, and resumes after the old cluster is reopened.
   let isDue = false;
   const stands = random.chance(0.7);
   bucket.onCall = (operation, key) => {
@@ -78,7 +77,7 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   };
   await write(heir, scenario, (stands ? 2 : random.next() * 1.5) * REMOVED_MS, () => isDue);
   const left = [...snapshot(scenario).keys()].filter((key) => !key.includes('/owners/'));
-  // A point that was on its way all the time: what it names is gone.
+  // A very late write of a recovery point whose objects are gone.
   const [lastKey, last] = [...before].findLast(([key]) => key.includes('/points/'))!;
   if (left.length === 0) bucket.change(lastKey, last);
   await time.settle(reopen(scenario));
@@ -101,7 +100,7 @@ async function run(scenario: Scenario): Promise<TakenOver> {
   await time.runFor(10_000);
   await scenario.checkPoints();
   await scenario.checkNewest();
-  ok(!cluster.backups.get(cluster.keepers[0]!)!.backup.isTakenOver, 'The old cluster did not go on');
+  ok(!cluster.backups.get(cluster.keepers[0]!)!.backup.isTakenOver, 'The old cluster did not resume');
   return { isReopenedEarly: left.length > 0 };
 }
 
@@ -127,7 +126,7 @@ async function write(
   }
 }
 
-/** With as many attempts as it takes to know whose it is. */
+/** Retries until the owner is known, and returns it. */
 async function takeOver({ time, random, bucket }: Scenario, clusterId: string): Promise<string> {
   const machine = time.machine();
   const folder = new BackupFolder(bucket.connect(machine), 'prod/', CLUSTER_ID);

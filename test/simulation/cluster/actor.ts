@@ -1,4 +1,4 @@
-/** What all simulated clients share: a client of their own, the history, and when to stop. */
+/** The base class of simulated clients. */
 import type { ClusterPlan } from './cluster-plan.ts';
 import type { ClusterTruth } from './cluster-truth.ts';
 import type { SimulatedHistory } from './simulated-history.ts';
@@ -7,13 +7,13 @@ import type { VirtualClient } from './virtual-client.ts';
 export interface ActorContext {
   readonly client: VirtualClient;
   readonly history: SimulatedHistory;
-  /** Milliseconds between two things it does, on average. Changes with the tempo of the run. */
+  /** The mean pause between two actions. It changes with the tempo of the run. */
   readonly paceMs: number;
   readonly truth: ClusterTruth;
   readonly plan: Pick<ClusterPlan, 'commitNoteBytes' | 'memberBytes' | 'newProducers' | 'overrides' | 'properties'>;
 }
 
-/** Longest sleep before a look at whether the tempo is another one. */
+/** The longest sleep between checks for a tempo change. */
 export const NAP_MS = 2_000;
 
 export abstract class Actor {
@@ -26,7 +26,7 @@ export abstract class Actor {
     this.context = context;
   }
 
-  /** `failed`: the actor itself broke. */
+  /** `failed` is called if the actor throws. */
   start(failed: (error: unknown) => void): void {
     this.#ended = this.run()
       .catch(failed)
@@ -36,7 +36,7 @@ export abstract class Actor {
       });
   }
 
-  /** Begins nothing new. Resolves when everything has an outcome. */
+  /** Resolves when all pending operations have an outcome. */
   stop(): Promise<void> {
     this.#stopping = true;
     return this.#ended ?? Promise.resolve();
@@ -46,7 +46,7 @@ export abstract class Actor {
     return !this.#stopping;
   }
 
-  /** Until it is time for the next thing. In steps: whoever sleeps in a calm stretch wakes up when it ends. */
+  /** Sleeps until the next action, in steps, so that the actor wakes up when a calm period ends. */
   protected async pace(): Promise<void> {
     const { client } = this.context;
     const { time, random } = client.options;

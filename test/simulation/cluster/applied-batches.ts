@@ -1,4 +1,4 @@
-/** Which batches the partitions of a run got, deleted ones too: what every copy of them must have. */
+/** Every batch that was applied in a run, including deleted ones. Copies are checked against it. */
 import { storedBaseOffset, storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
 import { crc32c } from '../../../src/std/crc32c.ts';
 import type { KeyedHistory } from './combined/keyed-history.ts';
@@ -8,7 +8,7 @@ interface Batch {
   readonly checksum: number;
 }
 
-/** Behind what apply writes into a batch. */
+/** The first byte after the fields that apply stamps into a batch. */
 const UNSTAMPED_AT = 16;
 
 export class AppliedBatches {
@@ -24,12 +24,12 @@ export class AppliedBatches {
     this.#keyed = keyed;
   }
 
-  /** Also of a restored copy. */
+  /** Also works for a restored copy. */
   keyedHistoryOf(groupId: number): KeyedHistory | undefined {
     return this.#keyed(this.#sources.get(groupId) ?? groupId);
   }
 
-  /** `bytes` are used again. */
+  /** The caller reuses `bytes`. */
   add(groupId: number, baseOffset: number, bytes: Uint8Array): void {
     const batches = this.#batches.get(groupId) ?? new Map<number, Batch>();
     this.#batches.set(groupId, batches);
@@ -38,7 +38,7 @@ export class AppliedBatches {
     this.#ends.set(groupId, next);
   }
 
-  /** A group begins with what another one had up to an offset. */
+  /** Records that group `to` starts with the batches of group `from`, up to `end`. */
   copied(from: number, to: number, end: number): void {
     if (this.#batches.has(to)) return;
     this.#batches.set(to, new Map([...(this.#batches.get(from) ?? [])].filter(([, { next }]) => next <= end)));
@@ -58,7 +58,7 @@ export class AppliedBatches {
     this.#compactedTo.set(groupId, Math.max(to, this.#compactedTo.get(groupId) ?? 0));
   }
 
-  /** What is wrong with `copy` of all batches from `base` up to `next`; undefined if nothing. */
+  /** Describes the error in a copy of the batches in [base, next), if there is one. */
   flawOf(groupId: number, { base, next }: { readonly base: number; readonly next: number }, copy: Uint8Array) {
     const history = this.keyedHistoryOf(groupId);
     const compactedTo = this.isCopy(groupId) ? (this.#compactedTo.get(groupId) ?? 0) : 0;
@@ -77,7 +77,7 @@ export class AppliedBatches {
   }
 }
 
-/** Of a batch without what apply wrote into it. */
+/** Excludes the fields that apply stamps into a batch. */
 function checksumOf(bytes: Uint8Array, at: number): number {
   return crc32c(bytes.subarray(at + UNSTAMPED_AT, at + storedSizeBytes(bytes, at)));
 }

@@ -1,4 +1,4 @@
-/** Every record that a partition ever had, deleted ones too: taken down when the first replica applies it. */
+/** Every record of every partition, including deleted ones, as the first replica applied it. */
 import { RecordBatch } from '../../../src/kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../src/kafka-protocol/records.ts';
 import { committedBatches } from './transactions/committed-batches.ts';
@@ -13,7 +13,7 @@ export class AppliedRecords {
   readonly #batches = new Map<number, AppliedBatch[]>();
   readonly #ends = new Map<number, number>();
 
-  /** `bytes` are used again. */
+  /** The caller reuses `bytes`. */
   add(groupId: number, baseOffset: number, bytes: Uint8Array): void {
     const batches = this.#batches.get(groupId) ?? [];
     this.#batches.set(groupId, batches);

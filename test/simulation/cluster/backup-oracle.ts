@@ -1,6 +1,6 @@
 /**
- * Knows what must be in the backup of a simulated cluster. Every point is restored, as far as it can be without another cluster: its logs
- * are what was committed, and offsets of groups are not beyond them.
+ * Checks every recovery point of a simulated cluster without restoring it: its logs must match the committed records,
+ * and no committed offset may lie past their end.
  */
 
 import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
@@ -37,16 +37,16 @@ import { INPUTS_OF } from './transactions/processed-inputs.ts';
 
 type Image = MetadataStateMachine['image'];
 
-/** A group whose offsets are no positions. */
+/** This group commits counters, not record offsets. */
 const REGISTER = 'register';
 
 export class BackupOracle {
   readonly #backup: SimulatedBackup;
   readonly #applied: AppliedBatches;
   readonly #points = new Map<number, Point>();
-  /** Places that were compared; objects never change. */
+  /** Locations that were already compared. Objects are immutable. */
   readonly #compared = new Set<string>();
-  /** Partitions by `topic-partition`: their groups, and the offsets that each point has. */
+  /** Raft groups by `topic-partition`. */
   readonly #groups = new Map<string, number>();
   readonly #offsets = new Map<string, readonly [start: number, end: number]>();
   #known: Image['topics'] | undefined;
@@ -61,12 +61,12 @@ export class BackupOracle {
     this.#applied = applied;
   }
 
-  /** What the point has of a partition of a restored topic. */
+  /** The offset range of a restored partition in its recovery point. */
   offsetsOf({ origin, topicId }: RestoredTopic, partition: number): readonly [start: number, end: number] {
     return this.#offsets.get(`${origin.point} ${topicId}-${partition}`) ?? [0, 0];
   }
 
-  /** Restored topics begin with batches that nobody applied to them. */
+  /** Tracks restored topics, whose first batches were never applied to them. */
   learn(image: Image | undefined): void {
     if (image === undefined || image.topics === this.#known) return;
     this.#known = image.topics;
@@ -84,10 +84,10 @@ export class BackupOracle {
     }
   }
 
-  /** Throws a {@link Violation} if a point can not be restored, or would restore something else. */
+  /** Throws a {@link Violation} if a recovery point is incomplete or has wrong data. */
   look(): void {
     const { bucket } = this.#backup;
-    // Whatever changes, changes a key.
+    // Nothing can have changed without a call to the bucket.
     if (bucket.calls === this.#keys) return;
     this.#keys = bucket.calls;
     const present = new Set<number>();
@@ -133,7 +133,7 @@ export class BackupOracle {
     return gap && `${gap.topicId}-${gap.partition} is behind: ${gap.reason}`;
   }
 
-  /** Nonces of objects of tiered topics that points name, or that are held. */
+  /** Nonces of the tiered objects that recovery points or holds reference. */
   tieredObjects(): Set<string> {
     const { bucket } = this.#backup;
     const held = bucket
@@ -144,7 +144,6 @@ export class BackupOracle {
     return new Set(keys.filter(isTiered).map(nonceOf));
   }
 
-  /** The row that the oldest point has of a partition. */
   oldestRowOf({ topicId, partition }: PartitionId): PointRow | undefined {
     const oldest = this.#points.get(Math.min(...this.#points.keys()));
     return oldest?.rows.find((row) => row.topicId === topicId && row.partition === partition);
@@ -193,7 +192,7 @@ export class BackupOracle {
     for (const bytes of coordinators) checkOffsets(point.number, bytes, image, ends);
   }
 
-  /** The log of a row with what was applied. */
+  /** Compares a row's log with the applied batches. */
   #compare(number: number, { name, partitions }: TopicImage, row: PointRow, stateEnd: number): void {
     const { groupId } = partitions[row.partition]!;
     const who = `Point ${number}, ${name}-${row.partition}`;
@@ -239,7 +238,7 @@ function checkOffsets(number: number, bytes: Uint8Array, image: Image, ends: Rea
   const extension = new ConsumerOffsetsExtension();
   extension.restoreState(bytes);
   for (const { group, offsets } of extension.state.snapshot()) {
-    // Those positions are numbers, and not offsets of records.
+    // These groups commit counters, not record offsets.
     if (group.groupId === REGISTER || group.groupId.startsWith(INPUTS_OF)) continue;
     for (const { topic, partition, value } of offsets) {
       // Offsets of an earlier topic of that name mean nothing.

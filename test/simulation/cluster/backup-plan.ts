@@ -1,17 +1,16 @@
-/** What a seed decides about the backup of its cluster, if it has one. */
+/** The backup settings that a seed draws. */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 export interface BackupPlan {
   readonly seed: number;
-  /** Of the brokers. */
+  /** Broker properties. */
   readonly properties: Readonly<Record<string, string>>;
   readonly overrides: Partial<BrokerConfig>;
-  /** Of a call, both ways, at most. */
+  /** The maximum round trip to the bucket. */
   readonly latencyMs: number;
-  /** Undefined: nothing happens to the bucket. */
+  /** Undefined: no bucket faults. */
   readonly faultEveryMs: number | undefined;
-  /** Its records are not in the backup; undefined: all are. */
   readonly excludedTopic: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Seeds of the cluster in a process of its own, from one bundled file, as `npm run simulate` runs them: a test runner's module system would take twice the time. */
+/** Runs cluster seeds from a bundle in a child process. The test runner's module system would double the time. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const OUTPUT_BYTES_MAX = 64 * 2 ** 20;
 const STORY_CHARACTERS = 8_000;
 
-/** Gives what the run counted. Rejects with the story of the first seed that fails. */
+/** Returns the totals. Rejects with the timeline of the first seed that fails. */
 export function runBundledSeeds(first: number, last: number, options: readonly string[]): Promise<TotalsData> {
   return withBundle('test/simulation/run.ts', async (program) => {
     const totals = `${program}.json`;

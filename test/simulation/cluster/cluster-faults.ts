@@ -1,4 +1,4 @@
-/** What is done to a simulated cluster while its clients work, and how it ends. Counts what took effect, not what was tried. */
+/** Injects faults into a simulated cluster and heals them. Counts only the faults that took effect. */
 
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
@@ -42,22 +42,20 @@ export interface ClusterFaultsOptions {
   readonly clients: SimulatedClientNetwork;
   readonly workload: ClusterWorkload;
   readonly tempo: Tempo;
-  /** Whether the cluster ever came to be. */
   readonly isFormed: () => boolean;
-  /** All replicas of everything are whole: only then a store may be lost. */
+  /** All replicas are complete. Only then may a data directory be lost. */
   readonly isSettled: () => boolean;
-  /** The process of this node ends now. */
+  /** Called just before a node's process ends. */
   readonly willEnd: (node: SimulatedNode) => void;
   readonly fail: (error: unknown) => void;
   readonly log: (line: string) => void;
 }
 
-/** What is done to brokers, and not to their lake. */
 type BrokerFault = Exclude<ClusterFault, LakeFault>;
 
 const DAY_MS = 86_400_000;
 const ROOMY_BYTES = 2 ** 40;
-/** Less than what counts as full. */
+/** Below the free space at which a disk counts as full. */
 const SMALL_FILES_BYTES = 32 * 1024;
 
 export class ClusterFaults {
@@ -67,14 +65,14 @@ export class ClusterFaults {
   /** Nodes with an injected disk error: they may fail. */
   readonly #failing = new Set<SimulatedNode>();
   readonly #haveFailed = new Set<number>();
-  /** Nodes without room on their disk: what they write may fail. */
+  /** Nodes with a full disk. Their writes may fail. */
   readonly #full = new Set<SimulatedNode>();
   #isActive = false;
   /** After the healing, whether brokers that are down are started. */
   restartsCore = true;
   readonly #losses: StoreLosses;
   readonly #copies = new Map<SimulatedNode, CopiedBroker>();
-  /** The next leader that is the first to apply something dies of it. */
+  /** Strikes the next leader that is the first to apply an entry. */
   #armed: 'killOnCommit' | 'killOnGeneration' | undefined;
   readonly #wire: WireCorruption;
   readonly #upgrade: RollingUpgrade;
@@ -99,12 +97,12 @@ export class ClusterFaults {
     if (options.plan.clockRates.some((rate) => rate !== 1)) this.effects.clockDrift = 1;
   }
 
-  /** Its disk gave back other bytes than it was given. */
+  /** The node's disk was corrupted. */
   isDamaged(node: SimulatedNode): boolean {
     return this.#losses.isDamaged(node);
   }
 
-  /** Its disk gave back other bytes than it was given, or failed. */
+  /** The broker's disk was corrupted or has failed. */
   hasLied(brokerId: number): boolean {
     return this.isDamaged(this.#options.nodes[brokerId - 1]!) || this.#haveFailed.has(brokerId);
   }
@@ -117,7 +115,7 @@ export class ClusterFaults {
     const node = nodes[brokerId - 1]!;
     this.#armed = undefined;
     const how = random.pick(['kill', 'powerLoss', 'isolateFromPeers'] as const);
-    // Sometimes before anybody is told, sometimes when the client knows and the followers do not.
+    // Sometimes before any message is sent, sometimes when the client knows of the commit and the followers do not.
     time.after(random.pick([0, 1, 10, 40]) * random.next(), () => {
       if (!this.#isActive || node.state !== 'running') return;
       log(`fault ${armed}: ${how} of broker ${brokerId}`);
@@ -127,7 +125,7 @@ export class ClusterFaults {
     });
   }
 
-  /** So that who leads next knows for long what is in its log, and not yet that it is committed. */
+  /** Widens the window in which the next leader has the entry but does not know that it is committed. */
   #slowDownOthers(node: SimulatedNode): void {
     const { nodes, random } = this.#options;
     const others = nodes.filter((each) => each !== node);
@@ -137,7 +135,7 @@ export class ClusterFaults {
     });
   }
 
-  /** If the cluster is settled now, stores may be lost from here on. */
+  /** Allows data directory losses again if the cluster has settled. */
   noticeRecovery(): void {
     this.#losses.noticeRecovery();
   }
@@ -146,19 +144,19 @@ export class ClusterFaults {
     const { plan, time, random } = this.#options;
     this.#isActive = true;
     this.#losses.noticeRecovery();
-    // Later hardly ever everything is settled.
+    // Inject early, because the cluster is rarely settled later.
     if (plan.faults.includes('amnesia') && random.chance(0.5)) time.after(100, () => this.#inject('amnesia'));
-    // It takes a while.
+    // Start early, because an upgrade takes a while.
     if (plan.faults.includes('upgrade')) time.after(random.below(300), () => this.#inject('upgrade'));
     this.#schedule();
   }
 
-  /** Heals everything, or all but one node. Gives those that are healed. */
+  /** Heals all nodes, or all but one, and returns the healed ones. */
   stop(): SimulatedNode[] {
     const { nodes, network, random, plan, log, isFormed } = this.#options;
     this.#isActive = false;
     this.#wire.stop();
-    // While the replicas of a lost store are not back, losing one more broker is losing a majority.
+    // Until a lost data directory is re-replicated, one more offline broker would cost a majority.
     const isWhole = this.#losses.isWhole();
     // A new cluster forms when all of its voters are there.
     const mayLeave = plan.leavesMinorityBroken && isWhole && isFormed();
@@ -166,7 +164,7 @@ export class ClusterFaults {
     const core = nodes.filter((node) => node !== left);
     if (left !== undefined) {
       this.#leaveBroken(left, core);
-      // It would wait for that one for ever.
+      // The copy would wait forever for the broken broker.
       this.#copies.get(left)?.stop();
     }
     for (const some of nodes) {
@@ -181,7 +179,7 @@ export class ClusterFaults {
     return core;
   }
 
-  /** From now on no other fault makes that link anew, and it takes half a minute to notice that a channel brings nothing. */
+  /** After the healing no other fault resets the link, so the brokers must detect the silence, which takes 30 s. */
   #muteLeader(core: readonly SimulatedNode[]): void {
     const { random, network, log } = this.#options;
     const leader = this.#aLeader();
@@ -198,19 +196,19 @@ export class ClusterFaults {
     return this.#upgrade.upgradeLatecomers();
   }
 
-  /** Brokers of which somebody still runs a copy under the same id. */
+  /** Brokers that still have a running copy with the same id. */
   copied(): readonly number[] {
     return [...this.#copies.values()].filter(({ isRunning }) => isRunning).map(({ node }) => node.brokerId);
   }
 
-  /** Nobody waited for an operation of a disk that failed; a real process ends then. */
+  /** Handles an unhandled rejection from a failed disk operation, which would end a real process. */
   unhandled(error: unknown): void {
     const failing = [...this.#failing].find((node) => node.failNext === undefined) ?? [...this.#full][0];
     if (failing === undefined) this.#options.fail(error);
     else this.brokerFailed(failing, error);
   }
 
-  /** A node that fails after an injected error of its disk is as dead as one that lost its power. */
+  /** Treats a failure as a crash if an injected disk fault explains it. */
   brokerFailed(node: SimulatedNode, error: unknown): void {
     const { random, fail, log } = this.#options;
     if (this.isDamaged(node) && (node.state === 'starting' || error instanceof StoreError)) {
@@ -251,17 +249,17 @@ export class ClusterFaults {
     }
   }
 
-  /** All is well with it, only that its disk never gets space again. */
+  /** Heals the node, except that its disk stays full. */
   #leaveFull(node: SimulatedNode): void {
     this.#heal(node);
     this.#setPeersBlocked(node, false);
-    // Without any space and reserve a broker that just starts could not even note whom it meets, and be linked to nobody.
+    // With no space and no reserve, a starting broker could not record its peers and would have no links.
     this.#fill(node, SMALL_FILES_BYTES);
     this.#keepFull(node);
     this.#count('fullDisk');
   }
 
-  /** Whatever the broker deletes, somebody else takes the room. */
+  /** Takes away any space that the broker frees. */
   #keepFull(node: SimulatedNode): void {
     this.#options.time.after(100, () => {
       const { disk } = node;
@@ -283,7 +281,7 @@ export class ClusterFaults {
     if (node.state === 'down') this.#startNode(node);
   }
 
-  /** A graceful stop that was under way at the healing ends in a start. */
+  /** Restarts brokers whose graceful stop was still in progress at the healing. */
   #keepCoreUp(core: readonly SimulatedNode[]): void {
     this.#options.time.after(500, () => {
       if (!this.restartsCore) return;
@@ -339,7 +337,7 @@ export class ClusterFaults {
         return true;
       }
       case 'daysPass':
-        // Records and commits of before must not be old enough to go.
+        // Only once, so that earlier records and committed offsets do not expire.
         if (this.effects.daysPass !== undefined) return false;
         for (const each of nodes) this.#crash(each, random.chance(0.5));
         time.leap(random.between(2, 6) * DAY_MS);
@@ -364,7 +362,7 @@ export class ClusterFaults {
         });
         return true;
       case 'pauseIsolated': {
-        // It goes on as the leader that it was, while others lead, and nobody but its clients can reach it.
+        // The node resumes as a stale leader that only its clients can reach.
         if (nodes.length === 1 || node.state !== 'running') return false;
         this.#setPeersBlocked(node, true);
         node.pause();
@@ -463,7 +461,7 @@ export class ClusterFaults {
         return this.#amnesia();
       case 'killAtFailpoint':
         if (node.state === 'paused') return false;
-        // Of a node that is down: in its next start.
+        // A node that is down halts during its next start.
         node.haltAt = random.pick(random.chance(0.5) ? RARE_FAILPOINTS : FAILPOINTS);
         return false;
       case 'killOnCommit':
@@ -512,9 +510,9 @@ export class ClusterFaults {
     }
   }
 
-  // -------------------------------------------------------------- who is who
+  // -------------------------------------------------------------- finding leaders
 
-  /** A node that leads something: a metadata leader, a coordinator or the leader of any partition. */
+  /** The controller, a coordinator or any partition leader. */
   #aLeader(): SimulatedNode | undefined {
     return this.#leaderOf(this.#groupsOf(this.#options.random.pick(['metadata', 'offsets', 'any'])));
   }
@@ -538,7 +536,7 @@ export class ClusterFaults {
     return [];
   }
 
-  // -------------------------------------------------------------- lost and damaged stores
+  // -------------------------------------------------------------- lost and corrupt data
 
   #wipe(node: SimulatedNode, restarts = true): boolean {
     const { plan, random, willEnd } = this.#options;
@@ -553,7 +551,7 @@ export class ClusterFaults {
     return true;
   }
 
-  /** One broker is behind, one loses its store, and the one that has everything can not be reached: the other two must not go on without it. */
+  /** One broker lags, one loses its data, and the up-to-date one is unreachable. The first two must wait for it. */
   #amnesia(): boolean {
     const { nodes, random, time, network, clients } = this.#options;
     const leader = this.#leaderOf(this.#groupsOf(random.pick(['metadata', 'any'])));
@@ -561,7 +559,7 @@ export class ClusterFaults {
     const [behind, lost] = random.shuffle(nodes.filter((node) => node !== leader)) as [SimulatedNode, SimulatedNode];
     this.#setPeersBlocked(behind, true);
     time.after(random.between(50, 500), () => {
-      // What is still blocked after the healing shall be.
+      // Links that are still blocked after the healing must stay blocked.
       if (!this.#isActive) return;
       if (leader.state !== 'running' || !this.#wipe(lost, false)) {
         this.#setPeersBlocked(behind, false);
@@ -590,7 +588,7 @@ export class ClusterFaults {
     const { random, log } = this.#options;
     const damaged = this.#losses.victim(node);
     if (damaged === undefined) return false;
-    // Files of partitions go bad while they are in use; what happens to a running WAL, its next start finds.
+    // Partition files are corrupted while in use. WAL corruption is found at the next start.
     if (damage !== flipBitsInPartitions && damaged.state !== 'down') this.#crash(damaged, random.chance(0.5));
     const what = damage(damaged.disk, random);
     if (what === undefined) return false;
@@ -598,7 +596,7 @@ export class ClusterFaults {
     return true;
   }
 
-  /** Counts each time that a copy found out. */
+  /** The fault is counted when the copy is rejected. */
   #copy(node: SimulatedNode): boolean {
     const { nodes, time, random, peers, fail, log } = this.#options;
     const isRegistered = nodes.some((each) => imageOf(each)?.brokers.has(toBrokerId(node.brokerId)) === true);
@@ -659,7 +657,7 @@ export class ClusterFaults {
     if (restarts) this.#restartLater(node);
   }
 
-  /** As soon as an operator can. */
+  /** Restarts with little delay. */
   #restart(node: SimulatedNode, gracefully: boolean): void {
     const { time, random, fail } = this.#options;
     const start = (): void => {

@@ -1,6 +1,7 @@
 /**
- * Knows what must be true across all replicas, restarts and stores of a simulated cluster, and says so the moment it is not: one history per group whoever applies it, one leader per term, one
- * vote per replica and term, nothing applied that a majority of disks does not hold, generations of a consumer group that go forward. Clients ask it whether what they are told is true.
+ * Checks cluster-wide invariants as events happen: one history per Raft group, one leader per term, one vote per
+ * replica and term, every applied entry on a majority of disks, and increasing consumer group generations. Clients also
+ * check their responses against it.
  */
 
 import {
@@ -27,19 +28,19 @@ import { type FirstApplied, TransactionOracle } from './transactions/transaction
 
 interface AppliedFact {
   readonly term: number;
-  /** Of the payload; −1 for what Raft writes itself. */
+  /** The payload's checksum, or −1 for Raft's own entries. */
   readonly checksum: number;
 }
 
 interface GroupFacts {
   /** By index. */
   readonly entries: AppliedFact[];
-  /** Offset of its first record → the checksum that a batch carries itself. */
+  /** Batch CRCs by base offset. */
   readonly batches: Map<number, number>;
   endOffset: number;
   /** The latest time of a command. */
   timeMs: number;
-  /** When the leader of each term came, by the right clock. */
+  /** The true time at which each term's leader was elected. */
   readonly ledSinceMs: Map<number, number>;
 }
 
@@ -50,24 +51,23 @@ interface Generation {
 
 export interface ClusterOracleOptions {
   readonly fail: (error: unknown) => void;
-  /** What the disk of a broker flushed last. */
   readonly durableOf: (brokerId: number) => DurableTail | undefined;
-  /** The right wall clock, and its difference to the time of {@link DurableTail}. */
+  /** The true wall clock, and its offset from the time of {@link DurableTail}. */
   readonly wallMs: () => number;
   readonly wallOffsetMs: () => number;
 }
 
 const CRC_AT = 17;
-/** Parts of a stored batch that are like no other's, far enough from each other that stamps of the WAL hide one of them at most. */
+/** Byte ranges that identify a batch, far enough apart that the WAL's sector stamps overwrite at most one. */
 const MARKERS = [
   [CRC_AT, 27],
   [43, 57],
   [65, 81],
 ] as const;
-/** What clocks that run at other rates are off in the longest run, and to spare. */
+/** The clock drift in the longest run, plus a margin. */
 const BEHIND_MAX_MS = 3_600_000;
 const STAMP_OFF_MAX_MS = 5_000;
-/** Every so many applied entries with batches are looked up on the disks. */
+/** The sampling interval for checking that applied batches are on disk. */
 const LOOK_UP_EVERY = 4;
 
 export class ClusterOracle {
@@ -82,17 +82,17 @@ export class ClusterOracle {
   readonly #commits = new Set<string>();
   readonly #generations = new Map<string, Generation>();
   #untilLookUp = 0;
-  /** A leader is the first to apply an entry: it is committed, nobody else may know yet. */
+  /** Called when a leader is the first to apply an entry. Followers may not know of the commit yet. */
   onCommitted: (brokerId: number, group: RaftGroup, isGeneration: boolean) => void = () => undefined;
-  /** A batch was put at this offset; its bytes are used again, and others follow them. */
+  /** `bytes` starts with the appended batch, may hold more, and is reused. */
   onAppended: ((groupId: number, baseOffset: number, bytes: Uint8Array) => void) | undefined;
   /** A replica is the first to have applied an entry. */
   onApplied: ((groupId: number, machine: PartitionStateMachine) => void) | undefined;
-  /** A producer that the partition did not know went on where it was. */
+  /** Called when a producer that is new to the partition continues its old sequence. */
   onResumed: () => void = () => undefined;
   applied = 0;
   leaderships = 0;
-  /** Entries of which the disks were asked for, and those where no disk remembered long enough. */
+  /** The number of entries checked on disk, including those too old for {@link DurableTail}. */
   lookedUp = 0;
 
   constructor(options: ClusterOracleOptions) {
@@ -112,7 +112,7 @@ export class ClusterOracle {
     for (const offset of facts.batches.keys()) if (offset >= endOffset) facts.batches.delete(offset);
   }
 
-  /** Watches over what a replica applies, from its first entry on. */
+  /** Checks every entry that a replica applies. */
   watch(brokerId: number, group: RaftGroup, machine: StateMachine): void {
     const { apply, advance, leadershipChanged } = machine;
     const who = `Replica ${group.replicaId} of group ${group.groupId} on broker ${brokerId}`;
@@ -147,24 +147,22 @@ export class ClusterOracle {
     };
   }
 
-  /** What leaves a broker. */
+  /** Checks an outgoing message. */
   sent(channel: Channel, bytes: Uint8Array): void {
     this.#guard(() => this.#raft.sent(channel, bytes));
   }
 
-  // -------------------------------------------------------------- what clients are told
+  // -------------------------------------------------------------- responses to clients
 
   /** A producer was told that this batch is at `baseOffset`. */
   acknowledged(groupId: number, baseOffset: number, batch: Uint8Array): void {
     this.#isThere(groupId, baseOffset, batch, 'is acknowledged');
   }
 
-  /** A consumer was given this batch. */
   fetched(groupId: number, baseOffset: number, batch: Uint8Array): void {
     this.#isThere(groupId, baseOffset, batch, 'can be read');
   }
 
-  /** A consumer was told that its offset is committed. */
   offsetCommitted(group: string, topic: string, partition: number, offset: number): void {
     if (this.#commits.has(`${group}/${topic}/${partition}/${offset}`)) return;
     this.#fail(`The commit of ${offset} for ${topic}/${partition} by ${group} is acknowledged, and nobody applied it`);
@@ -177,7 +175,7 @@ export class ClusterOracle {
     this.#fail(`A batch ${what} at ${baseOffset} of group ${groupId}, but ${why}`);
   }
 
-  // -------------------------------------------------------------- what replicas do
+  // -------------------------------------------------------------- replicas
 
   #factsOf(groupId: number): GroupFacts {
     let facts = this.#groups.get(groupId);
@@ -188,7 +186,7 @@ export class ClusterOracle {
     return facts;
   }
 
-  /** True if nobody applied it before. */
+  /** Returns true if no replica has applied the entry before. */
   #saw(groupId: number, who: string, index: number, fact: AppliedFact): boolean {
     this.applied++;
     const { entries } = this.#factsOf(groupId);
@@ -214,7 +212,7 @@ export class ClusterOracle {
       if (command.isResuming && (result as BatchResult[])[0]?.isDuplicate === false) this.onResumed();
       this.#mustBeFlushed(group, entry.index, command.batches);
     } else if (command.kind === 'endTransactions') {
-      // What coordinators write for tools is not looked at.
+      // Records that coordinators write for tools are not checked.
       if (!machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) this.#ended(group, machine);
     } else if (command.kind === 'extension' && machine.log.directory.includes(CONSUMER_OFFSETS_TOPIC)) {
       isGeneration = this.#groupChanged(decodeGroupCommand(command.body), result as ErrorCode);
@@ -222,7 +220,7 @@ export class ClusterOracle {
     if (group.role === 'leader') this.onCommitted(brokerId, group, isGeneration);
   }
 
-  /** The time of a command is that of the records in it, if the topic stamps them: it never goes back, and it is never so old that retention takes new records for old ones. */
+  /** A command's time becomes LogAppendTime. It must never go back, or be so old that retention deletes new records. */
   #isTimely(group: RaftGroup, term: number, timeMs: number): void {
     if (timeMs < 0) return;
     const facts = this.#factsOf(group.groupId);
@@ -237,7 +235,7 @@ export class ClusterOracle {
     facts.timeMs = timeMs;
   }
 
-  /** Offsets are dense, and whoever applies a batch first decides where it is. */
+  /** Offsets must be dense. The first replica to apply a batch defines its offset. */
   #appended(group: RaftGroup, bytes: Uint8Array, results: readonly BatchResult[]): void {
     const facts = this.#factsOf(group.groupId);
     let at = 0;
@@ -254,7 +252,7 @@ export class ClusterOracle {
     }
   }
 
-  /** Each transaction with records ended with one of its own. */
+  /** Records the control batch of each transaction that wrote records. */
   #ended(group: RaftGroup, { log }: PartitionStateMachine): void {
     const facts = this.#factsOf(group.groupId);
     while (facts.endOffset < log.endOffset) {
@@ -267,13 +265,13 @@ export class ClusterOracle {
     }
   }
 
-  /** What is applied is committed, and what is committed is on the disks of a majority: asked of the disks, not of the brokers. */
+  /** An applied entry must be durable on a majority. This inspects the disks instead of trusting the brokers. */
   #mustBeFlushed(group: RaftGroup, index: number, batches: Uint8Array): void {
     if (this.#untilLookUp-- > 0) return;
     this.#untilLookUp = LOOK_UP_EVERY - 1;
     const bytes = Buffer.from(batches.buffer, batches.byteOffset, batches.byteLength);
     const markers = MARKERS.map(([from, to]) => bytes.subarray(from, to)).filter((marker) => marker.length > 0);
-    // Clients have the right clock, leaders are some seconds ahead or behind.
+    // Client clocks are exact, but a leader's can be off by some seconds.
     const earlierMs = storedHasLogAppendTime(batches, 0) ? STAMP_OFF_MAX_MS : 0;
     const madeMs = storedMaxTimestampMs(batches, 0) - earlierMs - this.#options.wallOffsetMs();
     const { voters, votersOutgoing } = group.membership;
@@ -283,9 +281,9 @@ export class ClusterOracle {
       let holding = 0;
       for (const { brokerId } of members) {
         const durable = this.#options.durableOf(brokerId);
-        // Flushed so long ago that it is forgotten, perhaps.
+        // The flush may be too old to be remembered.
         if (durable === undefined || durable.sinceMs >= madeMs || durable.holds(markers, madeMs)) holding++;
-        // To look for it where it is not yet costs most.
+        // Stop early: searching a disk that lacks the entry is the most expensive case.
         if (holding === quorum) break;
       }
       if (holding < quorum) {

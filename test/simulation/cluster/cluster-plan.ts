@@ -1,4 +1,7 @@
-/** What a seed decides before its run begins: the cluster, its properties, the clients, which faults there are and how often (swarm testing: seeds differ in kind, not only in order). */
+/**
+ * The plan that a seed draws before its run: cluster, properties, clients, and the kinds and rate of faults. Seeds thus
+ * differ in kind and not only in order (swarm testing).
+ */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type BackupPlan, drawBackup } from './backup-plan.ts';
@@ -32,7 +35,7 @@ const FAULTS = [
   'groupChurn',
   'wipe',
 ] as const;
-/** Drawn last, so that older seeds stay what they were. */
+/** Drawn separately, so that existing seeds keep their plans. */
 const LATER_FAULTS = [
   'damageWal',
   'fullDisk',
@@ -51,15 +54,15 @@ const LATER_FAULTS = [
   'recreateIsolated',
   'deleteRecords',
 ] as const;
-/** Drawn after all that a plan has. */
+/** Drawn after the rest of the plan. */
 const LATEST_FAULTS = ['loseFiles', 'muteChannel'] as const;
 /** Drawn after those. */
 const OPERATIONS = ['upgrade', 'daysPass'] as const;
-/** Of people; drawn last. */
+/** Operator mistakes, drawn after those. */
 const MISTAKES = ['copyNodeId'] as const;
 /** All disks are left so little room that background work can fill them. */
 const CROWDING = ['crowdedDisks'] as const;
-/** Some reads take so long that what they were begun for is over when they return. */
+/** Some reads are so slow that their result is obsolete when they return. */
 const OVERTAKING = ['slowReads'] as const;
 export const CLUSTER_FAULTS = [
   ...FAULTS,
@@ -85,57 +88,52 @@ export interface ClusterPlan {
   readonly faults: readonly ClusterFault[];
   readonly faultEveryMs: number;
   readonly chaosMs: number;
-  /** Length of a stretch in the middle in which little is done and little goes wrong; mostly none. */
+  /** The length of a calm period in mid-run, with little load and few faults. Usually 0. */
   readonly calmMs: number;
   /** Faults begin while the cluster forms. */
   readonly chaosFromStart: boolean;
-  /** Clients wait until all brokers are registered. Only then can stores be lost, as a busy cluster is never settled. */
+  /** Clients wait until the cluster has settled. Data loss faults need this, as a busy cluster never settles. */
   readonly settlesFirst: boolean;
-  /** A broker stays as broken as it is when everything else heals. */
+  /** One broker is not healed. */
   readonly leavesMinorityBroken: boolean;
   readonly topics: number;
   readonly partitions: number;
   readonly recordBytesMax: number;
-  /** Size of the few that are large: larger than a segment of the WAL, or than a message between brokers; 0: none. */
+  /** The size of the rare records that exceed a WAL segment or a message between brokers. 0: none. */
   readonly largeRecordBytes: number;
-  /** What each member of a group says of itself. All of them together become one entry. */
+  /** The metadata size of a group member. The metadata of all members forms one entry. */
   readonly memberBytes: number;
   readonly senderPaceMs: number;
   readonly requestTimeoutMs: number;
   readonly groupMembers: number;
-  /** Members of groups have names that outlive their processes. */
   readonly hasStaticMembers: boolean;
   /** Producers compress some of their batches. */
   readonly compresses: boolean;
   /** A topic that loses its oldest records by size, by time and on request. */
   readonly trims: boolean;
-  /** How fast the clocks of each broker run; 1 is right. */
+  /** The clock speed of each broker. 1 is exact. */
   readonly clockRates: readonly number[];
-  /** Length of what a consumer says beside each offset that it commits; 0: nothing. With long ones a coordinator's state does not fit into a frame of the WAL. */
+  /** The metadata size of a committed offset. Large values make a coordinator's state exceed a WAL frame. */
   readonly commitNoteBytes: number;
-  /** Share of the batches before which an idempotent producer begins anew, so that partitions know many of them. */
+  /** The share of batches that use a new producer id, so that partitions track many producers. */
   readonly newProducers: number;
-  /** Topics are exported into tables; undefined: there is no place for them. */
+  /** The Iceberg export. Here and below, undefined turns the feature off. */
   readonly lake: LakePlan | undefined;
-  /** Undefined: the cluster has no backup. */
   readonly backup: BackupPlan | undefined;
-  /** Records move into the bucket of the backup; undefined: they all stay on the disks. */
+  /** Tiered storage, in the bucket of the backup. */
   readonly tier: TierPlan | undefined;
-  /** Undefined: nobody writes in transactions. */
   readonly transactions: { readonly seed: number } | undefined;
-  /** There is a topic that keeps the last record of every key; undefined: there is none. */
   readonly compaction: { readonly seed: number; readonly overrides: Partial<BrokerConfig> } | undefined;
-  /** There is a topic on which all features meet; undefined: there is none. */
+  /** A topic that combines all features. */
   readonly combined: CombinedPlan | undefined;
-  /** The cluster has an authorizer; undefined: everybody may do everything. */
+  /** Enables the authorizer. */
   readonly users: UsersPlan | undefined;
-  /** Brokers serve nobody who has not logged in; where there are no {@link users}, who are known by certificates. */
+  /** Requires SASL. Only without {@link users}, who authenticate with certificates. */
   readonly hasLogins: boolean;
-  /** Undefined: no client behaves like kafkajs. */
   readonly kafkajs: KafkajsPlan | undefined;
 }
 
-/** Brokers whose stores may be lost or damaged at a time: a minority of every group. */
+/** How many brokers may have lost or corrupt data at a time: a minority of every group. */
 export function minorityOf({ voters, replicationFactor }: ClusterPlan): number {
   return Math.floor((Math.min(voters.length, replicationFactor) - 1) / 2);
 }
@@ -144,11 +142,11 @@ export function minorityOf({ voters, replicationFactor }: ClusterPlan): number {
 export const CHURNED_MEMBERS_MAX = 5;
 
 const KIB = 1024;
-/** Share of the runs that have a calm stretch. */
+/** The share of runs that have a calm period. */
 const LONG_RUNS = 0.14;
-/** Share of the clusters with five brokers that all vote for metadata in which every partition has five replicas, too. */
+/** The share of clusters with five metadata voters that also use replication factor 5. */
 const FIVE_REPLICAS = 0.7;
-/** What a broker does for itself is most of what happens in a calm cluster. Each of these is slower than in other runs by about the same factor. */
+/** Background work dominates a calm cluster, so long runs slow all of it down by about the same factor. */
 const SLOW_BEAT = {
   'raft.election.timeout.ms': '4000',
   'raft.heartbeat.interval.ms': '1000',
@@ -157,9 +155,9 @@ const SLOW_BEAT = {
   'log.retention.check.interval.ms': '5000',
   'offsets.retention.check.interval.ms': '5000',
 };
-/** The dense part of a run that has a calm stretch, too, is short. */
+/** Runs with a calm period have a short busy period. */
 const LONG_RUN_CHAOS_MS = 2_500;
-/** Long enough for an old leader to be missed, replaced, and back. */
+/** Long enough for a leader to time out, be replaced, and return. */
 const ELECTIONS_MS = 4_000;
 
 export function drawPlan(random: SeededRandom): ClusterPlan {
@@ -224,7 +222,7 @@ export function drawPlan(random: SeededRandom): ClusterPlan {
   const laterFaults = LATER_FAULTS.filter(() => random.chance(0.3));
   const drift = random.pick([0, 0, 0.001, 0.1, 0.5]);
   const isLong = random.chance(LONG_RUNS);
-  // Others must be elected before an old leader's answers are wrong.
+  // An old leader's responses only become stale once a new one is elected.
   const chaosMs = laterFaults.includes('pauseIsolated') ? Math.max(plan.chaosMs, ELECTIONS_MS) : plan.chaosMs;
   const calmMs = isLong ? random.between(240_000, 900_000) : 0;
   const hasStaticMembers = random.chance(0.4);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { expectSeeds, SEEDS_TIMEOUT_MS } from './expect-seeds.ts';
 
 it(
-  'keeps every promise to its clients under faults, and becomes available and quiet (seeds 1 to 40)',
+  'keeps its guarantees under faults, then recovers and settles (seeds 1 to 40)',
   async () => {
     await expect(expectSeeds(1, 40)).resolves.toBeUndefined();
   },

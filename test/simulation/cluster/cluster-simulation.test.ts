@@ -6,19 +6,19 @@ const { ClusterSimulation } = await importBundled<typeof import('./cluster-simul
   'test/simulation/cluster/cluster-simulation.ts',
 );
 
-/** Seeds that found something once: what it was, and in which part. */
+/** Seeds that once found a bug. */
 const REGRESSIONS: readonly (readonly [seed: number, found: string])[] = [
   [1001, 'catch-up: a follower that had applied more than its new leader stopped the leader'],
-  [238, 'catch-up: a follower that had campaigned in vain forgot its leader and refused its catch-ups for ever'],
+  [238, 'catch-up: a follower that had campaigned in vain forgot its leader and refused its catch-ups forever'],
   [1010, 'catch-up: a full channel at its beginning left the follower frozen for half a minute'],
   [710364, 'repair: what lies below the log start of a damaged file was asked of peers that gave only what lies above'],
-  [800034, 'idempotence: a batch that timed out twice was called out of order, as more than five had come behind it'],
+  [800034, 'idempotence: a batch that timed out twice was called out of order, as more than five had followed it'],
   [900548, 'metadata: a restart before the deletion was known committed created a removed replica again, empty'],
   [802697, 'the simulation: bytes that arrived right after a pause overtook those from during it'],
   [23317, 'the simulation: it wiped two voters after a drain had shrunk the metadata quorum to three'],
   [16, 'the simulation: a table could not be compared after another engine had merged files of it'],
 ];
-/** Most of it is the first run of the code; a machine that does other things, too, takes its time. */
+/** Allows for JIT warm-up and a busy machine. */
 const SEED_TIMEOUT_MS = 300_000;
 
 async function run(seed: number): Promise<ClusterResult> {
@@ -33,11 +33,11 @@ async function run(seed: number): Promise<ClusterResult> {
 
 describe('ClusterSimulation', () => {
   for (const [seed, found] of REGRESSIONS) {
-    it(`does not repeat what seed ${seed} found: ${found}`, () => run(seed), SEED_TIMEOUT_MS);
+    it(`passes regression seed ${seed}: ${found}`, () => run(seed), SEED_TIMEOUT_MS);
   }
 
   it(
-    'does exactly the same for the same seed',
+    'is deterministic for a seed',
     async () => {
       const [some, other] = [await run(1008), await run(1008)];
       expect(other).toEqual(some);

@@ -1,6 +1,7 @@
 /**
- * A whole cluster of production brokers with clients on the wire, in one process and on one seed: WAL, driver, metadata, partitions, coordinators and listeners, under faults that the seed draws.
- * Then everything heals (or all but a minority), the cluster must become available in bounded time and quiet, and everything is read and judged.
+ * Runs production brokers and wire-protocol clients in one process, under faults drawn from a seed. Then all brokers,
+ * or a majority, are healed. The cluster must become available and settle in bounded time, and all data is read and
+ * checked.
  */
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
@@ -64,7 +65,7 @@ export interface ClusterResult {
   readonly coverage: Coverage;
 }
 
-/** What went wrong, with the story that led to it. */
+/** A failure with the timeline that led to it. */
 export class SimulationFailure extends Error {
   override name = 'SimulationFailure';
   readonly timeline: readonly string[];
@@ -83,7 +84,7 @@ interface BackupParts {
   readonly restorer: TopicRestorer;
 }
 
-/** A replica at the last look. */
+/** A replica's state at the last check. */
 interface Seen {
   readonly commit: number;
   readonly applied: number;
@@ -96,22 +97,19 @@ interface Seen {
 const FORM_MS = 30_000;
 const CONVERGE_MS = 90_000;
 const NOT_COMPACTED = 'is not compacted';
-/** At 20 KB/s on a slow clock one pass over a partition can take two minutes, and removing markers takes two more passes. */
+/** At 20 KB/s on a slow clock, a pass over a partition can take two minutes. Removing markers takes two more passes. */
 const SLOW_CLEANER_MS = 600_000;
-/** An exporter that failed often waits for half a minute, by its own clock. */
+/** After repeated failures, an exporter backs off for 30 s by its own clock. */
 const EXPORT_MS = 180_000;
-/** One file of rejects after the other, from a slow bucket. */
+/** A replay reads dead-letter files one at a time, from a slow bucket. */
 const REPLAY_MS = 900_000;
-/** Uploads that nobody answers are given up after a while, and a log that was there before its backup goes up object by object. */
+/** Allows for upload timeouts, and for uploading an existing log one object at a time. */
 const BACKUP_MS = 600_000;
 const QUIET_MS = 4_000;
 const STEP_MS = 50;
-/** Nothing hurries in the calm stretch of a long run. */
+/** The slowdown during a calm period. */
 const CALM_SCALE = 200;
-/**
- * A silent channel or broker is given up after half a minute, in which other clients would write a gigabyte of
- * large records. They slow down when the wait gets long.
- */
+/** A silent channel or broker times out after 30 s, in which clients could write a gigabyte. So they slow down. */
 const LONG_WAIT = { afterMs: 2_000, scale: 20 };
 const CALM_STEP_MS = 250;
 const TIMELINE_LINES = 150;
@@ -126,17 +124,11 @@ export class ClusterSimulation {
   readonly #history: SimulatedHistory;
   readonly #workload: ClusterWorkload;
   readonly #faults: ClusterFaults;
-  /** Undefined: this cluster exports nothing. */
   readonly #lake: LakeStage | undefined;
-  /** Undefined: this cluster has no backup. */
   readonly #backup: BackupParts | undefined;
-  /** Undefined: there is no such topic. */
   readonly #compacted: CompactedTopic | undefined;
-  /** Undefined: there is no such topic. */
   readonly #combined: CombinedTopic | undefined;
-  /** Undefined: nobody writes in transactions. */
   readonly #transactional: TransactionalTopic | undefined;
-  /** Undefined: no client behaves like kafkajs. */
   readonly #kafkajs: KafkajsWorkload | undefined;
   readonly #tempo = new Tempo();
   readonly #coverage: Coverage = {};
@@ -211,7 +203,7 @@ export class ClusterSimulation {
             noteLine(this.#coverage, fields);
             if (isDamageLine(fields) && !this.#faults.hasLied(brokerId)) {
               fail(
-                new Violation(`Broker ${brokerId} has damage that nobody did: ${message} ${JSON.stringify(fields)}`),
+                new Violation(`Broker ${brokerId} reports unexpected corruption: ${message} ${JSON.stringify(fields)}`),
               );
             }
             this.#log(`broker ${brokerId} ${level} ${message} ${JSON.stringify(fields)}`);
@@ -361,7 +353,7 @@ export class ClusterSimulation {
     return bytesPerSecond !== undefined && bytesPerSecond <= 1_000_000;
   }
 
-  /** For topics with many keys, which would take a tiny table minutes. */
+  /** For topics with many keys. Compaction stays off with a tiny key table, which would take minutes. */
   #compactionConfigs(): Readonly<Record<string, string>> {
     return (this.plan.compaction?.overrides['log.cleaner.dedupe.buffer.size'] ?? 0) > 1 ? OFTEN_COMPACTED : {};
   }
@@ -428,7 +420,7 @@ export class ClusterSimulation {
     await this.#becomeQuiet(core);
     await this.#loseMajority(core);
     await this.#backUpEverything(core);
-    // What was lost in the middle of it all, or at the end.
+    // Restore the backup as it was in mid-run, or at the end.
     const lost = halfway ?? this.#backup?.backup.snapshot();
     if (lost !== undefined)
       this.#coverage['backup.restoredReplicas'] = await checkRestored(lost, plan.backup!.seed, this.#combined);
@@ -474,7 +466,7 @@ export class ClusterSimulation {
     return done();
   }
 
-  /** Virtual time goes on until the promise settles. */
+  /** Advances virtual time until the promise settles. */
   async #settle<T>(promise: Promise<T>, limitMs: number, what: string): Promise<T> {
     let ended = false;
     const settled = (): void => {
@@ -499,7 +491,7 @@ export class ClusterSimulation {
     this.#trace?.(text);
   }
 
-  /** What every replica looks like, for a failure's story. */
+  /** The state of every replica, for a failure report. */
   #describe(): string[] {
     const lines: string[] = [];
     for (const { brokerId, state, driver } of this.#nodes) {
@@ -533,7 +525,6 @@ export class ClusterSimulation {
     if (!(await this.#runUntil(this.#time.now + CONVERGE_MS, () => this.#faults.copied().length === 0))) {
       throw new Violation(`A second broker with the node.id of ${this.#faults.copied()} still runs`);
     }
-    // Whatever was under way with topics ends.
     await this.#settle(this.#workload.settled(), CONVERGE_MS, 'The administration of topics');
     const probed = this.#workload.probe();
     await this.#settle(probed, CONVERGE_MS, 'A first acknowledgement from every partition after everything healed');
@@ -569,7 +560,7 @@ export class ClusterSimulation {
     await this.#becomeQuiet(core);
   }
 
-  /** Tables and topics become equal. */
+  /** Waits until the tables match the topics. */
   async #exportEverything(core: readonly SimulatedNode[]): Promise<void> {
     if (this.#lake === undefined) return;
     const lake = this.#lake;
@@ -588,11 +579,11 @@ export class ClusterSimulation {
     await lake.compare(core, { topic: TRIMMED, mayLose }, this.#combined);
     this.#log('every record is in its table');
     await this.#settle(lake.verify(core), EXPORT_MS, 'The verification of the tables');
-    // What waited for that is deleted now.
+    // Let retention delete the records that were held for the export.
     await this.#runUntil(this.#time.now + 2 * Number(this.plan.properties['log.retention.check.interval.ms']));
   }
 
-  /** The newest point has all that there is, and nothing lies about. */
+  /** Waits until the newest recovery point is complete and no orphaned objects remain. */
   async #backUpEverything(core: readonly SimulatedNode[]): Promise<void> {
     if (this.#backup === undefined) return;
     const { oracle, tier } = this.#backup;
@@ -612,7 +603,7 @@ export class ClusterSimulation {
       await this.#settle(restorer.restoreLast(), BACKUP_MS, 'A restore in a healthy cluster');
       const isWhole = (): boolean =>
         core.every((node) => [...(imageOf(node)?.restoredTopics.values() ?? [])].every(({ isComplete }) => isComplete));
-      // Its hold stays until it is in the backup again, and large records take long in a bucket of small objects.
+      // The hold lasts until the topic is backed up again, which takes too long with large records and small objects.
       const isSmall = this.plan.largeRecordBytes === 0;
       if (isSmall && !(await this.#runUntil(this.#time.now + BACKUP_MS, isWhole))) {
         throw new Violation('A restore does not end');
@@ -634,7 +625,7 @@ export class ClusterSimulation {
       return problem === undefined;
     };
     let isEven = await this.#runUntil(this.#time.now + CONVERGE_MS, hasNoProblem);
-    // A cleaner also needs time for what clients wrote in a calm stretch.
+    // The cleaner also needs time for the records of the calm period.
     if (problem?.endsWith(NOT_COMPACTED) === true) {
       const extraMs = this.plan.calmMs + (this.#hasSlowCleaner ? SLOW_CLEANER_MS : 0);
       isEven = await this.#runUntil(this.#time.now + extraMs, hasNoProblem);
@@ -675,7 +666,7 @@ export class ClusterSimulation {
     if (metadata === undefined) return 'the metadata has no leader';
     for (const { brokerId, storeId } of metadata.membership.voters) {
       const node = nodes.find((each) => each.brokerId === brokerId);
-      // Its successor is not a voter yet: until then a store that is gone counts as one that is down.
+      // Until its replacement is a voter, a lost data directory counts as an offline voter.
       if (node !== undefined && node.driver?.storeId !== storeId) return `a voter of broker ${brokerId} is gone`;
     }
     const groups = [...image.topics.values()].flatMap(({ name, partitions }) =>
@@ -713,7 +704,7 @@ export class ClusterSimulation {
     return terms;
   }
 
-  /** What was taken for anybody was given back. */
+  /** Checks that no memory pool leaks. */
   async #becomeEmpty(core: readonly SimulatedNode[]): Promise<void> {
     const emptied = new Set<string>();
     const holding = (): string[] =>
@@ -725,7 +716,7 @@ export class ClusterSimulation {
         }),
       );
     const isEmpty = await this.#runUntil(this.#time.now + CONVERGE_MS, () => holding().length === 0);
-    if (!isEmpty) throw new Violation(`Still held when nobody wants anything: ${holding().join(', ')}`);
+    if (!isEmpty) throw new Violation(`Memory is still held in an idle cluster: ${holding().join(', ')}`);
   }
 
   // -------------------------------------------------------------- safety
@@ -765,9 +756,9 @@ export class ClusterSimulation {
         if (seen !== undefined) {
           noteChange(this.#coverage, seen.view, view);
           if (commitIndex < seen.commit || appliedIndex < seen.applied || currentTerm < seen.term || end < seen.end) {
-            throw new Violation(`${who} goes back`);
+            throw new Violation(`${who} moved an index, its term or its log end backwards`);
           }
-          if (stable < seen.stable) throw new Violation(`${who} takes back that ${seen.stable} is stable`);
+          if (stable < seen.stable) throw new Violation(`${who} moved its last stable offset below ${seen.stable}`);
         }
         if (appliedIndex > commitIndex) throw new Violation(`${who} applied what is not committed`);
         this.#seen.set(group, { commit: commitIndex, applied: appliedIndex, term: currentTerm, end, stable, view });
@@ -808,7 +799,7 @@ export class ClusterSimulation {
     return verdict;
   }
 
-  /** Which group holds a key now; undefined if no broker says it. */
+  /** The current Raft group of a key, or undefined if no broker knows it. */
   #groupOf({ topic, topicId, partition }: Key): number | undefined {
     for (const node of this.#nodes) {
       const known = imageOf(node)?.topics.get(topic);
@@ -819,9 +810,9 @@ export class ClusterSimulation {
     return undefined;
   }
 
-  /** Replicas are equal byte by byte. */
+  /** Replicas must be byte-identical. */
   async #compareReplicas(core: readonly SimulatedNode[]): Promise<void> {
-    // Until a place is healed seconds pass, in which a coordinator may write: what is compared is read at one moment.
+    // Wait for repairs first. They take seconds, in which a coordinator may write, and the comparison must be atomic.
     for (const { machine, node } of partitionsOf(core)) await this.#hashOfHealed(machine, node);
     while (this.#problem(core) !== undefined)
       await new Promise((resolve) => this.#time.after(10, () => resolve(undefined)));
@@ -842,7 +833,7 @@ export class ClusterSimulation {
     }
   }
 
-  /** Damage heals by itself, on brokers that may have any. */
+  /** Waits for repairs on brokers with injected corruption. */
   async #hashOfHealed(machine: PartitionStateMachine, node: SimulatedNode): Promise<number> {
     for (;;) {
       try {
@@ -878,29 +869,28 @@ function partitionsOf(nodes: readonly SimulatedNode[]) {
   );
 }
 
-/** Of what every replica has on its disk. */
+/** Hashes the part of the log that every replica has on disk. */
 async function hashOf({ log, tier }: PartitionStateMachine): Promise<number> {
   let hash = 0;
   if (log.gapsTo > 0) return hashOfFiles(log);
   for (let offset = Math.max(log.startOffset, tier.releasedOffset); offset < log.endOffset; ) {
     const read = await log.read(offset, 64 * 1024, true);
-    if (read === undefined || read.sizeBytes === 0)
-      throw new Violation(`${log.directory} can not be read at ${offset}`);
+    if (read === undefined || read.sizeBytes === 0) throw new Violation(`${log.directory} cannot be read at ${offset}`);
     for (const piece of read.pieces) hash = crc32c(piece, hash);
     offset = read.nextOffset;
   }
   return hash;
 }
 
-/** What is in memory is not compacted. */
+/** Reads the files, because the cached records are not compacted. */
 async function hashOfFiles(log: PartitionStateMachine['log']): Promise<number> {
   let hash = 0;
   await log.writeOutNow();
   for (const segment of [...log.segments]) {
     for (let offset = segment.baseOffset; offset < segment.nextOffset; ) {
       const read = await log.readFile(segment, offset, 64 * 1024, segment.writtenBytes);
-      if (read === undefined) throw new Violation(`${segment.logPath} can not be read at ${offset}`);
-      // Each replica lets its own segments go when the records are in the bucket.
+      if (read === undefined) throw new Violation(`${segment.logPath} cannot be read at ${offset}`);
+      // Replicas delete their tiered segments independently.
       for (const { nextOffset, bytes } of splitBatches([read.bytes]))
         if (nextOffset > log.commonStartOffset) hash = crc32c(bytes, hash);
       offset = read.nextOffset;

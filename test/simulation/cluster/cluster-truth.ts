@@ -1,4 +1,4 @@
-/** What clients ask the oracle when a broker tells them something: whether it is true at this moment. */
+/** Lets clients check a broker's response against the oracle. */
 
 import { LEVEL } from '../../../src/std/feature-level.ts';
 import type { ClusterOracle } from './cluster-oracle.ts';
@@ -20,19 +20,18 @@ export class ClusterTruth {
     this.#find = find;
   }
 
-  /** The level at which nothing that clients send is too large is committed: who does not know it yet has to ask. */
+  /** The feature level for large entries is committed. A broker that lags must refresh before rejecting one. */
   get takesLargeEntries(): boolean {
     this.#takesLargeEntries ||= this.#nodes.some((node) => (imageOf(node)?.featureLevel ?? 0) >= LEVEL.largeEntries);
     return this.#takesLargeEntries;
   }
 
-  /** A producer was told that its batch is in the log. An offset below 0 says nothing. */
+  /** Checks an acknowledged batch. A negative offset is ignored. */
   acknowledged(key: Key, baseOffset: number, batch: Uint8Array): void {
     const group = this.#groupOf(key);
     if (group !== undefined && baseOffset >= 0) this.#oracle.acknowledged(group, baseOffset, batch);
   }
 
-  /** A consumer was given a batch. */
   fetched(key: Key, baseOffset: number, batch: Uint8Array): void {
     const group = this.#groupOf(key);
     if (group !== undefined) this.#oracle.fetched(group, baseOffset, batch);

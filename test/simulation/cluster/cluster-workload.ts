@@ -1,4 +1,4 @@
-/** The clients of a simulated cluster: topics with producers and consumers on each partition, groups, and an administrator who deletes and creates. */
+/** The clients of a simulated cluster: producers and consumers for each partition, groups, and an admin client. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { alterClientQuotasApi } from '../../../src/kafka-protocol/messages/alter-client-quotas.ts';
 import { createAclsApi } from '../../../src/kafka-protocol/messages/create-acls.ts';
@@ -45,7 +45,7 @@ export interface ClusterWorkloadOptions {
 
 interface Topic {
   readonly name: string;
-  /** Deleted and created again during the run; then nobody may address it by a name that means two topics. */
+  /** Deleted and recreated during the run, so its name alone is ambiguous. */
   readonly isVolatile: boolean;
   readonly isTrimmed?: boolean;
   topicId: string | undefined;
@@ -62,13 +62,12 @@ const TIMELINE_EVENTS = 60;
 const PATIENCE = 4;
 export const TRIMMED = 'trimmed';
 const VOLATILE = 'volatile';
-/** Of all topics that there may be. */
 export const TOPIC_NAMES = ['topic-0', 'topic-1', TRIMMED, VOLATILE] as const;
 const TRIMMED_CONFIGS: readonly TopicConfig[] = [
   { name: 'retention.bytes', value: '30000' },
   { name: 'retention.ms', value: '20000' },
 ];
-/** Of a topic that is exported: nothing but that keeps its records. */
+/** For an exported topic: only the export holds back retention. */
 const SOON_TRIMMED_CONFIGS: readonly TopicConfig[] = [{ name: 'retention.bytes', value: '0' }];
 
 export class ClusterWorkload {
@@ -86,7 +85,7 @@ export class ClusterWorkload {
   };
   #trimmedReader: TrimmedPartitionReader | undefined;
   readonly #assignments = new GroupAssignments();
-  /** Administration, one thing after the other. */
+  /** Serializes admin operations. */
   #admin: Promise<void> = Promise.resolve();
   #isAdministering = false;
   #isStopping = false;
@@ -121,7 +120,7 @@ export class ClusterWorkload {
     });
   }
 
-  /** Before anything else: nobody may do anything yet. */
+  /** Must run first, because clients start without permissions. */
   async #allowWorkload(): Promise<void> {
     const { client } = this.#context(RETRY_MS, 1, this.#options.history, ADMIN_USER);
     const creations = [
@@ -146,7 +145,7 @@ export class ClusterWorkload {
     client.close();
   }
 
-  /** Of all clients, which are one user; `limit` undefined removes it. A cluster that does not know quotas yet goes without. */
+  /** Sets or removes the quota of the user that all clients share. Does nothing if the cluster has no quotas yet. */
   async #setQuota(client: VirtualClient, limit: number | undefined): Promise<void> {
     this.#hasQuota = limit !== undefined;
     const ops = ['producer_byte_rate', 'consumer_byte_rate'].map((key) => ({
@@ -180,7 +179,7 @@ export class ClusterWorkload {
   /** Resolves when no administration is under way. */
   settled(): Promise<void> {
     this.#isStopping = true;
-    // What is left to do should not take longer than without.
+    // The quota must not slow down the rest of the run.
     if (this.#hasQuota) this.#administer((client) => this.#setQuota(client, undefined));
     return this.#admin;
   }
@@ -249,7 +248,7 @@ export class ClusterWorkload {
         history.client(process, 'ok', 'assign', [key.key]);
         const poller = new Poller(context, key, { process, version: 11, attributes: { final: true } });
         while (poller.position < end) if (!(await poller.poll(20))) await this.#sleep(RETRY_MS);
-        // What the end did not tell must not be there.
+        // No record may follow the reported end offset.
         await poller.poll(20);
         poller.close();
         ends.close();
@@ -260,7 +259,7 @@ export class ClusterWorkload {
     return read;
   }
 
-  // -------------------------------------------------------------- what the faults ask for
+  // -------------------------------------------------------------- actions for faults
 
   recreateTopic(): boolean {
     const topic = this.#topics.find(({ isVolatile }) => isVolatile);
@@ -277,7 +276,7 @@ export class ClusterWorkload {
     return true;
   }
 
-  /** The oldest records of the topic that is trimmed. */
+  /** Deletes the oldest records of the trimmed topic. */
   deleteRecords(): boolean {
     return !this.#isStopping && (this.#trimmedReader?.deleteRecords() ?? false);
   }
@@ -302,7 +301,7 @@ export class ClusterWorkload {
         );
         const code = answer?.results[0]?.errorCode;
         this.#options.log(`partition ${count - 1} of ${topic.name}: ${nameOfAnswer(code)}`);
-        // Told so by the second attempt if the first one's answer was lost.
+        // A retry gets INVALID_PARTITIONS if the first response was lost.
         if (code === ErrorCode.NONE || code === ErrorCode.INVALID_PARTITIONS) break;
         if (this.#isHopeless(code)) return;
         client.switchBroker();
@@ -313,7 +312,7 @@ export class ClusterWorkload {
     return plan.partitions > 0;
   }
 
-  /** A member leaves by stopping, or another one comes. */
+  /** Stops or adds a member. */
   churnGroup(): boolean {
     const { random } = this.#options;
     if (this.#members.length === 0 || this.#isStopping) return false;
@@ -323,9 +322,9 @@ export class ClusterWorkload {
     return true;
   }
 
-  // -------------------------------------------------------------- for people
+  // -------------------------------------------------------------- failure reports
 
-  /** The last things that clients saw of the partition that a finding is about. */
+  /** The last client events on the partition of a finding. */
   timelineOf(finding: Finding): string[] {
     const { events } = this.#options.history;
     const key = /\bkey (\d+)/.exec(finding.detail)?.[1];
@@ -406,7 +405,7 @@ export class ClusterWorkload {
         }
       }
       if (this.#isHopeless(code)) return;
-      // The feature level is too low for them; what they ask for begins with all records that are there by then.
+      // The feature level is too low for these configs. They are set later, and then cover the existing records.
       if (code === ErrorCode.INVALID_CONFIG) laterConfigs = [];
       client.switchBroker();
       await client.rest(RETRY_MS);
@@ -419,10 +418,10 @@ export class ClusterWorkload {
     }
   }
 
-  /** What takes a higher feature level than the cluster may have. */
+  /** Configs that may need a higher feature level than the cluster has. */
   #laterConfigs({ name: topic, isTrimmed }: Topic): readonly TopicConfig[] {
     const { lake, tier, backup } = this.#options.plan;
-    // Local disks may not keep more than the topic.
+    // Local retention must not exceed total retention.
     const trimmed = tier !== undefined && isTrimmed === true ? { 'local.retention.bytes': '0' } : {};
     const excluded = backup?.excludedTopic === topic ? { 'backup.enable': 'false' } : {};
     const configs = { ...lake?.topicConfigs, ...tier?.topicConfigs, ...trimmed, ...excluded };
@@ -436,7 +435,7 @@ export class ClusterWorkload {
     this.exportsLater = true;
   }
 
-  /** The new id of a topic once all brokers that answer know it, but for one; undefined if they do not agree on a new one yet. */
+  /** The topic's new id once all responding brokers but one know it, otherwise undefined. */
   async #topicIdEverywhere(
     client: VirtualClient,
     name: string,
@@ -485,7 +484,7 @@ export class ClusterWorkload {
     }
   }
 
-  /** With a broker that stays broken there may be too few for new replicas. */
+  /** If a broker stays broken, there may be too few brokers for new replicas. */
   #isHopeless(code: number | undefined): boolean {
     return this.#isStopping && code === ErrorCode.INVALID_REPLICATION_FACTOR;
   }
@@ -535,7 +534,7 @@ export class ClusterWorkload {
     const { plan } = this.#options;
     const [topic] = this.#topics;
     const [key] = topic!.keys;
-    // The topic could not be created: a broker stayed broken before it was.
+    // The topic could not be created, because a broker stayed broken.
     if (key === undefined) return;
     const register = [true, false].map(
       (isWriter) => new OffsetRegister(this.#context(60, isWriter ? 1 : PATIENCE), 'register', key, isWriter),
@@ -560,7 +559,7 @@ export class ClusterWorkload {
     member.start(fail);
   }
 
-  /** The name of a member that ended, if there is one. */
+  /** Reuses the instance id of a stopped member if there is one. */
   #freeInstanceId(): string {
     const taken = new Set(this.#members.filter(({ isEnded }) => !isEnded).map(({ instanceId }) => instanceId));
     let number = 0;
@@ -568,9 +567,9 @@ export class ClusterWorkload {
     return `static-${number}`;
   }
 
-  // -------------------------------------------------------------- small things
+  // -------------------------------------------------------------- utilities
 
-  /** A patient client still waits for an old leader when others have found the new one: who answers it then must not answer from before. */
+  /** A patient client still waits for an old leader after others have found the new one, which exposes stale reads. */
   #context(paceMs: number, patience = 1, history = this.#options.history, user = WORKLOAD_USER): ActorContext {
     const { time, network, random, plan, nodes, truth, tempo, fail } = this.#options;
     const client = new VirtualClient({
@@ -608,7 +607,7 @@ export class ClusterWorkload {
     return false;
   }
 
-  /** Partition → values whose outcome nobody knows. */
+  /** Values with an unknown outcome, by partition. */
   #unknownValues(keys: readonly Key[]): Map<number, number[]> {
     const partitions = new Map(keys.map(({ key, partition }) => [key, partition]));
     const late = new Map<number, number[]>();

@@ -1,6 +1,6 @@
 /**
- * A compacted topic that is written and read while everything goes wrong. One client writes versions of some keys, or deletes them; another one reads everything from the start, again and again. Of each key it must get the
- * last version that was acknowledged before it began, or a later one, and nothing of one that was deleted.
+ * A compacted topic under faults. One client updates and deletes keys, and another repeatedly reads the whole topic.
+ * For each key it must see the last version or deletion acknowledged before the read began, or a later one.
  */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
@@ -34,13 +34,13 @@ export interface CompactedTopicOptions {
   readonly random: SeededRandom;
   readonly client: Omit<VirtualClientOptions, 'random'>;
   readonly replicationFactor: number;
-  /** Clocks jump: what was deleted may be gone before a reader has it. */
+  /** Clocks jump, so a tombstone may expire before a consumer has read it. */
   readonly isTimeWrong: boolean;
   readonly log: (line: string) => void;
   readonly fail: (error: unknown) => void;
 }
 
-/** What was done to a key, the newest last. */
+/** The writes to a key, oldest first. */
 interface KeyHistory {
   readonly versions: { readonly version: number; readonly isDeletion: boolean }[];
   acknowledged: number;
@@ -59,7 +59,6 @@ export class CompactedTopic {
   #isActive = false;
   #isCreated = false;
   #version = 0;
-  /** Times that everything was read, and records that were. */
   readonly counts = { reads: 0, records: 0, written: 0 };
 
   constructor(options: CompactedTopicOptions) {
@@ -79,7 +78,7 @@ export class CompactedTopic {
     await Promise.all(this.#ended);
   }
 
-  /** When all is healed. */
+  /** Call after the faults are healed. */
   async readLast(): Promise<void> {
     if (!this.#isCreated) return;
     const client = this.#newClient();
@@ -135,7 +134,7 @@ export class CompactedTopic {
     client.close();
   }
 
-  /** Until it is there. False: this producer can not go on. */
+  /** Retries until the batch is stored. Returns false if the producer cannot continue. */
   async #send(client: VirtualClient, leader: RoutedConnection, records: Uint8Array): Promise<boolean> {
     const { requestTimeoutMs } = client.options;
     for (;;) {
@@ -189,7 +188,7 @@ export class CompactedTopic {
     client.close();
   }
 
-  /** From the start to the end that it finds when it gets there: a record behind an earlier end may be why others are not there any more. */
+  /** Reads until it reaches the current end, because a record after an earlier end may have replaced older ones. */
   async #readAll(client: VirtualClient, leader: RoutedConnection, isWanted: () => boolean): Promise<void> {
     const { time, requestTimeoutMs } = client.options;
     const least = this.#keys.map(({ acknowledged }) => acknowledged);
@@ -247,10 +246,10 @@ export class CompactedTopic {
       version === undefined
         ? least === 0 || possible.some(({ isDeletion }) => isDeletion)
         : possible.some((each) => each.version === version && !each.isDeletion);
-    // What was written meanwhile may lie behind the end that the reader went to, and have replaced what lay before.
+    // A concurrent write may lie past the end of the read, and have replaced an earlier record.
     if (isRight || versions.at(-1)!.version > least) return;
     const isDeleted = versions.some((each) => each.isDeletion && each.version > (version ?? 0));
-    // A reader that needs longer than deletions stay may miss one.
+    // A consumer that takes longer than delete.retention.ms may miss a tombstone.
     if (isDeleted && version !== undefined && (isLate || this.#options.isTimeWrong)) return;
     throw new Violation(
       `Key ${number} of ${COMPACTED} has version ${version ?? 'none'}, but ${least} was acknowledged: ${JSON.stringify(versions.slice(-6))}`,

@@ -1,4 +1,4 @@
-/** How a simulated producer compresses a batch: not at all, or with gzip, the codec that every client has; at its level 0, as all others give other bytes with other versions of zlib. */
+/** Chooses between no compression and gzip level 0. The output of other levels depends on the zlib version. */
 import { gzipSync } from 'node:zlib';
 import { Codec } from '../../../src/kafka-protocol/compression.ts';
 import type { BatchOptions } from '../../../src/kafka-protocol/records.ts';

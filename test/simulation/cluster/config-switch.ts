@@ -1,4 +1,4 @@
-/** An operator whose configs for a topic were refused, as the cluster's feature level is too low for them: tries again until the level is raised. */
+/** Retries setting a topic's configs until the feature level is high enough for them. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { incrementalAlterConfigsApi } from '../../../src/kafka-protocol/messages/incremental-alter-configs.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -6,7 +6,6 @@ import { Actor, type ActorContext } from './actor.ts';
 
 const TOPIC = 2;
 const SET = 0;
-/** What may change by waiting. */
 const TEMPORARY: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_CONFIG,
   ErrorCode.REQUEST_TIMED_OUT,

@@ -1,7 +1,6 @@
 /**
- * Somebody copied the properties file of a broker to another machine and forgot node.id. The second process has an empty
- * disk and is started again whenever it ends. It must never become part of the cluster, above all not while the right
- * broker restarts, and it must end once that one runs.
+ * A second broker with a copied node.id and an empty disk, restarted whenever it exits. It must never join the cluster,
+ * not even while the original restarts, and it must exit once the original is running.
  */
 
 import { StoreRefusedError } from '../../../src/raft/identity/store-claim.ts';
@@ -23,7 +22,7 @@ export interface CopiedBrokerOptions {
   readonly time: SimulatedTime;
   readonly random: SeededRandom;
   readonly peers: SimulatedPeerPorts;
-  /** It found out and ended, as it should. */
+  /** Called when the copy is rejected, as expected. */
   readonly ended: () => void;
   readonly fail: (error: unknown) => void;
   readonly log: (line: string) => void;

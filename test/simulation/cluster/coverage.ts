@@ -1,10 +1,10 @@
-/** What the production code went through in a run, as counters: role transitions, recovery paths, reuse. What stays at zero over many seeds is a defect of the simulator. */
+/** Counts the paths that production code took in a run. A counter that stays at zero shows a gap in the simulator. */
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 
 export type Coverage = Record<string, number>;
 
-/** Changes of what a replica is. A step that lasts less than the time between two looks is seen in some runs only. */
+/** Roles are sampled, so short-lived ones are seen in some runs only. */
 export const ROLE_CHANGES = [
   'follower → preCandidate',
   'preCandidate → follower',
@@ -52,12 +52,12 @@ export const DAMAGE_EVENTS: ReadonlySet<string> = new Set([
 ]);
 /** A log that loses its last entries because they contradict a leader's. */
 export const CONFLICT = 'A conflicting suffix is cut';
-/** In a topic that was created anew. */
+/** A producer continues its sequence in a recreated topic. */
 export const RESUMPTION = 'A producer goes on where it was';
 
 const recoveryEvents: ReadonlySet<string> = new Set(RECOVERY_EVENTS);
 
-/** What a replica was when somebody looked last. */
+/** A replica's state at the last sample. */
 export interface ReplicaView {
   readonly role: RaftGroup['role'];
   readonly isVoter: boolean;

@@ -1,11 +1,11 @@
-/** What happens to buckets over the years: objects vanish, and bits flip. */
+/** Bit rot in a bucket: objects vanish, and bits flip. */
 import { DATA, HOLDS, TIER } from '../../../src/modules/remote/backup/backup-keys.ts';
 import { decodePoint, isPoint } from '../../../src/modules/remote/backup/point.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 const DAMAGED_MAX = 3;
 
-/** A copy with some damaged objects. Not those of which another restore was reading, as nobody looks at these again. */
+/** Returns a copy with some corrupt objects. Objects held by another restore are spared: they are not rechecked. */
 export function damagedBackup(
   objects: ReadonlyMap<string, Uint8Array>,
   random: SeededRandom,

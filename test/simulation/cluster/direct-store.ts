@@ -1,4 +1,4 @@
-/** A bucket as somebody sees it for whom no time passes and nothing goes wrong: for checks, and for what is there before a run begins. */
+/** Access to a simulated bucket without latency or faults, for setup and checks. */
 import { compareObjectKeys } from '../../../src/std/object-key.ts';
 import { resolveRange } from '../../../src/std/object-range.ts';
 import type { ByteRange, ObjectPage, ObjectStore } from '../../../src/std/object-store.ts';

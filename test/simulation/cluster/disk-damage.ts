@@ -1,14 +1,14 @@
-/** What disks do to what was entrusted to them: bits that flip, sectors that show what was there before, writes that land elsewhere. */
+/** Disk corruption: bit flips, stale sectors and misdirected writes. */
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import type { SimulatedDisk } from '../simulated-disk.ts';
 
 const PAGE_BYTES = 4096;
-/** Of the sequence in the header of a segment. */
+/** The position of the sequence number in a segment header. */
 const SEQUENCE_OFFSET = 12;
 const WAL = 'wal/';
 const PARTITIONS = 'topics/';
 
-/** Each says what it did; undefined if nothing. */
+/** Returns a description of the damage, or undefined if there was none. */
 export type Damage = (disk: SimulatedDisk, random: SeededRandom) => string | undefined;
 
 export const flipBitsInWal: Damage = (disk, random) => {
@@ -36,7 +36,7 @@ export const loseFiles: Damage = (disk, random) => {
   return `${gone.join(', ')} vanish`;
 };
 
-/** The disk said that it wrote and did not. */
+/** A lost write. */
 export const staleSectors: Damage = (disk, random) => {
   const paths = random.pick([olderSegments(disk), pathsIn(disk, PARTITIONS)]);
   if (paths.length === 0) return undefined;
@@ -45,8 +45,8 @@ export const staleSectors: Damage = (disk, random) => {
 };
 
 /**
- * A page that was written to one place is at another one: of the same file, or of a partition's file what was meant for the WAL. Not from one partition's file to another's: where the offsets happen to
- * fit, Kafka's format has nothing that tells them apart, and only a comparison of replicas does.
+ * Copies a page within a file, or from the WAL into a partition file. It never copies between partitions: if the
+ * offsets happen to fit, Kafka's format cannot detect that, and only a comparison of replicas could.
  */
 export const misdirectedWrite: Damage = (disk, random) => {
   const paths = random.pick([olderSegments(disk), pathsIn(disk, PARTITIONS)]);
@@ -64,8 +64,8 @@ export const misdirectedWrite: Damage = (disk, random) => {
 };
 
 /**
- * Files of the WAL but for the one in which the log ends, and one that may have been begun behind it. A last flush of which nothing is left, or older bytes in its place, looks as if it had never been
- * written: no log can tell without a second place that remembers (docs/internals/wal-format.md).
+ * The WAL segments except the active one and its successor. A last flush that vanishes entirely looks as if it was
+ * never written, which no log can detect by itself (docs/internals/wal-format.md).
  */
 function olderSegments(disk: SimulatedDisk): string[] {
   const sequenceOf = (path: string): number => Buffer.from(disk.readBytes(path, SEQUENCE_OFFSET, 4)).readUInt32LE(0);

@@ -1,6 +1,6 @@
 /**
- * What a broker's disk made durable last, as its platter saw it: pages of the WAL in the order in which syncs covered them. Lets an oracle ask whether something was flushed, without believing the
- * broker. Kept over restarts, and over the loss of the store: what was flushed once counted once.
+ * The WAL pages that a disk synced most recently, so that an oracle can verify a flush without trusting the broker.
+ * They are kept across restarts and wipes, because a flush counted toward the quorum when it happened.
  */
 
 const KEPT_BYTES = 1024 * 1024;
@@ -30,8 +30,8 @@ export class DurableTail {
   }
 
   /**
-   * Whether a page that was flushed at `sinceMs` or later holds one of these byte sequences. The WAL replaces some bytes of each sector by stamps: whoever asks gives alternatives that are some bytes
-   * apart. Each is searched for only if those before it are nowhere.
+   * Whether a page flushed since `sinceMs` contains one of the markers. The WAL overwrites some bytes of each sector
+   * with stamps, so callers pass several markers that are some bytes apart.
    */
   holds(markers: readonly Buffer[], sinceMs: number): boolean {
     return markers.some((marker) => this.#holds(marker, sinceMs));

@@ -1,10 +1,10 @@
-/** What a range of seeds of the cluster must show in CI. Ranges are divided among files, which run side by side. */
+/** Runs a range of cluster seeds in CI. Each range has its own test file, so that they run in parallel. */
 import { expect } from 'vitest';
 import { runBundledSeeds } from './bundled-seeds.ts';
 
 /** Many short runs; the long ones are for `npm run simulate`. */
 const OPTIONS = ['--seconds', '1.5', '--calm-seconds', '15', '--repeat-every', '25'];
-/** A machine that does other things, too, takes its time. */
+/** Allows for a busy machine. */
 export const SEEDS_TIMEOUT_MS = 1_200_000;
 
 export async function expectSeeds(first: number, last: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** Operations of disks in which a broker dies, each as often as any other, however rare it is itself. */
+/** Disk operations in which a broker is killed. Each is chosen equally often, however rare it is. */
 export const FAILPOINTS: readonly string[] = [
   'data.syncDirectory',
   'index.open',
@@ -35,7 +35,7 @@ export const FAILPOINTS: readonly string[] = [
   'wal.write',
 ];
 
-/** Those that are hardly ever met by who waits for one of all. */
+/** Failpoints that are rarely reached, and so are chosen more often. */
 export const RARE_FAILPOINTS: readonly string[] = [
   'index.open',
   'index.sync',
@@ -54,7 +54,7 @@ export const RARE_FAILPOINTS: readonly string[] = [
   'wal.removeFile',
 ];
 
-/** What a store does once in its life. */
+/** Operations that happen only when a data directory is created. */
 export const FIRST_START_FAILPOINTS: readonly string[] = [
   'wal.makeDirectory',
   'meta.write',

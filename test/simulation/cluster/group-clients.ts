@@ -1,4 +1,4 @@
-/** Clients of group coordinators: a register of committed offsets, and members that join, share partitions, poll and commit. */
+/** Group clients: a register of committed offsets, and members that join, poll and commit. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { heartbeatApi } from '../../../src/kafka-protocol/messages/heartbeat.ts';
 import { joinGroupApi } from '../../../src/kafka-protocol/messages/join-group.ts';
@@ -17,15 +17,14 @@ import { RoutedConnection } from './virtual-client.ts';
 const OFFSET_COMMIT_VERSION = 6;
 const STATIC_OFFSET_COMMIT_VERSION = 7;
 const OFFSET_FETCH_VERSION = 5;
-/** Of the writer of a register, now and then. */
+/** An occasional pause of the register's writer. */
 const REST_MS = 1_500;
-/** Of a member that was one too many. */
+/** The pause after GROUP_MAX_SIZE_REACHED. */
 const TOO_LARGE_REST_MS = 500;
 
 interface Membership {
   readonly generation: number;
   readonly memberId: string;
-  /** Of a static member. */
   readonly groupInstanceId: string | null;
 }
 const NO_MEMBER: Membership = { generation: -1, memberId: '', groupInstanceId: null };
@@ -90,7 +89,7 @@ class GroupOffsets {
       this.#processes.giveBack(process);
       return code;
     }
-    // A commit whose leader stepped down may be done all the same.
+    // A commit may succeed although its coordinator stepped down.
     const type = code === undefined || code === ErrorCode.NOT_COORDINATOR ? 'info' : outcomeOfCode(code);
     history.client(process, type, 'commit', value, { error: [reason] });
     if (type !== 'info') this.#processes.giveBack(process);
@@ -98,7 +97,7 @@ class GroupOffsets {
     return code;
   }
 
-  /** The committed offset, -1 if there is none; undefined without an answer. */
+  /** The committed offset, -1 if there is none; undefined without a response. */
   async read({ key, topic, partition }: Key): Promise<number | undefined> {
     const { history, client } = this.#context;
     const connection = await this.#coordinator.get();
@@ -136,7 +135,7 @@ class GroupOffsets {
     return undefined;
   }
 
-  /** What is said beside an offset: tells whether both come from one commit. */
+  /** Offset metadata that shows whether offset and metadata come from the same commit. */
   #noteOf(offset: number): string | null {
     const { commitNoteBytes } = this.#context.plan;
     return commitNoteBytes === 0 ? null : `${offset} `.padEnd(commitNoteBytes, '.');
@@ -147,7 +146,7 @@ class GroupOffsets {
   }
 }
 
-/** The offset of a group as a register: one writer that only grows and rests now and then, and readers that do not wait for one answer before they ask again. */
+/** Uses a committed offset as a register, with one writer that increments it and readers that pipeline requests. */
 export class OffsetRegister extends Actor {
   readonly #key: Key;
   readonly #offsets: GroupOffsets;
@@ -167,7 +166,7 @@ export class OffsetRegister extends Actor {
       await this.pace();
       if (this.#isWriter) {
         await this.#offsets.commit(this.#key, next++);
-        // What was acknowledged last is not hidden by the next one for a while.
+        // Pause, so that the next commit does not mask the loss of this one.
         if (client.options.random.chance(0.05)) await client.sleep(client.options.random.next() * REST_MS);
       } else if (asking.size < QUESTIONS_MAX) {
         const asked: Promise<unknown> = this.#offsets.read(this.#key).then(() => asking.delete(asked));
@@ -179,11 +178,11 @@ export class OffsetRegister extends Actor {
   }
 }
 
-/** Which member has which partition in which generation of a group; two for one partition is a violation. */
+/** Checks that no partition has two owners in one generation. */
 export class GroupAssignments {
   readonly #owners = new Map<string, string>();
 
-  /** Why it is wrong; undefined if it is right. */
+  /** Returns the violation, if any. */
   take(group: string, generation: number, key: Key, memberId: string): string | undefined {
     const id = `${group} ${generation} ${key.key}`;
     const owner = this.#owners.get(id);
@@ -199,7 +198,7 @@ export interface GroupMemberOptions {
   readonly keys: readonly Key[];
   readonly sessionTimeoutMs: number;
   readonly fetchVersion: number;
-  /** Name of a static member, which outlives its process; null for a dynamic one. */
+  /** Null for a dynamic member. */
   readonly instanceId: string | null;
   readonly assignments: GroupAssignments;
   readonly violated: (what: string) => void;
@@ -231,7 +230,7 @@ export class GroupMember extends Actor {
         if (joined === undefined) await client.rest(50);
         else await this.#consume(joined.member, joined.keys);
       } catch {
-        // The connection ended or nobody answered: another coordinator may be there now.
+        // The connection closed or timed out. The coordinator may have moved.
         this.#coordinator.lose();
         await client.rest(50);
       }
@@ -241,7 +240,7 @@ export class GroupMember extends Actor {
     this.#offsets.close();
   }
 
-  /** Undefined if it did not work out this time. */
+  /** Undefined if the attempt failed. */
   async #join(): Promise<{ member: Membership; keys: Key[] } | undefined> {
     const { group, keys, sessionTimeoutMs, instanceId, assignments, violated } = this.#options;
     const connection = await this.#coordinator.get();
@@ -249,7 +248,7 @@ export class GroupMember extends Actor {
     const patienceMs = 4 * sessionTimeoutMs;
     const { memberBytes } = this.context.plan;
     const isTooLarge = memberBytes > 0 && !this.context.truth.takesLargeEntries;
-    // Of a generation that was too large it is told when it joins the next one.
+    // A member learns that a generation was too large when it joins the next one.
     const mayBeTooLarge = isTooLarge || this.#wasTooLarge;
     this.#wasTooLarge = isTooLarge;
     const joined = await connection.request(
@@ -267,7 +266,7 @@ export class GroupMember extends Actor {
       patienceMs,
     );
     if (joined.errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED && mayBeTooLarge) {
-      // A process ends of it, and is started again.
+      // A real consumer exits on this error, and is restarted.
       this.#memberId = '';
       await this.context.client.rest(TOO_LARGE_REST_MS);
       return undefined;
@@ -331,7 +330,7 @@ export class GroupMember extends Actor {
     );
     for (const key of keys) {
       const committed = await this.#offsets.read(key);
-      // Without an answer nobody knows where to begin.
+      // Without a response, the start offset is unknown.
       if (committed === undefined) {
         history.client(
           process,
@@ -394,7 +393,7 @@ export class GroupMember extends Actor {
   }
 
   async #leave(): Promise<void> {
-    // A static member only stops: it, or another process under its name, comes back.
+    // Static members do not send LeaveGroup.
     if (this.#memberId === '' || this.#options.instanceId !== null) return;
     const connection = await this.#coordinator.get();
     const body = { groupId: this.#options.group, memberId: this.#memberId };

@@ -1,4 +1,4 @@
-/** What is done to the bucket, the catalog and their tables while brokers export to them. Counts what took effect. */
+/** Injects faults into the bucket, the catalog and the exported tables. Counts those that took effect. */
 import { TableError } from '../../../src/iceberg/table-error.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type CatalogFaults, HEALTHY_CATALOG } from '../simulated-catalog.ts';
@@ -17,26 +17,26 @@ export interface LakeFaultsOptions {
   readonly lake: SimulatedLake;
   readonly operator: LakeOperator;
   readonly tempo: Tempo;
-  /** Names of those that have records. */
+  /** The tables that have rows. */
   readonly tables: () => readonly string[];
-  /** Of those, the topics that have rejects. */
+  /** The topics that have dead letters. */
   readonly rejecting: () => readonly string[];
-  /** The oldest records of the topic that is trimmed; false if there is nothing to delete. */
+  /** Deletes the oldest records of the trimmed topic. Returns false if there are none. */
   readonly deleteRecords: () => boolean;
   readonly fail: (error: unknown) => void;
   readonly log: (line: string) => void;
 }
 
-/** So that records come meanwhile, and are read. */
+/** Long enough for records to arrive and be read during the outage. */
 const AWAY_MS = 800;
-/** Of the calls that write. */
+/** The share of writes that a fault affects. */
 const SHARES = [0.2, 0.7];
-/** A column is mended before some of the replays. */
+/** The share of replays before which the column is fixed. */
 const MENDS = 0.3;
 
 type Harm = Partial<BucketFaults & CatalogFaults>;
 
-/** What happens for a while, and to whom. */
+/** Temporary faults and their targets. */
 const HARMS = {
   lostBucketAnswers: ['bucket', (random) => ({ lostAnswers: random.pick(SHARES) })],
   failedBucketWrites: ['bucket', (random) => ({ failedWrites: random.pick(SHARES) })],
@@ -72,7 +72,7 @@ export class LakeFaults {
 
   start(): void {
     this.#isActive = true;
-    // Waits for a commit, so that it would seldom come by chance.
+    // Arm this at once: it needs a commit, so it would rarely strike by chance.
     if (this.#faults.includes('commitUnanswered')) this.#inject('commitUnanswered');
     this.#schedule();
   }
@@ -118,7 +118,7 @@ export class LakeFaults {
     }
   }
 
-  /** The next snapshot is committed, and whoever made it can not ask for that for a while. */
+  /** The next snapshot commits without a response, and an outage then keeps the exporter from checking it. */
   #loseCommit(fault: LakeFault): void {
     const { tables, random, catalog } = this.#options.lake;
     tables.loseNextSnapshot(() => {
@@ -132,7 +132,7 @@ export class LakeFaults {
     });
   }
 
-  /** Records that came while the bucket was away. */
+  /** Deletes records that arrived during a bucket outage. */
   #deleteUnexported(fault: LakeFault): void {
     const { time, lake, deleteRecords } = this.#options;
     this.#hurt('bucketUnavailable', AWAY_MS);
@@ -141,7 +141,7 @@ export class LakeFaults {
     });
   }
 
-  /** For a while. Counts if somebody called meanwhile. */
+  /** Applies a temporary fault. It counts only if a call was made meanwhile. */
   #hurt(fault: keyof typeof HARMS, atLeastMs = 0): void {
     const { lake, time, tempo } = this.#options;
     const { random } = lake;
@@ -159,7 +159,7 @@ export class LakeFaults {
     });
   }
 
-  /** True: there were some that could be tried. */
+  /** Returns whether there were dead letters to replay. */
   async #replay(topic: string): Promise<boolean> {
     const { operator, lake } = this.#options;
     if (lake.random.chance(MENDS)) await operator.mend(topic);

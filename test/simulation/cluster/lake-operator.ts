@@ -1,4 +1,4 @@
-/** Somebody who looks after exported tables: asks brokers what `flotilla lake` asks, and gives a table the column that rejected records need. */
+/** An operator who sends the commands of `flotilla lake`, and adds the column that rejected records need. */
 
 import type { Replay, VerifiedPartition } from '../../../src/admin-api/lake.ts';
 import type { Catalog } from '../../../src/iceberg/catalog.ts';
@@ -10,9 +10,9 @@ import { identifierOf } from './lake-plan.ts';
 import { MIXED_FIELD } from './record-value.ts';
 import { RoutedConnection, type VirtualClient } from './virtual-client.ts';
 
-/** What the mixed field was called while it was a number. */
+/** The new name of the mixed field's numeric column. */
 export const FORMER_MIXED_FIELD = `${MIXED_FIELD}_before`;
-/** A replay looks at one file of rejects after the other. */
+/** A replay reads dead-letter files one at a time. */
 const TIMEOUT_MS = 600_000;
 const RETRY_MS = 200;
 
@@ -20,7 +20,6 @@ export class LakeOperator {
   readonly #client: VirtualClient;
   readonly #catalog: Catalog;
   readonly #log: (line: string) => void;
-  /** Records that came into their tables in the end. */
   replayed = 0;
 
   constructor(client: VirtualClient, { catalog, log }: { catalog: Catalog; log: (line: string) => void }) {
@@ -29,14 +28,14 @@ export class LakeOperator {
     this.#log = log;
   }
 
-  /** Undefined: it was refused, or nobody answers. */
+  /** Undefined if the request was rejected or got no response. */
   async replay(topic: string): Promise<Replay | undefined> {
     const result = await this.#ask<Replay>('replay', topic);
     this.replayed += result?.replayed ?? 0;
     return result;
   }
 
-  /** Everything that fits is in the table then. */
+  /** Retries until every record that fits is in the table. */
   async replayAll(topic: string): Promise<void> {
     await this.#insist(async () => {
       await this.mend(topic);
@@ -51,7 +50,7 @@ export class LakeOperator {
     return partitions;
   }
 
-  /** Whatever the mixed field is, it fits: the column of numbers gets another name, and one of strings takes its place. */
+  /** Renames the numeric column and adds a string column, so that every value of the mixed field fits. */
   async mend(topic: string): Promise<void> {
     const table = await this.#catalog.load(identifierOf(topic), 'refs');
     if (table === undefined) return;

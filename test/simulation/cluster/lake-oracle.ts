@@ -1,4 +1,4 @@
-/** Knows what must be in the tables of a simulated cluster: each record of the exported topics once, as it is in the topic, unless the table itself says that it was lost. */
+/** Checks that each exported record is in its table once and unchanged, unless the table reports it as lost. */
 import type { TopicImage } from '../../../src/broker/cluster/metadata-image.ts';
 import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
 import { currentSchema, type TableMetadata } from '../../../src/iceberg/table-metadata.ts';
@@ -19,7 +19,7 @@ import { WatchedTable } from './watched-table.ts';
 
 type Image = MetadataStateMachine['image'];
 
-/** A partition of one life of a topic, and which of its records were found in the tables. */
+/** A partition of one incarnation of a topic, and the offsets that were found in the tables. */
 interface Partition {
   readonly records: ReadonlyMap<number, LogRecord>;
   readonly found: Set<number>;
@@ -34,7 +34,7 @@ interface Life {
 export interface Comparison {
   /** Records of this topic may be deleted before they are exported. */
   readonly mayLose: (topic: string) => boolean;
-  /** Only what can never fit may be among the rejects. */
+  /** The dead-letter table may only hold records that can never fit. */
   readonly areReplayed: boolean;
   /** Compaction may have removed the record while its topic was not exported. */
   readonly mayBeCompacted: (groupId: number, offset: number) => boolean;
@@ -45,7 +45,7 @@ export class LakeOracle {
   readonly #lake: SimulatedLake;
   /** By name. */
   readonly #tables = new Map<string, WatchedTable>();
-  /** Groups of the partitions of all lives of a topic, by its name and id. */
+  /** The Raft groups of each incarnation of a topic, by topic name and id. */
   readonly #lives = new Map<string, Map<string, readonly number[]>>();
   #image: Image | undefined;
 
@@ -53,12 +53,12 @@ export class LakeOracle {
     this.#lake = lake;
   }
 
-  /** A table is like this from now on. Throws a {@link Violation} if it must not be. */
+  /** Checks a table's new metadata. Throws a {@link Violation}. */
   changed(table: string, metadata: TableMetadata): void {
     this.#tableOf(table).changed(metadata);
   }
 
-  /** Takes down which topics there are. */
+  /** Records the current topics. */
   look(image: Image | undefined): void {
     if (image === undefined || image === this.#image) return;
     this.#image = image;
@@ -72,17 +72,17 @@ export class LakeOracle {
     }
   }
 
-  /** Those that have records. */
+  /** The tables that have rows. */
   tables(): string[] {
     return [...this.#tables.values()].filter(({ appends }) => appends > 0).map(({ name }) => name);
   }
 
-  /** Topics of which some records did not fit. */
+  /** The topics that have dead letters. */
   rejecting(): string[] {
     return [...this.#lives.keys()].filter((name) => (this.#tables.get(rejectsOf(name))?.rows ?? 0) > 0);
   }
 
-  /** Topics of which something is exported. */
+  /** The topics that have a watermark. */
   exported(image: Image): string[] {
     const isThere = ({ name, topicId }: TopicImage) => this.#tables.get(name)?.watermarkOf(topicId) !== undefined;
     return [...exportedTopics(image)].filter(isThere).map(({ name }) => name);
@@ -95,7 +95,7 @@ export class LakeOracle {
       const watermark = this.#tables.get(name)?.watermarkOf(topicId);
       for (const { partition, groupId } of topic.partitions) {
         const end = this.applied.endOf(groupId);
-        // Who has nothing to export writes no watermark either.
+        // An exporter with nothing to export writes no watermark.
         const next = watermark === undefined ? startOf(groupId) : (watermark.next.get(partition)?.offset ?? 0);
         if (next !== end) return `table ${name} is at ${next} of partition ${partition}, which ends at ${end}`;
       }
@@ -140,7 +140,7 @@ export class LakeOracle {
         })),
       }),
     );
-    // The last one first: a record that is in two of them counts for that.
+    // Put the current incarnation first, so that a row that matches two counts for it.
     lives.sort((some, other) => Number(other.topicId === topicId) - Number(some.topicId === topicId));
     const { mode } = this.#lake.plan;
     for await (const row of this.#rowsOf(name, mode)) find(lives, row, { table: name, mode });
@@ -171,7 +171,7 @@ export class LakeOracle {
     const own = new Set(
       table === rejectsOf(table) ? fields.map(({ name }) => name) : initialColumns(mode).map(({ name }) => name),
     );
-    // The simulated engine that merges files of ours writes them as we do.
+    // The simulated engine writes merged files in our format.
     for await (const { path, content } of ownFiles(catalog, identifierOf(table))) {
       checkColumns(path, content, { names, own });
       yield* content.rows();
@@ -199,7 +199,7 @@ function checkColumns(
   if (stranger !== undefined) throw new Violation(`${path} has a column ${stranger.name} that its table does not know`);
 }
 
-/** The record that a row is, which is taken down as found. */
+/** Returns the record that matches a row, and marks it as found. */
 function find(
   lives: readonly Life[],
   row: Row,
@@ -218,7 +218,7 @@ function find(
   return partition.records.get(offset)!;
 }
 
-/** No object, or one whose field has another type than the column. */
+/** The value is not an object, or a field's type differs from its column's. */
 function mayBeRejected({ value }: LogRecord, mode: TableMode): boolean {
   const fields = fieldsOf(value);
   return mode === 'json' && (fields === undefined || typeof fields[MIXED_FIELD] === 'string');
@@ -230,10 +230,10 @@ function checkNothingLost(name: string, { partitions }: Life, watermark: ExportW
       ? partitions.some(({ records }) => records.size > 0)
       : watermark.lost.length > 0 || [...watermark.first.values()].some((first) => first > 0);
   if (!isLate) return;
-  throw new Violation(`Records were deleted before they were in table ${name}, and nothing made that necessary`);
+  throw new Violation(`Records were needlessly deleted before their export to table ${name}`);
 }
 
-/** What the watermark passed is there, unless it says that it was lost. Of a topic that is deleted, the rest is not. */
+/** Records below the watermark must be in the table or reported as lost. A deleted topic's later ones are absent. */
 function checkFound(
   name: string,
   { partitions }: Life,

@@ -1,10 +1,10 @@
-/** What a seed decides about the lake of its cluster, if it has one: where tables are, which topics go there and how, and what happens to the bucket. */
+/** The Iceberg export that a seed draws: catalog, topics, mode and faults. */
 import type { TableIdentifier } from '../../../src/iceberg/catalog.ts';
 import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
 import { WATERMARK_PREFIX } from '../../../src/modules/lake/export/export-watermark.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
-/** Of the bucket, and of people who maintain its tables. */
+/** Bucket faults, and table maintenance by other engines. */
 const BUCKET_LAKE_FAULTS = [
   'lostBucketAnswers',
   'failedBucketWrites',
@@ -17,9 +17,7 @@ const BUCKET_LAKE_FAULTS = [
   'rewriteTable',
   'deleteUnexported',
 ] as const;
-/** Of those who care for what does not fit its table. */
 const REPLAYS = ['replayRejects'] as const;
-/** Of a catalog. */
 const CATALOG_FAULTS = [
   'catalogUnavailable',
   'catalogDenied',
@@ -41,26 +39,24 @@ export function isLakeFault(fault: string): fault is LakeFault {
 
 export interface LakePlan {
   readonly seed: number;
-  /** Whether tables have a column for each field of a value, and another table for what does not fit. */
+  /** `json` has a column for each field, and a dead-letter table. */
   readonly mode: TableMode;
-  /** Tables are kept by a REST catalog, or by the files in the bucket alone. */
+  /** A REST catalog. Otherwise the tables exist only as files in the bucket. */
   readonly hasCatalog: boolean;
-  /** Of the brokers. */
+  /** Broker properties. */
   readonly properties: Readonly<Record<string, string>>;
-  /** Of the topics that are exported. */
   readonly topicConfigs: Readonly<Record<string, string>>;
-  /** Of a call, both ways, at most. */
+  /** The maximum round trip of a call. */
   readonly latencyMs: number;
   readonly faultEveryMs: number;
-  /** Somebody made the tables before there were topics; the columns have other ids than in tables that brokers make. */
+  /** The tables exist before the topics, with other column ids than brokers would assign. */
   readonly hasOlderTables: boolean;
-  /** In the end all that fits by then is taken in. */
+  /** The run ends with a replay of the dead letters. */
   readonly endsReplayed: boolean;
-  /** In the end brokers compare their tables with what they exported. */
+  /** The run ends with brokers verifying their tables. */
   readonly endsVerified: boolean;
 }
 
-/** Where tables have their watermark. */
 export const WATERMARK_PLACE = { prefix: WATERMARK_PREFIX, tag: 'flotilla' } as const;
 export const WAREHOUSE = { bucket: 'simulated', folder: 'lake', namespace: 'kafka' } as const;
 
@@ -68,14 +64,14 @@ export function identifierOf(name: string): TableIdentifier {
   return { namespace: [WAREHOUSE.namespace], name };
 }
 
-/** The table beside that of a topic, for records that do not fit; also its own. */
+/** The name of the dead-letter table. A dead-letter table maps to itself. */
 export function rejectsOf(name: string): string {
   return name.endsWith('__rejects') ? name : `${name}__rejects`;
 }
 
-/** Which seeds have one: nearly a quarter, and none of those that found something before there were lakes. */
+/** Selects nearly a quarter of the seeds. The range avoids the regression seeds that need a plan without export. */
 const LAKES = { from: 0.395, to: 0.625 };
-/** The smallest limit of bytes that wait for the lake that a run never reaches. */
+/** A retention hold limit that no run reaches. */
 export const ROOMY_HOLD_BYTES = 2 ** 30;
 
 export function drawLake(random: SeededRandom): { readonly lake: LakePlan; readonly faults: LakeFault[] } | undefined {
@@ -111,7 +107,7 @@ export function drawLake(random: SeededRandom): { readonly lake: LakePlan; reado
     hasCatalog,
     properties: { ...place, ...plan.properties },
     topicConfigs: { ...plan.topicConfigs, ...(mode === 'raw' ? {} : { 'iceberg.mode': mode }) },
-    // Where a table takes its columns from the records, nearly all of them fit.
+    // A table with inferred columns rejects almost no records.
     hasOlderTables: plan.hasOlderTables || endsReplayed || (mode === 'json' && random.chance(0.5)),
     endsReplayed,
     endsVerified: random.chance(0.5),

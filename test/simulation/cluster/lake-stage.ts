@@ -1,4 +1,4 @@
-/** The lake of a simulated cluster with all that belongs to it: what happens to it, who looks after it, and who knows what must be in its tables. */
+/** The Iceberg export of a simulated cluster, with its faults, operator and oracle. */
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import type { TableMetadata } from '../../../src/iceberg/table-metadata.ts';
 import { groupId } from '../../../src/std/brands.ts';
@@ -25,7 +25,7 @@ export interface LakeStageOptions {
   readonly plan: ClusterPlan;
   readonly clients: SimulatedClientNetwork;
   readonly tempo: Tempo;
-  /** The oldest records of the topic that is trimmed; false if there is nothing to delete. */
+  /** Deletes the oldest records of the trimmed topic. Returns false if there are none. */
   readonly deleteRecords: () => boolean;
   readonly fail: (error: unknown) => void;
   readonly log: (line: string) => void;
@@ -76,7 +76,7 @@ export class LakeStage {
     return this.oracle.missing(image, (group) => Math.max(...nodes.map((node) => logStartOf(node, group))));
   }
 
-  /** Once nothing is missing: what was rejected is tried again, or not. */
+  /** Replays the dead letters if the plan says so. Call once everything is exported. */
   async tidyUp(nodes: readonly SimulatedNode[]): Promise<void> {
     if (!this.#plan.endsReplayed) return;
     // A topic that stayed deleted has no exporter to ask.
@@ -84,7 +84,7 @@ export class LakeStage {
     await Promise.all(names.map((name) => this.#operator.replayAll(name)));
   }
 
-  /** Compares tables and topics record by record. `mayLose`: something made it necessary to delete records of `topic` early. */
+  /** Compares tables and topics record by record. `mayLose`: records of `topic` may have been deleted unexported. */
   async compare(
     nodes: readonly SimulatedNode[],
     { topic, mayLose }: { topic: string; mayLose: boolean },
@@ -99,7 +99,7 @@ export class LakeStage {
     });
   }
 
-  /** Brokers find what we find. */
+  /** The brokers' own verification must agree with the oracle. */
   async verify(nodes: readonly SimulatedNode[]): Promise<void> {
     if (!this.#plan.endsVerified) return;
     await Promise.all(

@@ -1,22 +1,22 @@
-/** Who keeps the tables of a simulated lake: a catalog, or nobody but the files in its bucket. */
+/** The simulated Iceberg tables, in a REST catalog or only in the bucket. */
 import type { Catalog } from '../../../src/iceberg/catalog.ts';
 import type { TableMetadata } from '../../../src/iceberg/table-metadata.ts';
 import type { TablePlace } from '../../../src/modules/lake/topic-exports.ts';
 import type { SimulatedMachineTime } from '../simulated-clock.ts';
 import type { Coverage } from './coverage.ts';
 
-/** Called with each state that a table gets, at that moment. */
+/** Called synchronously for each new table state. */
 export type TableChanged = (name: string, metadata: TableMetadata) => void;
 
 export interface LakeTables {
-  /** What became of commits. */
+  /** Counts commit outcomes. */
   readonly coverage: Coverage;
-  /** As the exports of a process reach them. */
+  /** Access for a broker process. */
   connect(machine: SimulatedMachineTime): TablePlace;
-  /** As another engine reaches them, that never ends. */
+  /** Access for another engine, which never crashes. */
   shared(): Catalog;
-  /** As somebody sees them to whom nothing happens. */
+  /** Access without latency or faults. */
   direct(): Catalog;
-  /** The next snapshot is committed, and who made it gets no answer. `lost` is called right after that; undefined: none is lost. */
+  /** Drops the response to the next snapshot commit, then calls `lost`. Undefined cancels this. */
   loseNextSnapshot(lost: (() => void) | undefined): void;
 }

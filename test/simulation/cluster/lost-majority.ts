@@ -9,7 +9,7 @@ import { findingsOf, recover } from './recovery-operator.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { VirtualClient } from './virtual-client.ts';
 
-/** Of the seeds that end with three or more undamaged brokers. */
+/** The share among seeds that end with three or more undamaged brokers. */
 const SHARE = 0.2;
 /** Longer than a broker takes to notice that another one is gone. */
 const NOTICE_MS = 3_000;

@@ -1,7 +1,4 @@
-/**
- * What a broker may hold for others: within its limits while everything goes on, and nothing for anybody once all is quiet. What is taken and not given back would stop a broker after weeks, when
- * nobody looks.
- */
+/** Checks that a broker's memory pools stay within their limits under load, and do not leak. */
 import type { RaftDriver } from '../../../src/raft/driver/raft-driver.ts';
 import type { MemoryPool, MemoryPoolName } from '../../../src/std/memory-pool.ts';
 import { CHURNED_MEMBERS_MAX, type ClusterPlan } from './cluster-plan.ts';
@@ -11,39 +8,38 @@ export interface MemoryFacts {
   readonly pools: readonly MemoryPool[];
   readonly driver: RaftDriver;
   readonly entryBytesMax: number;
-  /** Most connections of clients that were open at a time, and the largest piece of bytes that any of them brought. */
+  /** The peak number of client connections, and the largest chunk that one delivered. */
   readonly connectionsPeak: number;
   readonly chunkBytesPeak: number;
   readonly bufferedResponseBytesMax: number;
 }
 
-/** Behind its pages that wait for the disk ({@link TailCache}). */
+/** The factor by which unwritten pages may exceed the limit of the {@link TailCache}. */
 const TAIL_OVERFULL = 4;
-/** Behind its limit the WAL may grow to twice that, while segments are released more slowly than they fill. */
+/** The WAL may grow to twice its limit while segments fill faster than they are released. */
 const WAL_GROWTH = 2;
 const SEGMENTS_UNDER_WAY = 4;
-/** A page of the tail is at most a quarter larger than what it is for, and as small as this. */
+/** The smallest tail page. Larger ones exceed their content by at most a quarter. */
 const PAGE_BYTES_MIN = 4 * 1024;
-/** Size of an entry beside its payload, as the WAL's cache counts. */
+/** The overhead per entry in the WAL's cache. */
 const ENTRY_BYTES = 250;
 
-/** Most records of a batch, and what each has beside its value. */
 const BATCH_RECORDS_MAX = 4;
 const RECORD_OVERHEAD_BYTES = 100;
-/** Batches go into one entry until it has so much. */
+/** Batches are merged into one entry up to this size. */
 const ENTRY_BYTES_MAX = 1024 * 1024;
 
-/** Of all that clients send by this plan; a quarter of a segment at least. */
+/** The largest entry that the plan's clients can cause, and at least a quarter of a segment. */
 export function largestEntryBytes(plan: ClusterPlan): number {
   const batchBytes = BATCH_RECORDS_MAX * (Math.max(plan.largeRecordBytes, plan.recordBytesMax) + RECORD_OVERHEAD_BYTES);
-  // What a producer sends again arrives at once, and becomes one entry.
+  // Retried batches arrive together, and become one entry.
   const repeatedBytes = Math.min(IN_FLIGHT_MAX * batchBytes, ENTRY_BYTES_MAX);
   const members = plan.groupMembers > 0 && plan.faults.includes('groupChurn') ? CHURNED_MEMBERS_MAX : plan.groupMembers;
   const groupBytes = 2 * members * plan.memberBytes;
   return Math.max(plan.overrides['wal.segment.bytes']! / 4, batchBytes, repeatedBytes, groupBytes);
 }
 
-/** What is held beyond its limit, and beyond what may be under way when the limit is met; undefined if nothing is. */
+/** Describes a pool that exceeds its limit plus the allowance for work in flight, if there is one. */
 export function beyondLimits(facts: MemoryFacts): string | undefined {
   const { pools, driver, entryBytesMax, connectionsPeak, chunkBytesPeak, bufferedResponseBytesMax } = facts;
   const { config, storage } = driver;
@@ -52,7 +48,7 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
   const message = Math.max(config.appendMessageBytes, entryBytesMax);
   const walBytesMax = WAL_GROWTH * stats.bytesLimit + SEGMENTS_UNDER_WAY * 4 * entryBytesMax;
   const beyond: Record<MemoryPoolName, number> = {
-    // Who holds nothing may always read one piece.
+    // A connection that holds nothing may always read one chunk.
     requests: connectionsPeak * chunkBytesPeak,
     responses: connectionsPeak * (bufferedResponseBytesMax + message),
     // One more call of a gateway is accepted below the limit.
@@ -60,7 +56,7 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
     // One proposal is always allowed.
     proposed: entryBytesMax,
     received: message,
-    // A follower applies whatever is committed: then its pages are bounded by what no checkpoint covers, that is by the WAL.
+    // A follower applies all committed entries, so only the size of the WAL bounds its pages.
     tail: (TAIL_OVERFULL - 1) * limitOf('tail') + walBytesMax + driver.replicas.size * PAGE_BYTES_MIN,
     entries: 2 * (limitOf('proposed') + limitOf('received') + message) + ENTRY_BYTES * 4_096,
     // One batch is always fetched, and always read for an object.
@@ -79,7 +75,7 @@ export function beyondLimits(facts: MemoryFacts): string | undefined {
   return undefined;
 }
 
-/** Nobody asks for anything any more: is this as it should be then? */
+/** Whether the pool's usage is acceptable for an idle broker. */
 export function isAtRest({ name, usedBytes, limitBytes }: MemoryPool): boolean {
   switch (name) {
     case 'requests':

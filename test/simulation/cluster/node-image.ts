@@ -1,4 +1,4 @@
-/** What a broker of a simulated cluster knows of the cluster. */
+/** The metadata image of a simulated broker. */
 import { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import type { SimulatedNode } from './simulated-node.ts';
@@ -9,7 +9,7 @@ export function imageOf(node: SimulatedNode): MetadataStateMachine['image'] | un
   return machine instanceof MetadataStateMachine ? machine.image : undefined;
 }
 
-/** Of several brokers, what the one knows that is furthest: others may not have heard yet that a topic is another one now. */
+/** The newest image among the brokers. Others may not know yet that a topic was recreated. */
 export function newestImage(nodes: readonly SimulatedNode[]): MetadataStateMachine['image'] | undefined {
   const images = nodes.map(imageOf).filter((image) => image !== undefined);
   return images.reduce<MetadataStateMachine['image'] | undefined>(

@@ -13,10 +13,10 @@ import { type Key, ProcessPool } from './simulated-history.ts';
 import { RoutedConnection } from './virtual-client.ts';
 
 const LIST_OFFSETS_VERSION = 5;
-/** From here on a fetch says which leader it means. */
+/** The first Fetch version with a leader epoch. */
 const EPOCHS_VERSION = 9;
 const END = -1;
-/** Asked and not answered yet. */
+/** The maximum number of requests in flight. */
 export const QUESTIONS_MAX = 10;
 const BY_TOPIC_ID_VERSION = 13;
 export const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
@@ -57,7 +57,7 @@ export class Poller {
     }
     const leaderEpoch = client.leaderEpochOf(topic, partition);
     if (leaderEpoch < this.#leaderEpoch) {
-      // As Java's client, and unlike those that know no epochs: who names an earlier leader is behind.
+      // Like the Java client, ignore metadata with an older leader epoch.
       this.#leader.lose();
       await client.rest(20);
       return false;
@@ -113,7 +113,7 @@ export class Poller {
       this.position = (read.records.at(-1)?.[0] ?? this.position - 1) + 1;
       history.client(process, 'ok', 'poll', [['poll', { [key]: read.records }]], {
         ...this.#attributes,
-        // Without an epoch a leader answers that does not know yet that there is another one, and knows less.
+        // Without an epoch, a deposed leader may respond with a stale high watermark.
         ...(knowsEpochs ? { highWatermarks: { [key]: highWatermark } } : {}),
       });
       return true;
@@ -175,7 +175,10 @@ export class Follower extends Actor {
   }
 }
 
-/** Asks for the ends of partitions: linearizable reads. Does not wait for one answer before it asks again: what a broker finds in its socket after a pause must be answered as of now. */
+/**
+ * Tests that ListOffsets is linearizable. Requests are pipelined, so that a paused broker finds some in its socket when
+ * it resumes, and must not answer them from stale state.
+ */
 export class EndAsker extends Actor {
   readonly #keys: readonly Key[];
   readonly #leaders = new Map<number, RoutedConnection>();
@@ -204,7 +207,7 @@ export class EndAsker extends Actor {
     for (const leader of this.#leaders.values()) leader.close();
   }
 
-  /** Undefined without an answer. */
+  /** Undefined without a response. */
   async endOf({ key, topic, partition }: Key): Promise<number | undefined> {
     const { history, client } = this.context;
     let leader = this.#leaders.get(key);

@@ -72,7 +72,7 @@ export class PlainSender extends Actor {
       const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!;
       if (errorCode === ErrorCode.MESSAGE_TOO_LARGE && records.length <= takenBytesMax) {
         client.options.broken(
-          new Violation(`A batch of ${records.length} bytes is too large, up to ${takenBytesMax} are taken`),
+          new Violation(`A batch of ${records.length} bytes was rejected, but the limit is ${takenBytesMax}`),
         );
       }
       if (errorCode === ErrorCode.NONE) {

@@ -1,10 +1,10 @@
-/** What a plan is cut down to, on the command line or by shrinking: the same seed with less going on. Another run than the whole plan's, and as repeatable. */
+/** Limits on a plan, from the command line or from shrinking. They give a different but equally repeatable run. */
 import type { ClusterPlan } from './cluster-plan.ts';
 
 export interface PlanLimits {
   /** Only these of the faults that the seed drew. */
   readonly faults?: readonly string[];
-  /** Length of the dense part, and of the calm stretch. */
+  /** The lengths of the busy and the calm period. */
   readonly chaosMs?: number;
   readonly calmMs?: number;
   readonly topics?: number;

@@ -1,4 +1,4 @@
-/** What an operator asks for in the middle of it all: partitions on other brokers, or in another order of preference, and brokers that shall hold nothing, or may do so again. */
+/** Random reassignments, changes of the preferred leader, and draining or undraining of brokers. */
 import { encodeMetadataCommand } from '../../../src/broker/cluster/metadata-command.ts';
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { LEVEL } from '../../../src/std/feature-level.ts';
@@ -8,7 +8,7 @@ import type { SimulatedNode } from './simulated-node.ts';
 
 const DRAINS = 0.3;
 
-/** Gives a partition another target through whoever leads the metadata group. False if nobody does, or nothing can be moved. */
+/** Proposes a reassignment at the controller. Returns false if there is no controller or nothing to move. */
 export function reassign(nodes: readonly SimulatedNode[], random: SeededRandom, log: (line: string) => void): boolean {
   const controller = nodes.find(({ driver }) => driver?.get(METADATA_GROUP_ID)?.role === 'leader');
   const image = controller === undefined ? undefined : imageOf(controller);
@@ -17,7 +17,7 @@ export function reassign(nodes: readonly SimulatedNode[], random: SeededRandom, 
   if (image.featureLevel >= LEVEL.reassignment && random.chance(DRAINS)) {
     const brokerId = random.pick([...image.brokers.keys()]);
     const isDrained = !image.drained.has(brokerId);
-    log(`broker ${brokerId} shall hold ${isDrained ? 'nothing' : 'partitions again'}`);
+    log(`broker ${brokerId} is ${isDrained ? 'drained' : 'undrained'}`);
     group.propose(
       encodeMetadataCommand({ kind: 'drainBroker', brokerId, isDrained }, image.featureLevel),
       () => undefined,
@@ -28,10 +28,10 @@ export function reassign(nodes: readonly SimulatedNode[], random: SeededRandom, 
   const placement = random.pick(topic.partitions);
   const held = placement.replicas.map(({ brokerId }) => brokerId);
   const others = [...image.brokers.keys()].filter((brokerId) => !held.includes(brokerId));
-  // One that was moved away comes back often: to a broker that is not rid of what it had.
+  // A partition often returns to a broker that has not deleted its old replica yet.
   const target = random.shuffle(held);
   if (others.length > 0) target[random.below(target.length)] = random.pick(others);
-  log(`${topic.name}/${placement.partition} shall move from ${held} to ${target}`);
+  log(`reassign ${topic.name}/${placement.partition} from ${held} to ${target}`);
   const partitions = [
     { topicId: topic.topicId, partition: placement.partition, version: placement.version, brokerIds: target },
   ];

@@ -1,4 +1,4 @@
-/** How large the next record is: now and then near the size that the plan calls large. */
+/** Draws a record size, occasionally near the plan's `largeRecordBytes`. */
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 const LARGE = 0.03;

@@ -1,4 +1,4 @@
-/** What the records of a simulated topic say: a number, as text, or in topics that become tables with a column for each field mostly as an object. */
+/** Record values encode a number: as text, or mostly as an object if the topic is exported in JSON mode. */
 import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { decodeValue, encodeValue } from '../../chaos/clients/keys.ts';

@@ -38,7 +38,7 @@ export async function endOrphanedTransactions(client: VirtualClient): Promise<nu
   }
 }
 
-/** What one broker says is wrong; nothing if it does not answer. */
+/** One broker's findings. Empty if it does not respond. */
 export async function findingsOf(client: VirtualClient, port: number): Promise<readonly Finding[]> {
   const connection = await client.connect(port);
   const request = { command: 'problems', options: Buffer.from('{}') };

@@ -1,4 +1,4 @@
-/** Restores the backup of a simulated cluster, as it was at some moment, into another cluster, and compares that record by record. */
+/** Restores a copy of a simulated backup into another cluster, and compares it record by record. */
 
 import type { MetadataImage } from '../../../src/broker/cluster/metadata-image.ts';
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
@@ -52,8 +52,8 @@ export async function checkRestored(
     return isAnswered && (refusal !== undefined || isDone(answer!.result)) ? true : undefined;
   };
   let refusal: string | undefined;
-  await cluster.retry(start, STEP_MS, 'A backup is not taken over');
-  if (refusal !== undefined) throw new Violation(`A backup can not be restored: ${refusal}`);
+  await cluster.retry(start, STEP_MS, 'A restore does not start');
+  if (refusal !== undefined) throw new Violation(`A backup cannot be restored: ${refusal}`);
   const isComplete = (): boolean => nodes.every((node) => imageOf(node)?.restored?.isComplete === true);
   await cluster.until(isComplete, STEP_MS, 'A restore does not end');
   const { restored } = imageOf(nodes[0]!)!;
@@ -71,7 +71,7 @@ export async function checkRestored(
         .stateMachine as PartitionStateMachine;
       return { start: log.startOffset, end: log.endOffset };
     };
-    await cluster.settle(combined.checkCopy(client, COMBINED, rangeOf), STEP_MS, 'A restored topic can not be read');
+    await cluster.settle(combined.checkCopy(client, COMBINED, rangeOf), STEP_MS, 'A restored topic cannot be read');
   }
   return compared;
 }
@@ -95,7 +95,7 @@ async function compare(
       if (node.driver!.get(groupId) === undefined) continue;
       compared++;
       const read = contentOf(node.driver!, groupId);
-      const { state, batches } = await cluster.settle(read, STEP_MS, 'A restored replica can not be read');
+      const { state, batches } = await cluster.settle(read, STEP_MS, 'A restored replica cannot be read');
       const { logStartOffset, logEndOffset, compaction } = decodePartitionState(state);
       const row = rows.get(`${topicId}-${partition}`) ?? rowOfSource(image, { topicId, partition }, objectOf);
       const all = row === undefined || isInternal ? [] : restoredExtents(row);
@@ -111,7 +111,7 @@ async function compare(
       }
       // It is compacted again, and checked key by key.
       if (compaction.to > 0) continue;
-      // What is below the log start may be gone from the first extent on.
+      // Records below the log start may be missing, so compare only the suffix.
       if (
         !Buffer.concat(bytes)
           .subarray(-batches.length || Number.POSITIVE_INFINITY)
@@ -124,7 +124,7 @@ async function compare(
   return compared;
 }
 
-/** Of a topic that was being restored itself when the point was made. */
+/** The source row of a topic that was itself being restored at the recovery point. */
 function rowOfSource(
   { restoredTopics }: MetadataImage,
   { topicId, partition }: PartitionId,

@@ -1,6 +1,6 @@
 /**
- * An administrator who gives a guest a right and takes it away, and the guest, who tries: a revocation that was answered holds on every broker that the asked one was linked with, and on every one that started
- * since. A broker that knows the ACLs keeps to them.
+ * Grants and revokes a guest's permission, while the guest tries to use it. An acknowledged revocation must hold on
+ * every broker that was linked to the responding one, or has started since.
  */
 
 import type { Connection } from '../../../src/client/connection.ts';
@@ -25,9 +25,9 @@ const PERMISSION = { deny: 2, allow: 3 } as const;
 
 type Permission = keyof typeof PERMISSION;
 
-/** What was given and taken back; `deny`: by another ACL, which outweighs it. */
+/** A permission, revoked by removing its ACL or by adding a deny ACL. */
 interface Grant {
-  /** Of a topic, which need not exist. */
+  /** The topic need not exist. */
   readonly name: string;
   readonly takenBackBy: 'removal' | 'deny';
   isTakenBack: boolean;
@@ -36,9 +36,9 @@ interface Grant {
 export class RevocationWatch extends Actor {
   readonly #nodes: readonly SimulatedNode[];
   readonly #guest: VirtualClient;
-  /** How often each broker lost or found another one. */
+  /** How often each broker's link to each peer went down or up. */
   readonly #flaps = new WeakMap<RaftDriver, Map<number, number>>();
-  /** Starts of each node when the last change was answered. */
+  /** Each node's start count when the last change was acknowledged. */
   #startsThen: readonly number[] = [];
   #nextName = 0;
 
@@ -57,7 +57,7 @@ export class RevocationWatch extends Actor {
         takenBackBy: random.pick(['removal', 'deny']),
         isTakenBack: false,
       };
-      // An attempt without an answer may still take effect later: then nobody knows what to expect of that name.
+      // An attempt without a response may take effect later, so its topic cannot be checked.
       if (await this.#change(grant, (connection) => this.#add(connection, grant.name, 'allow'))) {
         await this.#tryAtSome(grant);
         while (this.isRunning && !(await this.#takeBack(grant))) await this.context.client.rest(RETRY_MS);
@@ -68,7 +68,7 @@ export class RevocationWatch extends Actor {
     this.#guest.close();
   }
 
-  /** Can be repeated: it is never given again. */
+  /** Safe to retry, because a permission is never granted again. */
   #takeBack(grant: Grant): Promise<boolean> {
     const { name, takenBackBy } = grant;
     return this.#change({ ...grant, isTakenBack: true }, (connection) =>
@@ -79,7 +79,7 @@ export class RevocationWatch extends Actor {
     });
   }
 
-  /** Asks any broker. Once it has answered, every broker that was there all the time knows what comes `after`. */
+  /** Sends a change to any broker. After the response, every broker that stayed linked must have the state `after`. */
   async #change(after: Grant, ask: (connection: Connection) => Promise<number>): Promise<boolean> {
     const { client } = this.context;
     const node = client.options.random.pick(this.#nodes);
@@ -92,7 +92,7 @@ export class RevocationWatch extends Actor {
     for (const other of linked()) {
       if (this.#knows(other, after) !== false) continue;
       throw new Violation(
-        `Broker ${node.brokerId} answers a change of ACLs that broker ${other.brokerId}, which is there, does not know`,
+        `Broker ${node.brokerId} acknowledged an ACL change that the linked broker ${other.brokerId} lacks`,
       );
     }
     return true;
@@ -112,7 +112,7 @@ export class RevocationWatch extends Actor {
     return filterResults[0]!.errorCode;
   }
 
-  /** Gives, later, the nodes that were never away from this one in between. */
+  /** Returns a function that lists the nodes that have stayed linked to this one since the call. */
   #linkedWith(node: SimulatedNode): () => SimulatedNode[] {
     const { driver, starts } = node;
     if (driver === undefined) return () => [];
@@ -150,7 +150,7 @@ export class RevocationWatch extends Actor {
     for (let left = TRIES; left > 0 && this.isRunning; left--) await this.#tryAt(random.pick(this.#nodes), grant);
   }
 
-  /** What the guest is told by a broker that must know. */
+  /** Checks the response to the guest from a broker that must know the change. */
   async #tryAt(node: SimulatedNode, grant: Grant): Promise<void> {
     const isNew = node.starts > this.#startsThen[this.#nodes.indexOf(node)]!;
     const { starts } = node;

@@ -1,4 +1,4 @@
-/** An idempotent producer that leaves gaps in its sequence: what it sends behind a gap must be refused once the partition knows it, and must never be in the log. */
+/** An idempotent producer that skips sequences. A partition that knows it must reject every batch after a gap. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
@@ -38,7 +38,7 @@ export class RogueSender extends Actor {
       if (hasGap && code === ErrorCode.NONE) {
         throw new Violation(`A batch of key ${this.#options.key.key} with a gap before it was accepted`);
       }
-      // Only of what is certainly the last batch it is known what follows.
+      // After an uncertain outcome, the next sequence is unknown.
       if (code !== ErrorCode.NONE && code !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) this.#identity = undefined;
     }
     this.#leader.close();
@@ -57,7 +57,7 @@ export class RogueSender extends Actor {
     return true;
   }
 
-  /** The error code; undefined without an answer. */
+  /** The error code; undefined without a response. */
   async #send(hasGap: boolean): Promise<number | undefined> {
     const connection = await this.#leader.get();
     if (connection === undefined) return undefined;

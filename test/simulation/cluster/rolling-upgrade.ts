@@ -1,4 +1,7 @@
-/** An operator who brings a newer version to a cluster, broker by broker, goes back now and then, and raises the feature level once all have it; earlier, too, which must be refused. */
+/**
+ * Upgrades one broker at a time, with occasional rollbacks, and then raises the feature level. It also tries to raise
+ * the level too early, which must be rejected.
+ */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { updateFeaturesApi } from '../../../src/kafka-protocol/messages/update-features.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
@@ -16,13 +19,13 @@ export class RollingUpgrade {
   readonly #options: ClusterFaultsOptions;
   readonly #restart: (node: SimulatedNode, gracefully: boolean) => void;
   readonly #raised: () => void;
-  /** What all brokers know before it begins. */
+  /** The highest level of the old version. */
   #olderLevel = HIGHEST_FEATURE_LEVEL;
   #isUnderWay = false;
-  /** From then on nobody goes back. */
+  /** Once set, no broker is rolled back. */
   #mayBeRaised = false;
 
-  /** `restart` also ends a process that hangs; `raised` is called when the level is. */
+  /** `restart` must also kill a hung process. `raised` is called once the level is raised. */
   constructor(
     options: ClusterFaultsOptions,
     restart: (node: SimulatedNode, gracefully: boolean) => void,
@@ -51,8 +54,8 @@ export class RollingUpgrade {
   }
 
   /**
-   * Newer voters can form a cluster before an older one has connected, and then refuse it. This upgrades such brokers,
-   * as the refusal asks, and says whether there were any. A registered broker must never be refused, so it is left alone.
+   * Newer voters can form a cluster before an older one connects, and then reject it. This upgrades such brokers and
+   * returns whether there were any. A registered broker must never be rejected, so it is left alone.
    */
   upgradeLatecomers(): boolean {
     const { nodes } = this.#options;
@@ -88,7 +91,7 @@ export class RollingUpgrade {
     const { log, random } = this.#options;
     log(`broker ${node.brokerId} gets the version that knows feature level ${level}`);
     node.highestFeatureLevel = level;
-    // Who goes back must be gone before the others are asked what they know.
+    // A rollback is abrupt, so that the newer process is gone before the brokers' levels are checked.
     this.#restart(node, level > this.#olderLevel && random.chance(0.5));
   }
 
@@ -102,11 +105,11 @@ export class RollingUpgrade {
     return this.#options.nodes.every(({ highestFeatureLevel }) => highestFeatureLevel === HIGHEST_FEATURE_LEVEL);
   }
 
-  /** Once all are back, so that what they know is all that stands against it. */
+  /** Waits until all brokers are running, so that their versions are the only obstacle. */
   async #raiseTooEarly(client: VirtualClient, isWanted: () => boolean): Promise<void> {
     const { nodes, fail } = this.#options;
     while (isWanted() && !nodes.every(({ state }) => state === 'running')) await client.sleep(NAP_MS);
-    // An older leader is not even asked.
+    // The request is not sent to a controller of the older version.
     const upgraded = nodes.find(({ highestFeatureLevel }) => highestFeatureLevel > this.#olderLevel);
     const metadata = nodes
       .map(({ driver }) => driver?.get(METADATA_GROUP_ID))
@@ -118,7 +121,7 @@ export class RollingUpgrade {
 
   async #raise(client: VirtualClient): Promise<boolean> {
     const { nodes, log } = this.#options;
-    // Who is not registered yet would find the door closed.
+    // A broker that has not registered yet would be locked out.
     if (!nodes.some((node) => imageOf(node)?.brokers.size === nodes.length)) return false;
     if (this.#isComplete) this.#mayBeRaised = true;
     const featureUpdates = [{ feature: 'flotilla.level', maxVersionLevel: HIGHEST_FEATURE_LEVEL, upgradeType: 1 }];

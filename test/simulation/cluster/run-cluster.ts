@@ -1,4 +1,4 @@
-/** Runs seeds of the whole-cluster simulation and says how far they got: progress, faults by kind, what the production code went through, and for a failure its story and how to see it again. */
+/** Runs cluster seeds, and prints progress, coverage, and each failure's timeline and replay command. */
 import type { RunRange } from '../run-range.ts';
 import { CLUSTER_FAULTS } from './cluster-plan.ts';
 import { ClusterSimulation } from './cluster-simulation.ts';
@@ -11,9 +11,9 @@ import { runInProcesses } from './seed-workers.ts';
 import { shrinkPlan } from './shrink-plan.ts';
 
 export interface ClusterRunOptions extends RunRange {
-  /** A file in which runs add up, and from which they go on. */
+  /** A file that accumulates results, and from which runs resume. */
   readonly totalsPath: string | undefined;
-  /** Stands in the totals; the one that is checked out if not given. */
+  /** Recorded in the totals. Default: the checked-out commit. */
   readonly commit: string | undefined;
   readonly jobs: number;
   /** Prints the hash of each seed, to be compared with those of another machine or version of Node. */
@@ -25,7 +25,7 @@ export interface ClusterRunOptions extends RunRange {
 
 const REPORT_EVERY_MS = 30_000;
 
-/** Gives the number of failed seeds. */
+/** Returns the number of failed seeds. */
 export async function runCluster(options: ClusterRunOptions): Promise<number> {
   const { first, last, limits } = options;
   const startedMs = performance.now();
@@ -34,7 +34,7 @@ export async function runCluster(options: ClusterRunOptions): Promise<number> {
   const { data } = totals;
   const before = { ...data };
   let nextSeed = totals.next;
-  if (nextSeed > first) console.log(`going on with seed ${nextSeed}`);
+  if (nextSeed > first) console.log(`resuming at seed ${nextSeed}`);
   let failed = 0;
   let reportedMs = startedMs;
   const next = (): SeedTask | undefined => {
@@ -113,13 +113,13 @@ function printCoverage({ data }: RunTotals): void {
   const counters = Object.fromEntries(Object.entries(coverage).filter(([name]) => /^[a-z]+\.\w+$/.test(name)));
   const tables = {
     'faults that took effect': some(CLUSTER_FAULTS, faults),
-    'operations of disks in which a broker died': some(
+    'disk operations in which a broker was killed': some(
       FAILPOINTS.map((name) => `kill at ${name}`),
       faults,
     ),
-    'changes of roles, as far as they were seen': some(ROLE_CHANGES, coverage),
-    'ways out of trouble': some([CONFLICT, RESUMPTION, ...RECOVERY_EVENTS], coverage),
-    'what the brokers counted': counters,
+    'observed role changes': some(ROLE_CHANGES, coverage),
+    'recovery paths': some([CONFLICT, RESUMPTION, ...RECOVERY_EVENTS], coverage),
+    'broker counters': counters,
   };
   const never: string[] = [];
   for (const [title, rows] of Object.entries(tables)) {

@@ -18,7 +18,7 @@ function passed(seed: number): SeedOutcome {
 }
 
 describe('RunTotals', () => {
-  it('adds up runs and goes on where a range ended', () => {
+  it('accumulates runs and resumes a range', () => {
     const path = join(directory, 'totals.json');
     const first = new RunTotals(path, 'abc', 1);
     expect(first.next).toBe(1);

@@ -1,4 +1,4 @@
-/** What runs add up in, as a file: it belongs to one commit, knows which seeds of each range are done, and can be gone on with. */
+/** A file with the accumulated results for one commit. It records the progress of each range, so runs can resume. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { type Coverage, mergeCoverage } from './coverage.ts';
@@ -39,7 +39,7 @@ export class RunTotals {
     return (this.data.done[this.#range] ?? Number(this.#range.slice(0, -2)) - 1) + 1;
   }
 
-  /** In the order of seeds. */
+  /** Outcomes must be added in seed order. */
   add(outcome: SeedOutcome): void {
     const { data } = this;
     data.seeds++;
@@ -57,7 +57,7 @@ export class RunTotals {
     mergeCoverage(data.coverage, result.coverage);
   }
 
-  /** All of it or nothing. */
+  /** Atomic. */
   write(): void {
     if (this.#path === undefined) return;
     writeFileSync(`${this.#path}.new`, `${JSON.stringify(this.data, null, 1)}\n`);

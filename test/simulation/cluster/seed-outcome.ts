@@ -1,4 +1,4 @@
-/** How one seed ended, as plain data: what a process of its own can tell. */
+/** The outcome of a seed as plain data, which a worker process can send. */
 import { type ClusterResult, ClusterSimulation, SimulationFailure } from './cluster-simulation.ts';
 import type { PlanLimits } from './plan-limits.ts';
 
@@ -10,7 +10,7 @@ export type SeedOutcome = { readonly seed: number; readonly cpuMs: number } & (
 export interface SeedTask {
   readonly seed: number;
   readonly limits: PlanLimits;
-  /** Runs it a second time, which must do exactly the same. */
+  /** Runs the seed again to check determinism. */
   readonly twice: boolean;
 }
 

@@ -1,12 +1,11 @@
-/** Seeds in several processes. Each is given one seed at a time, so that a long one keeps nobody waiting. */
+/** Runs seeds in worker processes. Each gets one seed at a time, so that a slow seed holds up no others. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { runSeed, type SeedOutcome, type SeedTask } from './seed-outcome.ts';
 
-/** How a process is told that it is one of these. */
 export const WORKER_OPTION = '--worker';
 const SLOW_SEED_MS = 120_000;
 
-/** The life of such a process: runs what it is sent, until its parent is gone. */
+/** A worker's main loop. It exits with its parent. */
 export function serveSeeds(): void {
   process.on('disconnect', () => process.exit(0));
   process.on('message', (task: SeedTask) => {
@@ -15,8 +14,8 @@ export function serveSeeds(): void {
 }
 
 /**
- * Runs tasks in `jobs` processes and gives their outcomes in the order of the tasks, whoever is done first. `next` gives undefined when there are no more; `done` says whether to go on.
- * Rejects if a process ends by itself.
+ * Runs tasks in `jobs` processes, and reports outcomes in task order. `next` returns undefined at the end, and `done`
+ * returns whether to continue. Rejects if a worker exits unexpectedly.
  */
 export function runInProcesses(
   jobs: number,
@@ -65,7 +64,7 @@ export function runInProcesses(
         else end(resolve);
       });
       child.on('exit', (code) => {
-        if (!ending && children.has(child)) end(() => reject(new Error(`A process of seeds ended with ${code}`)));
+        if (!ending && children.has(child)) end(() => reject(new Error(`A worker process exited with ${code}`)));
       });
       give(child);
     }

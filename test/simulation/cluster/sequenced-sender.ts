@@ -1,6 +1,7 @@
 /**
- * An idempotent producer of one partition with up to five batches in flight, by the rules of Kafka's own clients: consecutive sequences in order; after any error everything unanswered is sent
- * again, in order, to whoever leads now. A batch that reaches its deadline ends as unknown with all behind it, and a new producer id is taken.
+ * An idempotent producer for one partition, with up to five batches in flight. Like Kafka's clients, it resends all
+ * pending batches in order after an error. When a batch reaches its deadline, it and all later ones end as unknown, and
+ * the producer takes a new id.
  */
 
 import type { Connection } from '../../../src/client/connection.ts';
@@ -19,7 +20,6 @@ import { encodeRecordValue } from './record-value.ts';
 import type { Key } from './simulated-history.ts';
 import { RoutedConnection } from './virtual-client.ts';
 
-/** Batches without an answer. */
 export const IN_FLIGHT_MAX = 5;
 const RETRY_MS = 30;
 
@@ -29,11 +29,11 @@ export interface SenderOptions {
   readonly recordBytesMax: number;
   readonly largeRecordBytes: number;
   readonly compresses: boolean;
-  /** How the table looks that its topic becomes. */
+  /** The export mode of the topic. */
   readonly recordMode: TableMode;
   /** From the first attempt at a batch until it counts as unknown. */
   readonly deadlineMs: number;
-  /** Goes on as this producer, whose topic was deleted and created again. */
+  /** Continues this producer's sequence in a recreated topic. */
   readonly continues?: SequencedProducer | undefined;
 }
 
@@ -48,7 +48,7 @@ interface Batch {
   readonly values: readonly number[];
   readonly bytes: Uint8Array;
   readonly deadlineMs: number;
-  /** An attempt had an outcome that leaves open whether it is in the log. */
+  /** An earlier attempt may have stored the batch. */
   isUnknown: boolean;
   attempts: number;
 }
@@ -58,7 +58,7 @@ export class SequencedSender extends Actor {
   readonly #leader: RoutedConnection;
   readonly #idleProcesses: number[] = [];
   #identity: { id: number; epoch: number; name: string } | undefined;
-  /** Nothing was acknowledged since the topic is another one. */
+  /** Nothing has been acknowledged since the topic was recreated. */
   #isStranger = false;
   #nextSequence = 0;
   #nextBatch = 0;
@@ -83,7 +83,7 @@ export class SequencedSender extends Actor {
     return this.#options.key.partition;
   }
 
-  /** Undefined if it has none that could go on. */
+  /** Undefined if there is no producer state to continue from. */
   get producer(): SequencedProducer | undefined {
     if (this.#identity === undefined || this.#open.length > 0) return undefined;
     const { id, epoch } = this.#identity;
@@ -225,20 +225,20 @@ export class SequencedSender extends Actor {
       return;
     }
     if (outcomeOfCode(code) === 'info') batch.isUnknown = true;
-    // Batches behind one that was refused are refused too; what counts is the oldest.
+    // Batches after a rejected one are rejected too, so only the oldest matters.
     if (at > 0) return;
     if (isWorthAnotherTry(code)) {
       this.#trouble = true;
       return;
     }
-    // So it is told below the feature level that lets it go on.
+    // Expected below the feature level that lets a producer continue in a recreated topic.
     const mayBeUnknown = this.#isStranger && code === ErrorCode.UNKNOWN_PRODUCER_ID;
     const isSequence =
       code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER || (code === ErrorCode.UNKNOWN_PRODUCER_ID && !mayBeUnknown);
     this.#giveUp(isSequence ? [CheckedError.outOfOrderAtHead, this.#options.key.key, code] : [nameOfCode(code)]);
   }
 
-  /** Ends all that is open, and this producer id with it: what was never sent certainly failed, the rest is unknown. */
+  /** Abandons the producer id and all open batches. Unsent ones have failed, and the rest are unknown. */
   #giveUp(headError: readonly (string | number)[]): void {
     const open = this.#open;
     this.#open = [];

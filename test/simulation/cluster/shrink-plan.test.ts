@@ -15,7 +15,7 @@ const plan: ClusterPlan = {
 };
 
 describe('shrinkPlan', () => {
-  it('leaves the faults that it takes, in the shortest run', async () => {
+  it('keeps only the necessary faults, in the shortest run', async () => {
     const needed = ['kill', 'wipe'];
     const { limits, runs } = await shrinkPlan(plan, 'Entry 7 is lost', (smaller: PlanLimits) => {
       const { faults, chaosMs, partitions } = limitPlan(plan, smaller);
@@ -29,7 +29,7 @@ describe('shrinkPlan', () => {
     );
   });
 
-  it('does not take another failure for the same', async () => {
+  it('does not mistake a different failure for the original one', async () => {
     const { limits } = await shrinkPlan(plan, 'Entry 7 is lost', () => Promise.resolve('The cluster did not form'));
     expect(limits).toEqual({});
   });
@@ -43,7 +43,7 @@ describe('shrinkPlan', () => {
 });
 
 describe('invariantOf', () => {
-  it('leaves out who and when', () => {
+  it('strips ids and numbers', () => {
     const of = (id: string, at: number): string => `lost: Topic ${id} at ${at} {"lost":${at}}`;
     expect(invariantOf(of('5f3c6a1e-0c57-4c5b-9f2e-6c1a2b3c4d5e', 7))).toBe(
       invariantOf(of('00000000-1111-2222-3333-444444444444', 12_345)),

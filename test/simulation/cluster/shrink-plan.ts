@@ -1,13 +1,12 @@
 /**
- * Finds a smaller plan under which a seed still breaks the same invariant: shorter, with fewer clients, with fewer kinds of faults. Greedy: each step that still fails stays. A smaller plan takes other
- * paths through the same seed, so that some failures can not be shrunk at all.
+ * Greedily shrinks a plan (time, clients, kinds of faults) while its seed still violates the same invariant. A smaller
+ * plan takes different paths, so some failures cannot be shrunk.
  */
 import type { ClusterPlan } from './cluster-plan.ts';
 import { limitPlan, type PlanLimits } from './plan-limits.ts';
 
 export interface Shrunk {
   readonly limits: PlanLimits;
-  /** Runs that it took. */
   readonly runs: number;
 }
 
@@ -35,7 +34,7 @@ export async function shrinkPlan(
   if (plan.topics > 1) await keep({ topics: 1 });
   if (plan.partitions > 1) await keep({ partitions: 1 });
   if (plan.groupMembers > 0) await keep({ groupMembers: 0 });
-  // Without half of the kinds at a time, then without a quarter, down to single ones.
+  // Drop half of the fault kinds at a time, then a quarter, down to single ones.
   for (let size = Math.ceil(now().faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < now().faults.length; ) {
       const { faults } = now();
@@ -47,7 +46,7 @@ export async function shrinkPlan(
   return { limits, runs };
 }
 
-/** What was broken, without who and when. */
+/** Reduces a failure message to its invariant by stripping ids and numbers. */
 export function invariantOf(message: string): string {
   const [line = ''] = message.split('\n');
   return line

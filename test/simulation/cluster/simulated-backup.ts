@@ -1,4 +1,4 @@
-/** The backup of a simulated cluster: a bucket that outlives the brokers, and to which things happen. Hours are seconds and megabytes are bytes, so that a short run has all that a long one has. */
+/** The backup bucket of a simulated cluster, with faults. Times and sizes are scaled down to fit short runs. */
 
 import type { BrokerCore } from '../../../src/broker/module.ts';
 import { RemoteStorage } from '../../../src/modules/remote/remote-storage.ts';
@@ -25,7 +25,7 @@ const TIER_RULES = {
   deletedTopicsMs: 1_500,
   auditMs: 10_000,
   droppedMs: 1_500,
-  // Clocks differ, and the way there comes on top.
+  // Allow for clock drift and latency.
   failedUploadsMs: 1.2 * LATE_MS,
 };
 const POINTS_KEPT = { recentPoints: 6, recentMs: 1_000, step: 4 };
@@ -55,14 +55,13 @@ export class SimulatedBackup {
     this.#random = new SeededRandom(plan.seed);
     const latencyMs = (random: SeededRandom): number => plan.latencyMs * (0.2 + random.next() * 0.8);
     this.bucket = new SimulatedBucket(time, { seed: this.#random.uint32(), name: BACKUP_BUCKET, latencyMs });
-    // Points are kept for longer than a request can be under way: here that would take all of the time.
+    // Real recovery points outlive any request in flight. These are too short-lived, so their writes are never late.
     this.bucket.onCall = (_, key) => {
       const { faults } = this.bucket;
       if (faults.lateWrites > 0) faults.lateWrites = key.includes('/points/') ? Number.MIN_VALUE : LATE_WRITES;
     };
   }
 
-  /** The part of a process. */
   connect(core: BrokerCore, machine: SimulatedMachineTime): RemoteStorage {
     return new RemoteStorage(core, {
       store: this.bucket.connect(machine),
@@ -74,12 +73,12 @@ export class SimulatedBackup {
     });
   }
 
-  /** As a process finds it that restores something. */
+  /** Opens the bucket for a restore. */
   open(machine: SimulatedMachineTime): ReturnType<OpenStore> {
     return Promise.resolve({ store: this.bucket.connect(machine), prefix: 'prod/' });
   }
 
-  /** All objects as they are now, by keys that begin with the id of the cluster; undefined if there is no point to restore yet. */
+  /** A copy of all objects, with keys that start at the cluster id. Undefined if there is no recovery point yet. */
   snapshot(): ReadonlyMap<string, Uint8Array> | undefined {
     const keys = this.bucket.keys();
     if (!keys.some((key) => /points\/0*[1-9]/.test(key))) return undefined;

@@ -7,7 +7,7 @@ const BROKER = 1;
 const PORT = 9092;
 const SENT_BYTES = 1_000_000;
 
-it('a broker that stood still may stop reading at any piece of what came meanwhile', async () => {
+it('a resumed broker can stop reading at any chunk that arrived during its pause', async () => {
   const time = new SimulatedTime();
   const network = new SimulatedClientNetwork(time, new SeededRandom(1), () => 1);
   const machine = time.machine();

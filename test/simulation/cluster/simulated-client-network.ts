@@ -1,6 +1,6 @@
 /**
- * TCP between clients and brokers over virtual time: streams of bytes with latency that arrive in order and in pieces of any size, bounded buffers, connections that break, hosts that cannot be
- * reached, processes that die with their connections.
+ * Simulated TCP between clients and brokers, with latency, arbitrary chunking, bounded buffers, broken connections,
+ * unreachable hosts and process crashes.
  */
 import type { Credentials } from '../../../src/client/log-in.ts';
 import type { Listener, Network, PeerCertificate, Socket, SocketHandlers } from '../../../src/std/network.ts';
@@ -9,7 +9,7 @@ import { EventHash } from '../event-hash.ts';
 import type { SimulatedMachineTime, SimulatedTime } from '../simulated-clock.ts';
 import { WORKLOAD_USER } from './users-plan.ts';
 
-/** What the kernels of both sides hold of one direction. */
+/** The combined kernel buffers of one direction. */
 const BUFFER_BYTES = 64 * 1024;
 const NO_HANDLERS: SocketHandlers = { data() {}, closed() {} };
 
@@ -32,7 +32,7 @@ class End implements Socket {
   readonly certificate: PeerCertificate | undefined;
   handlers: SocketHandlers = NO_HANDLERS;
   readonly connection: Connection;
-  /** Runs callbacks as the owner of this end would see them. */
+  /** Runs a callback in the process that owns this end. */
   readonly deliver: (callback: () => void) => void;
   paused = false;
   closed = false;
@@ -126,7 +126,7 @@ class Connection {
     }
     from.pumping = true;
     time.after(Math.max(0, next.readyMs - time.now), () => {
-      // A process that stands still reads nothing: once it goes on, it may stop reading at any piece.
+      // A paused process reads nothing. After it resumes, it may stop reading at any chunk.
       to.deliver(() => {
         from.pumping = false;
         if (!this.isOpen || to.paused || this.#network.isBlocked(this.brokerId)) return;
@@ -142,7 +142,7 @@ class Connection {
     });
   }
 
-  /** Both ends learn of it, unless they cannot. */
+  /** Notifies each end that is reachable. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -171,11 +171,10 @@ export class SimulatedClientNetwork {
   readonly #blocked = new Set<number>();
   #nextClient = 1;
   readonly #hash = new EventHash();
-  /** Most connections that were open at a time. */
   connectionsPeak = 0;
-  /** With which clients begin each connection; undefined: without. */
+  /** The SASL credentials of all clients, if any. */
   login: Credentials | undefined;
-  /** Largest piece of bytes that a broker was given. */
+  /** The largest chunk delivered to a broker. */
   chunkBytesPeak = 0;
 
   constructor(time: SimulatedTime, random: SeededRandom, latencyMs: (random: SeededRandom) => number) {
@@ -184,7 +183,7 @@ export class SimulatedClientNetwork {
     this.latencyMs = latencyMs;
   }
 
-  /** The side of a broker's new process. */
+  /** The network of a new broker process. */
   process(brokerId: number, machine: SimulatedMachineTime): Network {
     return {
       listen: (address, accept) => {
@@ -202,7 +201,7 @@ export class SimulatedClientNetwork {
     };
   }
 
-  /** The process is dead: its connections end, nobody listens. */
+  /** Closes a dead process's listeners and connections. */
   kill(brokerId: number): void {
     for (const [port, listening] of [...this.#listening]) {
       if (listening.brokerId === brokerId) this.#listening.delete(port);
@@ -270,12 +269,12 @@ export class SimulatedClientNetwork {
     return this.#connections.size;
   }
 
-  /** Of all bytes delivered. */
+  /** Covers all delivered bytes. */
   get hash(): number {
     return this.#hash.value;
   }
 
-  // The connections' side.
+  // Called by connections.
 
   forget(connection: Connection): void {
     this.#connections.delete(connection);

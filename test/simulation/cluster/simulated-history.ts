@@ -1,4 +1,7 @@
-/** The history of a simulated run, in memory and on virtual time; judged by the same checker as that of real brokers. Keys stand for a partition of one incarnation of a topic. */
+/**
+ * The history of a simulated run, for the same checker as the chaos tests use. A key stands for a partition of one
+ * incarnation of a topic.
+ */
 import type {
   Attributes,
   EventType,
@@ -12,7 +15,7 @@ export interface Key {
   readonly key: number;
   readonly topic: string;
   readonly partition: number;
-  /** Where a name may mean another topic tomorrow, this one is meant. */
+  /** Identifies the incarnation of a topic that may be recreated. */
   readonly topicId: string | undefined;
 }
 
@@ -37,7 +40,7 @@ export class SimulatedHistory {
     return this.#nextProcess++;
   }
 
-  /** Never the same again, whatever the key. */
+  /** Unique across all keys. */
   newValue(): number {
     return this.#nextValue++;
   }
@@ -66,7 +69,7 @@ export class SimulatedHistory {
   }
 }
 
-/** Processes for operations that overlap; one whose operation has an outcome is used again. */
+/** Process ids for concurrent operations. An id is reused once its operation has an outcome. */
 export class ProcessPool {
   readonly #history: SimulatedHistory;
   readonly #idle: number[] = [];

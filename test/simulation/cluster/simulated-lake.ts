@@ -1,4 +1,4 @@
-/** The lake of a simulated cluster: a bucket that outlives the brokers, perhaps with a catalog beside it, and their exporters on them. */
+/** The bucket and optional catalog that simulated brokers export to. */
 import type { Field } from '../../../src/iceberg/table-schema.ts';
 import { initialColumns } from '../../../src/modules/lake/export/encoding/initial-columns.ts';
 import { InlineEncoder } from '../../../src/modules/lake/export/encoding/inline-encoder.ts';
@@ -17,10 +17,10 @@ import { TablesInCatalog } from './tables-in-catalog.ts';
 export class SimulatedLake {
   readonly plan: LakePlan;
   readonly bucket: SimulatedBucket;
-  /** Undefined: tables are kept by the files in the bucket alone. */
+  /** Undefined: the tables exist only as files in the bucket. */
   readonly catalog: SimulatedCatalog | undefined;
   readonly tables: LakeTables;
-  /** For everybody who is no broker. */
+  /** For all actors except brokers. */
   readonly random: SeededRandom;
 
   constructor(time: SimulatedTime, plan: LakePlan, changed: TableChanged) {
@@ -40,7 +40,6 @@ export class SimulatedLake {
     this.tables = new TablesInCatalog(time, { bucket, catalog });
   }
 
-  /** The exports of a process. */
   connect(options: TopicExportsOptions, machine: SimulatedMachineTime): Lake {
     return createTopicExports(options, { encoder: new InlineEncoder(), ...this.tables.connect(machine) });
   }
@@ -66,7 +65,7 @@ export class SimulatedLake {
 const MIXED_COLUMN = { name: MIXED_FIELD, required: false, type: 'long' } as const;
 const MIXED_COLUMN_ID = 100;
 
-/** The ids of columns, lists and their fields, none of them as before. */
+/** Changes the ids of all columns, lists and nested fields. */
 function withOtherIds(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withOtherIds);
   if (typeof value !== 'object' || value === null) return value;

@@ -1,11 +1,11 @@
-/** How clients log in at simulated brokers, and what their properties say of it. */
+/** SASL credentials for simulated clients, and the matching broker properties. */
 import type { Credentials } from '../../../src/client/log-in.ts';
 import { Secret } from '../../../src/std/secret.ts';
 
 const USER = 'simulated';
 const PASSWORD = 'secret';
 
-/** One that costs no time to check. */
+/** PLAIN, because it is cheap to verify. */
 export const LOGIN: Credentials = { mechanism: 'PLAIN', user: USER, password: new Secret(PASSWORD) };
 
 export const LOGIN_PROPERTIES = {

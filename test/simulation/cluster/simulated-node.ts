@@ -1,4 +1,4 @@
-/** One machine of a simulated cluster: a disk and clocks that outlive its processes, and at most one process: the production {@link BrokerInstance}. */
+/** A simulated machine. Its disk and clocks outlive its process, which is the production {@link BrokerInstance}. */
 
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import { parseBrokerConfig } from '../../../src/broker/config/parse-broker-config.ts';
@@ -28,23 +28,22 @@ export interface SimulatedNodeOptions {
   readonly clients: SimulatedClientNetwork;
   readonly random: SeededRandom;
   readonly brokerId: number;
-  /** Properties of the broker beside its addresses, and values below what a properties file may say. */
+  /** Broker properties other than addresses. `overrides` can go below the minimums of a properties file. */
   readonly properties: Readonly<Record<string, string>>;
   readonly overrides: Partial<BrokerConfig>;
-  /** Undefined: clients are nobody. */
+  /** Undefined: clients are anonymous. */
   readonly users?: UsersPlan | undefined;
   readonly voters: readonly number[];
-  /** How fast its clocks run; 1 is right. */
+  /** Clock speed. 1 is exact. */
   readonly clockRate: number;
-  /** Where it exports topics to. */
   readonly lake?: SimulatedLake | undefined;
-  /** Where it finds backups. */
+  /** The bucket to restore from. */
   readonly backups?: SimulatedBucket | undefined;
-  /** Where its cluster backs itself up to. */
+  /** The cluster's own backup. */
   readonly backup?: SimulatedBackup | undefined;
   readonly log: (brokerId: number, level: string, message: string, fields: object) => void;
   readonly watch: (node: SimulatedNode, group: RaftGroup, machine: StateMachine) => void;
-  /** The broker says that its process must end. */
+  /** Called on a fatal error of the broker. */
   readonly failed: (node: SimulatedNode, error: unknown) => void;
 }
 
@@ -55,7 +54,7 @@ export const NO_HTTP: HttpServer = {
   listen: () => Promise.resolve({ port: 0, close: () => Promise.resolve() }),
 };
 
-/** Share of the reads that are slow while any are. */
+/** The share of reads that `slowReadMs` affects. */
 const SLOW_READS = 0.25;
 
 export class SimulatedNode {
@@ -67,9 +66,8 @@ export class SimulatedNode {
   #instance: BrokerInstance | undefined;
   #isServing = false;
   #wallOffsetMs: number;
-  /** That its next process knows. */
+  /** Applies from the next start. */
   highestFeatureLevel = HIGHEST_FEATURE_LEVEL;
-  /** Starts of its process so far. */
   starts = 0;
   /** Time of a sync on a slow disk, in milliseconds. */
   slowDiskMs = 0;
@@ -77,14 +75,13 @@ export class SimulatedNode {
   slowReadMs = 0;
   /** Syncs that begin before this time take until then. */
   stalledUntilMs = 0;
-  /** Kind of operation of which the next one fails, which ends the process. */
+  /** The next operation of this kind fails, which ends the process. */
   failNext: 'write' | 'sync' | 'read' | undefined;
-  /** Ends the process in the middle of a disk operation: after so many more of them. */
+  /** Kills the process in the middle of a disk operation, after this many more operations. */
   haltAfter: number | undefined;
   /** The same, in the next operation of this name ({@link operationName}). */
   haltAt: string | undefined;
   onHalt: (operation: string, isNamed: boolean) => void = () => undefined;
-  /** What its disks flushed of the WAL last. */
   readonly durableWal = new DurableTail();
 
   constructor(options: SimulatedNodeOptions) {
@@ -106,7 +103,7 @@ export class SimulatedNode {
     return this.state === 'running' ? this.#instance?.driver : undefined;
   }
 
-  /** Memory that its process holds for others; none unless it runs. */
+  /** Empty unless the process is running. */
   memoryPools(): readonly MemoryPool[] {
     return this.state === 'running' ? this.#instance!.memoryPools() : [];
   }
@@ -168,7 +165,7 @@ export class SimulatedNode {
     }, guarded);
   }
 
-  /** Ends the process: kill -9, or with the power for its disk. */
+  /** kill -9, or a power loss if `power` is set. */
   crash(random: SeededRandom, power: boolean): void {
     const machine = this.#machine;
     if (machine === undefined) return;
@@ -180,7 +177,7 @@ export class SimulatedNode {
     this.#forget();
   }
 
-  /** The process is dead and the disk is another one, empty. */
+  /** Kills the process and replaces its disk with an empty one. */
   wipe(random: SeededRandom): void {
     this.crash(random, true);
     this.disk = this.#newDisk();
@@ -249,7 +246,7 @@ export class SimulatedNode {
     return this.slowDiskMs > 0 ? { delayMs: this.slowDiskMs * (0.5 + disk.random.next()) } : undefined;
   }
 
-  /** As its properties file has it, with the Raft port on `host`. */
+  /** The parsed configuration, with the Raft port on `host`. */
   config(host = '127.0.0.1'): BrokerConfig {
     const { brokerId, properties, overrides, voters, users } = this.#options;
     const address = `broker-${brokerId}:${this.port}`;
@@ -268,7 +265,7 @@ export class SimulatedNode {
   }
 }
 
-/** What a process does to its disk, by kind of file: `wal.sync`, `log.write`, `state.rename` … */
+/** Names a disk operation by kind of file: `wal.sync`, `log.write`, `state.rename` … */
 export function operationName({ kind, path }: Pick<DiskOperation, 'kind' | 'path'>): string {
   const [directory = '', name] = path.split('/');
   if (directory !== 'topics') return `${directory.replace(/[^a-z].*$/, '') || 'data'}.${kind}`;

@@ -1,6 +1,6 @@
 /**
- * How simulated brokers reach each other: the questions of formation as messages with latency that partitions stop, and links over {@link SimulatedNetwork} that begin with what a real
- * handshake proves: cluster, store and start of the store.
+ * The network between simulated brokers. Cluster formation requests are subject to latency and partitions. Links use
+ * {@link SimulatedNetwork}, after a handshake that checks cluster, data directory and session.
  */
 import { type PeerIdentity, refuseStale } from '../../../src/raft/grpc/handshake.ts';
 import type { VoterAddress } from '../../../src/raft/identity/cluster-identity.ts';
@@ -32,18 +32,17 @@ export class SimulatedPeerPorts {
     this.network = network;
   }
 
-  /** The side of a new process. */
+  /** The network of a new process. */
   process(own: number, machine: SimulatedMachineTime): PeerNetwork {
     return new SimulatedPeerNetwork(this, brokerId(own), machine);
   }
 
-  /** The process is dead. */
   kill(own: number, machine: SimulatedMachineTime): void {
     this.silence(machine);
     this.network.kill(brokerId(own));
   }
 
-  /** Nobody answers there any more. */
+  /** Stops the process from responding. */
   silence(machine: SimulatedMachineTime): void {
     for (const [place, listening] of this.listening) if (listening.machine === machine) this.listening.delete(place);
     for (const [start, transport] of this.transports) if (transport.machine === machine) this.transports.delete(start);

@@ -1,4 +1,6 @@
-/** Whose stores are lost or lie. Never more at a time than a minority of every group: beyond that nobody can promise anything. */
+/**
+ * Tracks lost and corrupt data directories, and limits them to a minority of every group, as the guarantees require.
+ */
 
 import { METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { type ClusterFault, type ClusterPlan, minorityOf } from './cluster-plan.ts';
@@ -7,7 +9,7 @@ import type { SimulatedNode } from './simulated-node.ts';
 export interface StoreLossesOptions {
   readonly plan: ClusterPlan;
   readonly nodes: readonly SimulatedNode[];
-  /** All replicas of everything are whole. */
+  /** All replicas are complete. */
   readonly isSettled: () => boolean;
 }
 
@@ -23,11 +25,11 @@ const LOSSES: ReadonlySet<ClusterFault> = new Set([
 
 export class StoreLosses {
   readonly #options: StoreLossesOptions;
-  /** Everything was there once: only then something may be lost. */
+  /** Losses are allowed only after the cluster has settled once. */
   #wasWhole = false;
   /** Until all replicas are back. */
   readonly #lost = new Set<SimulatedNode>();
-  /** For the rest of the run. One that refuses to start is given an empty disk by somebody. */
+  /** For the rest of the run. A node that refuses to start gets an empty disk. */
   readonly #damaged = new Set<SimulatedNode>();
 
   constructor(options: StoreLossesOptions) {
@@ -43,7 +45,7 @@ export class StoreLosses {
     return this.#damaged.size === 0 && (this.#lost.size === 0 || this.#options.isSettled());
   }
 
-  /** Before anything is lost: what was lost earlier may be back. */
+  /** Call before a new loss, to forget earlier ones that have been repaired. */
   noticeRecovery(): void {
     const { plan, isSettled } = this.#options;
     if (this.#wasWhole && this.#lost.size === 0) return;
@@ -52,7 +54,7 @@ export class StoreLosses {
     this.#lost.clear();
   }
 
-  /** What the others lack does not matter: one of a majority is left that has it. */
+  /** Lagging replicas do not matter, because one member of every majority survives. */
   mayLose(node: SimulatedNode): boolean {
     if (!this.#wasWhole || this.#damaged.has(node) || this.#lost.has(node)) return false;
     return this.#damaged.size + this.#lost.size < minorityOf(this.#options.plan) && this.#keepsMetadataQuorum(node);
@@ -70,7 +72,7 @@ export class StoreLosses {
     );
   }
 
-  /** Nothing is lost yet, so that anybody's store may be. */
+  /** Nothing is lost yet, so any node may lose its data. */
   mayLoseAny(): boolean {
     return this.#wasWhole && this.#damaged.size + this.#lost.size === 0 && minorityOf(this.#options.plan) > 0;
   }
@@ -79,7 +81,7 @@ export class StoreLosses {
     this.#lost.add(node);
   }
 
-  /** Whose disk shall lie: this node's, if one more may; otherwise that of one that lied before. Undefined: nobody's. */
+  /** The node to corrupt: this one if the limit allows it, otherwise an earlier victim, if any. */
   victim(node: SimulatedNode): SimulatedNode | undefined {
     if (this.mayLose(node)) this.#damaged.add(node);
     return this.#damaged.has(node) ? node : [...this.#damaged][0];

@@ -1,4 +1,4 @@
-/** What a group coordinator may answer: after any other code the client of some language throws, or stops for good. */
+/** The error codes that a group coordinator may return. Any other code is fatal for at least one client library. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { nameOfCode } from '../../chaos/clients/outcome.ts';
 import { Violation } from '../raft-oracle.ts';
@@ -8,7 +8,7 @@ const MOVED = [ErrorCode.NONE, ErrorCode.NOT_COORDINATOR];
 const OUT = [ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.ILLEGAL_GENERATION, ErrorCode.FENCED_INSTANCE_ID];
 const { COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS, REBALANCE_IN_PROGRESS } = ErrorCode;
 
-/** As Java's consumer, aiokafka and kafka-python tell them apart. */
+/** Based on the Java consumer, aiokafka and kafka-python. */
 const SURVIVED = {
   JoinGroup: [...MOVED, ...OUT, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.MEMBER_ID_REQUIRED],
   SyncGroup: [...MOVED, ...OUT, COORDINATOR_NOT_AVAILABLE, REBALANCE_IN_PROGRESS],

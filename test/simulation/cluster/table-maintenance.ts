@@ -1,4 +1,4 @@
-/** Somebody who lets snapshots expire and merges files while brokers write to the tables, in a hurry: nothing is kept for queries that still read it. */
+/** Another engine that expires snapshots and merges files while brokers write, with no grace period for queries. */
 import type { Catalog } from '../../../src/iceberg/catalog.ts';
 import { CatalogMaintenance } from '../../../src/iceberg/catalog-maintenance.ts';
 import type { FinishedRewrite } from '../../../src/iceberg/rewrite-files.ts';
@@ -33,7 +33,7 @@ export class TableMaintenance {
     return (await this.#snapshots(name)) < count;
   }
 
-  /** False if there was nothing to do, or somebody was faster. */
+  /** Returns false if there was nothing to do, or another commit won. */
   async rewrite(name: string): Promise<boolean> {
     const maintenance = this.#of(name);
     const planned = await maintenance.planRewrites(REWRITES);

@@ -1,4 +1,4 @@
-/** Whether a row of a table is a record of the topic. */
+/** Compares table rows with records. */
 
 import type { LogRecord } from '../../../src/kafka-protocol/records.ts';
 import type { TableMode } from '../../../src/modules/lake/export/encoder.ts';

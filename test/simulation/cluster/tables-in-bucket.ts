@@ -1,4 +1,4 @@
-/** Tables without a catalog: each version of their metadata is a file that is made once. */
+/** Tables without a catalog. Each metadata version is a write-once file. */
 import { parseJson } from '../../../src/iceberg/exact-json.ts';
 import { FolderCatalog } from '../../../src/iceberg/folder-catalog.ts';
 import type { TableMetadata } from '../../../src/iceberg/table-metadata.ts';
@@ -26,14 +26,14 @@ export interface TablesInBucketOptions {
 
 export class TablesInBucket implements LakeTables {
   readonly coverage = {
-    /** Versions that were there already: somebody else's, or an earlier attempt's. */
+    /** Versions that another writer or an earlier attempt had already created. */
     'lake.conflicts': 0,
     'lake.unanswered': 0,
-    /** Nobody could tell the writer whether its version is there. */
+    /** Commits whose outcome the writer could not determine. */
     'lake.unknown': 0,
   };
   readonly #options: TablesInBucketOptions;
-  /** Of each table the last one. One that is made late, after it was deleted for its age, is no news. */
+  /** The latest version of each table. A late write that recreates an expired version is ignored. */
   readonly #versions = new Map<string, number>();
 
   constructor(options: TablesInBucketOptions) {

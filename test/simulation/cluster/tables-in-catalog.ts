@@ -16,7 +16,7 @@ import type { Coverage } from './coverage.ts';
 import { DirectStore } from './direct-store.ts';
 import type { LakeTables } from './lake-tables.ts';
 
-/** Of a request: as much shorter than a real one as everything else. */
+/** The request timeout, scaled down like all simulated times. */
 const TIMEOUT_MS = 2_000;
 
 interface Reach {

@@ -1,12 +1,13 @@
 /**
- * How fast things are done in a run. Most seeds are short and dense; some have a calm stretch of many minutes, in which clients do little and faults are rare but last: only then do the limits take
- * effect that are longer than a dense run (time-outs of sessions, stalls of catch-ups, checkpoints by age, retention). A calm minute costs little more than the heartbeats in it.
+ * The pace of a run. Most seeds are short and busy. Some have a calm period of many minutes, with little load and rare
+ * but long faults. Only these reach the long timers: session timeouts, stalled snapshot transfers, checkpoints by age
+ * and retention. A calm minute costs little more than its heartbeats.
  */
 export class Tempo {
   /** Multiplies the pauses of clients and the time between faults. */
   scale = 1;
 
-  /** Multiplies how long faults last, and the pauses before another attempt at what did not work. */
+  /** Multiplies fault durations and retry backoffs. */
   get faultScale(): number {
     return Math.min(this.scale, 8);
   }

@@ -1,6 +1,6 @@
 /**
- * Knows what the partitions of a simulated cluster count on in the bucket. From the moment that an extent is named until the last replica may forget it, its object is there and has the batches of the log; and
- * in the end there is nothing else that no point of the backup needs.
+ * Checks tiered storage. While a replica may reference an extent, its object must exist and match the log. At the end,
+ * every other object must be one that a recovery point needs.
  */
 
 import type { MetadataStateMachine } from '../../../src/broker/cluster/metadata-state-machine.ts';
@@ -27,9 +27,9 @@ type Image = MetadataStateMachine['image'];
 export class TierOracle {
   readonly #bucket: SimulatedBucket;
   readonly #applied: AppliedBatches;
-  /** By group, as the first replica that applied anything has it. */
+  /** By group, from the first replica to apply each entry. */
   readonly #states = new Map<number, TierState>();
-  /** Of extents that were compared; objects never change. */
+  /** Nonces of the extents already compared. Objects are immutable. */
   readonly #compared = new Set<string>();
   #calls = 0;
   #dropped = 0;
@@ -60,7 +60,7 @@ export class TierOracle {
           const key = names.get(extent.nonce);
           const who = `${name}-${partition} from ${extent.base} to ${extent.next}`;
           if (key?.endsWith(tieredKey({ topicId, partition }, extent)) !== true) {
-            throw new Violation(`${who} is in the bucket by its state, and the object is not there`);
+            throw new Violation(`${who} is tiered, but its object is missing`);
           }
           if (!this.#compared.has(extent.nonce)) this.#compare(who, groupId, extent, this.#bucket.contentOf(key)!);
         }
@@ -68,10 +68,10 @@ export class TierOracle {
     }
   }
 
-  /** Why the bucket is not as it should be when everybody has time; undefined if it is. */
+  /** Describes how the bucket differs from its expected final state, if it does. */
   missing(image: Image, nodes: readonly SimulatedNode[], backup: BackupOracle): string | undefined {
     const needed = backup.tieredObjects();
-    // A leader cannot tell what earlier ones left from a history that was rolled back, so that waits for newer points.
+    // A leader cannot tell orphans from a rolled-back history, so it keeps them until there are newer recovery points.
     const waiting = new Map<string, { readonly from: number; readonly to: number }>();
     for (const { name, topicId, partitions, configs } of image.topics.values()) {
       for (const { partition, groupId } of partitions) {
@@ -88,14 +88,14 @@ export class TierOracle {
         if (configs.get('remote.storage.enable') !== 'true') continue;
         if (!(leader?.stateMachine instanceof PartitionStateMachine)) return `${name}-${partition} has no leader`;
         const { segments, startOffset, endOffset } = leader.stateMachine.log;
-        // Where nothing shall stay on the disks, what rests goes, too.
+        // With no local retention, an idle active segment is tiered too.
         const isAll = configs.get('local.retention.bytes') === '0';
         const closedEnd = isAll ? endOffset : (segments.at(-1)?.baseOffset ?? startOffset);
         const end = state.endOffset ?? startOffset;
         if (closedEnd > end) return `${name}-${partition} is in the bucket up to ${end} of ${closedEnd}`;
       }
     }
-    // Those of deleted topics wait for points that are not made while nothing happens.
+    // Objects of deleted topics wait for new recovery points, which an idle cluster does not create.
     const topicIds = new Set([...image.topics.values()].map(({ topicId }) => topicId));
     const lost = this.#bucket.keys().find((key) => {
       const name = key.slice(key.indexOf(`/${TIER}`) + 1);

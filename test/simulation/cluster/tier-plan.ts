@@ -1,14 +1,13 @@
-/** What a seed decides about the records of a cluster that move into the bucket of its backup. */
+/** The tiered storage settings that a seed draws. */
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 export interface TierPlan {
-  /** Of all topics. */
   readonly topicConfigs: Readonly<Record<string, string>>;
   readonly overrides: Partial<BrokerConfig>;
 }
 
-/** Of the clusters that have a bucket. */
+/** The share among clusters that have a bucket. */
 const SHARE = 0.6;
 
 export function drawTier(random: SeededRandom): TierPlan | undefined {

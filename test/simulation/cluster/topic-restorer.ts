@@ -1,4 +1,4 @@
-/** An operator who brings topics back from the backup of a simulated cluster, under other names, while everything goes wrong; and looks at the end whether each is what its point has. */
+/** Restores topics under new names during the faults, and finally compares each with its recovery point. */
 import { decodePartitionState, decodeProducers } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -46,22 +46,21 @@ export class TopicRestorer {
     this.#ended = this.#run().catch(this.#options.fail);
   }
 
-  /** Resolves when nothing is asked for any more. */
   async stop(): Promise<void> {
     this.#isActive = false;
     await this.#ended;
   }
 
-  /** In a healthy cluster, whose backup has everything, nothing may stand against it. */
+  /** This restore must succeed, because the cluster is healthy and fully backed up. */
   async restoreLast(): Promise<void> {
     const topic = this.#pick([TOPIC_NAMES[0]]);
     const restore = (): Promise<string | undefined> => this.#restore(topic, 'copy-last', () => true);
     // Simulated points expire within a second, so the chosen one can be gone before it is held.
     const refusal = (await restore()) && (await restore());
-    if (refusal !== undefined) throw new Violation(`A topic can not be restored: ${refusal}`);
+    if (refusal !== undefined) throw new Violation(`A topic cannot be restored: ${refusal}`);
   }
 
-  /** Every copy is whole on every broker. */
+  /** Checks that every restored topic is complete on every broker. */
   async compare(nodes: readonly SimulatedNode[]): Promise<void> {
     const { oracle, applied } = this.#options;
     const image = newestImage(nodes)!;
@@ -80,7 +79,7 @@ export class TopicRestorer {
           const { state, base, batches } = await contentOf(node.driver!, groupId);
           const { logStartOffset, logEndOffset, producers, compaction } = decodePartitionState(state);
           const who = `Broker ${node.brokerId}: ${name}-${partition}, from point ${restored.origin.point},`;
-          // Retention goes on.
+          // Retention also applies to the copy.
           const isWhole = logStartOffset === start || configs.has('retention.bytes');
           if (!isWhole || logEndOffset !== end || decodeProducers(producers).count > 0) {
             throw new Violation(
@@ -111,7 +110,7 @@ export class TopicRestorer {
     }
   }
 
-  /** Gives why it is refused. */
+  /** Returns the reason if the restore is rejected. */
   async #restore(topic: string, as: string, isWanted: () => boolean): Promise<string | undefined> {
     const options = Buffer.from(JSON.stringify({ topic, as }));
     while (isWanted()) {

@@ -1,6 +1,7 @@
 /**
- * A partition that loses its oldest records by size, by time and because somebody asks for it, while it is written and read. Its history is not judged: the checker's rules are for logs that begin at
- * 0. Instead every batch that is read must be the one that was applied there, without gaps, the log start never moves back, and not behind a deletion that was acknowledged.
+ * A partition under retention and DeleteRecords. The history checker needs logs that start at 0, so it has its own
+ * checks: fetched batches match the applied ones without gaps, and the log start never moves back or falls below an
+ * acknowledged deletion.
  */
 import type { AnyApi, DecodedResponseOf, EncodableRequestOf } from '../../../src/kafka-protocol/api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -22,7 +23,7 @@ const FETCH_BYTES = 50_000;
 export class TrimmedPartitionReader extends Actor {
   readonly #key: Key;
   readonly #leader: RoutedConnection;
-  /** The largest log start that a broker answered for. */
+  /** The highest log start that a broker has reported. */
   #startOffset = 0;
   #position = 0;
 
@@ -60,7 +61,6 @@ export class TrimmedPartitionReader extends Actor {
     return true;
   }
 
-  /** From its start to its end. */
   async readEverything(): Promise<void> {
     const end = await this.#offsetAt(LATEST);
     await this.#begin();
@@ -105,7 +105,7 @@ export class TrimmedPartitionReader extends Actor {
     this.#position = start;
   }
 
-  /** Asks until somebody answers. */
+  /** Retries until a broker responds. */
   async #offsetAt(timestamp: number): Promise<number> {
     const { topic, partition } = this.#key;
     let found: number | undefined;
@@ -131,7 +131,7 @@ export class TrimmedPartitionReader extends Actor {
     return connection.request(api, version, body, this.context.client.options.requestTimeoutMs);
   }
 
-  /** False, and another connection next time, if it fails. A violation is none of the network's failures. */
+  /** On failure, returns false and drops the connection. Violations are not swallowed. */
   async #try(work: () => Promise<boolean>): Promise<boolean> {
     let isDone = false;
     try {

@@ -1,10 +1,12 @@
-/** What a seed decides about the users of its cluster, if it has an authorizer. Connections carry who their client is as they carry an address: logins and TLS are outside. */
+/**
+ * The users that a seed draws for a cluster with an authorizer. Connections carry their principal without SASL or TLS.
+ */
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 export interface UsersPlan {
-  /** The clients of the workload need ACLs as others do; else they may do everything. */
+  /** The workload's clients need ACLs. Otherwise they are super users. */
   readonly isStrict: boolean;
-  /** Bytes a second that all clients together may produce, and fetch, on each broker; undefined: there are no quotas. */
+  /** The produce and fetch quota that all clients share on each broker, in bytes per second. */
   readonly quota: number | undefined;
 }
 
@@ -17,7 +19,7 @@ export function drawUsers(
   { isHealthyAtFirst, largeRecordBytes }: { isHealthyAtFirst: boolean; largeRecordBytes: number },
 ): UsersPlan | undefined {
   const isStrict = random.chance(0.7);
-  // A large record takes longer than a burst, but not for ever.
+  // A large record exceeds the burst allowance, but is not throttled for too long.
   const quota = random.pick([undefined, undefined, 5_000 + largeRecordBytes / 15, 30_000 + largeRecordBytes / 15]);
   // The ACLs are made before anything else, and a broker that is cut off then does not have them.
   return random.chance(SHARE)
@@ -25,7 +27,6 @@ export function drawUsers(
     : undefined;
 }
 
-/** Of a broker. */
 export function userProperties({ isStrict }: UsersPlan, address: string): Readonly<Record<string, string>> {
   const superUsers = [ADMIN_USER, ...(isStrict ? [] : [WORKLOAD_USER])];
   return {

@@ -1,6 +1,6 @@
 /**
- * A Kafka client on the simulated network: connections that pipeline requests, and what every client must find out: who leads a partition, who coordinates a group. Uses the versions that it is
- * told, so that seeds speak different ones.
+ * A Kafka client on the simulated network, with pipelining and the lookup of leaders and coordinators. Callers choose
+ * the API versions, so that seeds cover different ones.
  */
 import { Connection } from '../../../src/client/connection.ts';
 import { type Credentials, logIn } from '../../../src/client/log-in.ts';
@@ -27,17 +27,17 @@ export interface VirtualClientOptions {
   /** Ports of all brokers. */
   readonly bootstrap: readonly number[];
   readonly requestTimeoutMs: number;
-  /** Who it is; undefined: one of the workload. */
+  /** Default: the workload's user. */
   readonly user?: string;
   readonly tempo: Tempo;
-  /** A broker said what no broker may say. */
+  /** Called when a broker sends an invalid response. */
   readonly broken: (error: unknown) => void;
 }
 
 export class VirtualClient {
   readonly options: VirtualClientOptions;
   readonly #leaders = new Map<string, number>();
-  /** Of the leaders that were told last. */
+  /** From the latest Metadata response. */
   readonly #leaderEpochs = new Map<string, number>();
   #connection: Connection | undefined;
 
@@ -49,7 +49,7 @@ export class VirtualClient {
     return new Promise((resolve) => this.options.time.after(ms, () => resolve()));
   }
 
-  /** Before another attempt at something. */
+  /** A retry backoff. */
   rest(ms: number): Promise<void> {
     return this.sleep(ms * this.options.tempo.faultScale);
   }
@@ -71,13 +71,13 @@ export class VirtualClient {
       return connection;
     } catch (error) {
       connection.close();
-      // What it says is right, so nobody may refuse it.
+      // The credentials are valid, so a rejection is a bug.
       if (error instanceof RequestError) broken(error);
       return undefined;
     }
   }
 
-  /** Asks any broker, once. Undefined without an answer. */
+  /** Asks any broker, once. Undefined without a response. */
   async ask<A extends AnyApi>(
     api: A,
     version: number,
@@ -95,13 +95,13 @@ export class VirtualClient {
     }
   }
 
-  /** The next question goes to another broker, perhaps. */
+  /** The next request goes to a random broker. */
   switchBroker(): void {
     this.#connection?.close();
     this.#connection = undefined;
   }
 
-  /** Port of the leader; undefined if nobody says who it is. */
+  /** The leader's port, or undefined if it is unknown. */
   async leaderOf(topic: string, partition: number): Promise<number | undefined> {
     const known = this.#leaders.get(`${topic}/${partition}`);
     if (known !== undefined) return known;
@@ -122,18 +122,18 @@ export class VirtualClient {
     return found;
   }
 
-  /** -1 before a leader was told. */
+  /** -1 until a leader is known. */
   leaderEpochOf(topic: string, partition: number): number {
     return this.#leaderEpochs.get(`${topic}/${partition}`) ?? -1;
   }
 
   forgetLeader(topic: string, partition: number): void {
     this.#leaders.delete(`${topic}/${partition}`);
-    // Whoever named it may be behind.
+    // The broker that named this leader may have stale metadata.
     if (this.options.random.chance(0.5)) this.switchBroker();
   }
 
-  /** Of a group, or of a transactional id. */
+  /** `key` is a group id or a transactional id. */
   async coordinatorOf(key: string, keyType = GROUP): Promise<number | undefined> {
     const answer = await this.ask(findCoordinatorApi, FIND_COORDINATOR_VERSION, { key, keyType });
     if (answer === undefined || answer.errorCode !== 0) {

@@ -1,4 +1,4 @@
-/** Sees each state of a table the moment that it appears, and says at once when a commit is wrong: it drops what others committed, or adds other rows than its watermark says. */
+/** Checks each table commit as it happens: it must keep earlier commits, and add the rows that its watermark claims. */
 import { descends } from '../../../src/iceberg/lineage.ts';
 import { MAIN, refIdOf, snapshotOf, type TableMetadata } from '../../../src/iceberg/table-metadata.ts';
 import { positionOf } from '../../../src/iceberg/watermark.ts';
@@ -8,12 +8,12 @@ import { WATERMARK_PLACE } from './lake-plan.ts';
 
 export class WatchedTable {
   readonly name: string;
-  /** The table beside it for what does not fit. */
+  /** The dead-letter table. */
   readonly #rejects: WatchedTable | undefined;
   #metadata: TableMetadata | undefined;
-  /** By topic id: of each life of the topic the last one. */
+  /** The latest watermark of each incarnation, by topic id. */
   readonly #watermarks = new Map<string, ExportWatermark>();
-  /** That watermarks passed, without those that were lost. */
+  /** The number of records below the watermarks, excluding lost ones. */
   #records = 0;
   /** Commits that moved the watermark. */
   appends = 0;
@@ -23,7 +23,7 @@ export class WatchedTable {
     this.#rejects = rejects;
   }
 
-  /** Undefined: nothing of that life of the topic was exported. */
+  /** Undefined if nothing of that incarnation was exported. */
   watermarkOf(topicId: string): ExportWatermark | undefined {
     return this.#watermarks.get(topicId);
   }
@@ -37,7 +37,7 @@ export class WatchedTable {
     return Number((this.#metadata && snapshotOf(this.#metadata, MAIN))?.summary['total-records'] ?? 0);
   }
 
-  /** Throws a {@link Violation} if it must not be like that. */
+  /** Throws a {@link Violation} if the commit is invalid. */
   changed(metadata: TableMetadata): void {
     const { rows } = this;
     const before = this.#metadata;
@@ -50,7 +50,7 @@ export class WatchedTable {
     const isAppend = position.snapshotId !== (before && positionOf(before, WATERMARK_PLACE).snapshotId);
     if (isAppend) {
       const watermark = position.watermark && decodeWatermark(position.watermark);
-      if (watermark === undefined) return this.#fail('has a watermark that can not be read');
+      if (watermark === undefined) return this.#fail('has a watermark that cannot be read');
       this.appends++;
       if (this.#rejects !== undefined) this.#checkRows(this.rows - rows, watermark);
       this.#watermarks.set(watermark.topicId, watermark);
@@ -66,7 +66,7 @@ export class WatchedTable {
     if (rejects === 0 && exported !== rows) {
       this.#fail(`has ${rows} rows more, and its watermark moves by ${exported}`);
     }
-    // What does not fit is among the rejects before the watermark passes it, and until it is here.
+    // A rejected record is in the dead-letter table from before the watermark passes it until it is replayed.
     if (this.rows + rejects < this.#records) {
       this.#fail(`has ${this.rows} rows beside ${rejects} rejects, and its watermarks passed ${this.#records} records`);
     }
@@ -77,7 +77,7 @@ export class WatchedTable {
   }
 }
 
-/** Records between two watermarks of a topic that are not lost, or from where its export began. Below 0: it went back. */
+/** Counts the records between two watermarks, excluding lost ones. Negative if the watermark moved back. */
 function advance(from: ExportWatermark | undefined, to: ExportWatermark): number {
   let records = 0;
   for (const [partition, { offset }] of to.next) {

@@ -1,4 +1,6 @@
-/** A bit flips behind TCP's back. The checksum of the message must tell; the link then ends, as the transport's does. */
+/**
+ * Flips a bit that TCP does not notice. The message checksum must catch it, and the link then drops as a real one does.
+ */
 import { seal, unseal } from '../../../src/raft/grpc/message-checksum.ts';
 import type { BrokerId } from '../../../src/std/brands.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -17,7 +19,7 @@ export class WireCorruption {
   /** The next message of this broker is changed on its way. */
   #next: BrokerId | undefined;
 
-  /** `found`: the checksum of a message told. */
+  /** `found` is called when a checksum catches the flip. */
   constructor(options: WireCorruptionOptions, found: () => void) {
     this.#options = options;
     this.#found = found;

@@ -1,4 +1,4 @@
-/** The stage of stories about a cluster that backs itself up and restores its own topics. */
+/** Setup for stories in which a cluster restores topics from its own backup. */
 
 import type { TopicRestoreRequest } from '../../../src/admin-api/restore.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
@@ -48,6 +48,6 @@ export async function restoreTopic(cluster: StoryCluster, wish: TopicRestoreRequ
     if (answer?.errorCode !== ErrorCode.NONE) return undefined;
     return (JSON.parse(Buffer.from(answer.result).toString()) as { isDone: boolean }).isDone || undefined;
   };
-  const outcome = await cluster.retry(start, STEP_MS, 'The topic is not taken from the backup');
+  const outcome = await cluster.retry(start, STEP_MS, 'The restore of the topic does not start');
   if (outcome !== true) throw new Violation(outcome);
 }

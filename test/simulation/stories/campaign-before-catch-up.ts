@@ -1,4 +1,7 @@
-/** A follower that needs a catch-up campaigns in vain before it gets one, and so forgets its leader. No entries are sent to it that could remind it: the catch-up itself has to. */
+/**
+ * A follower that needs a snapshot campaigns unsuccessfully, and so forgets its leader. It gets no appends, so it must
+ * learn the leader from the snapshot transfer itself.
+ */
 import { damageFoundOnce, GROUP, laggingFollower } from './lagging-follower.ts';
 
 /** A leader tries again after a second. */

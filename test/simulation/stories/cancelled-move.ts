@@ -1,6 +1,6 @@
 /**
- * A move is cancelled, and the replica that it made gets its tombstone. Then a broker leads that heard of the move but
- * not of its end. If it carried the move out, the only replica would be the one that is about to be deleted.
+ * A reassignment is cancelled, and its new replica is marked for deletion. The next leader has not seen the
+ * cancellation. If it finished the reassignment, the only replica would be the one that is about to be deleted.
  */
 import { brokerId, METADATA_GROUP_ID } from '../../../src/std/brands.ts';
 import { MOVED, MovingTopic, STEP_MS } from './moving-topic.ts';
@@ -19,7 +19,7 @@ export async function cancelledMove(seed: number): Promise<void> {
   await time.runFor(500);
   for (const node of [stale, target]) cluster.cut(controller, node);
   await topic.move(null);
-  await topic.expectRest('A move that was cancelled goes on');
+  await topic.expectRest('A cancelled reassignment continues');
   void cluster.replicaOf(leader, MOVED)!.transferLeadership(brokerId(stale.brokerId));
   await cluster.until(() => cluster.leaderOf(MOVED) === stale, STEP_MS, 'The leader does not change');
   await time.runFor(5_000);

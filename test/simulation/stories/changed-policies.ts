@@ -63,7 +63,7 @@ async function write(
 ): Promise<void> {
   for (const name of names) {
     const batch = encodeRecordBatch([{ timestamp: cluster.time.wallMs(), key: Buffer.from(name), value }]);
-    await cluster.appendBatch(TOPIC, batch, STEP_MS, 'A record is not taken');
+    await cluster.appendBatch(TOPIC, batch, STEP_MS, 'A record is not acknowledged');
   }
 }
 

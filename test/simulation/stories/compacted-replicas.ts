@@ -1,7 +1,7 @@
 /**
- * Three replicas of a compacted partition go at their own pace: they fall behind, are caught up from the leader's
- * files, compact late with a tiny table, and lose power. Deletions are not kept for readers at all, so only the
- * agreement between the replicas protects them. Each replica must hold the last committed value of every key.
+ * Three replicas of a compacted partition lag, receive snapshots, compact late with a tiny key table, and lose power.
+ * Tombstones have no retention time, so only the agreement between the replicas protects them. Each replica must hold
+ * the last committed value of every key.
  */
 import { PartitionCompaction } from '../../../src/broker/partition/compaction/partition-compaction.ts';
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
@@ -25,7 +25,7 @@ const KEYS = 40;
 const QUIET_EVERY = 60;
 const QUIET_STEPS = 15;
 const TABLE_BYTES = 16 * 24;
-/** Of the base offset of a batch, one that is 0 in this story. */
+/** A byte of a batch's base offset that is always 0 in this story. */
 const OFFSET_BYTE = 5;
 const PRODUCER = { producerId: 1, producerEpoch: 0 };
 const EAGER = { dirtyShareMin: 0, lagMinMs: 0, lagMaxMs: 0, deleteRetentionMs: 0 };
@@ -42,7 +42,7 @@ class Replica extends PartitionFixture {
   async makeDurable(checkpoint = this.machine.checkpoint()): Promise<void> {
     this.#durable = await this.time.settle(checkpoint);
     this.machine.checkpointDurable(this.#durable.index);
-    // Waits for the removal of what the checkpoint lets go.
+    // Waits for the deletion of the files that the checkpoint made obsolete.
     await this.time.settle(this.machine.log.exclusive(async () => {}));
   }
 

@@ -17,7 +17,7 @@ export async function crowdedFetch(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, undefined, { 'log.cleaner.backoff.ms': '300' });
   const put = (topic: string, key: string, valueBytes: number): Promise<void> => {
     const record = { timestamp: cluster.time.wallMs(), key: Buffer.from(key), value: Buffer.alloc(valueBytes) };
-    return cluster.appendBatch(topic, encodeRecordBatch([record]), STEP_MS, 'A record is not taken');
+    return cluster.appendBatch(topic, encodeRecordBatch([record]), STEP_MS, 'A record is not acknowledged');
   };
   await cluster.form();
   await cluster.createTopic(PLAIN);

@@ -1,6 +1,6 @@
 /**
- * A user is deleted while one broker is cut off from the others. Once that is answered no live broker serves her, on no connection, and lets her in again; the one that was away does the same when it is back, also if
- * somebody of her name was created meanwhile.
+ * A user is deleted while one broker is cut off. After the response, no connected broker may serve the user, even on an
+ * existing connection. The isolated broker must do the same when it returns, even if the user was recreated.
  */
 import type { Credentials } from '../../../src/client/log-in.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -36,7 +36,7 @@ export async function deletedUser(seed: number): Promise<void> {
   const connections = await cluster.settle(
     Promise.all(nodes.map(({ port }) => client.connect(port))),
     STEP_MS,
-    'A user can not log in',
+    'A user cannot log in',
   );
   clients.login = LOGIN;
   const isServed = async (at: number): Promise<boolean> => {
@@ -66,11 +66,7 @@ export async function deletedUser(seed: number): Promise<void> {
   }
   if (random.chance(0.5)) await alter(cluster, { deletions: [], upsertions: [UPSERTION] });
   network.heal();
-  await cluster.until(
-    () => !connections[away]!.isOpen,
-    STEP_MS,
-    'A broker that was away goes on to serve a deleted user',
-  );
+  await cluster.until(() => !connections[away]!.isOpen, STEP_MS, 'A returning broker keeps serving a deleted user');
 }
 
 async function alter(

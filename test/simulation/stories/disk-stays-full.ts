@@ -1,11 +1,11 @@
-/** The disk of one broker is full and stays so: the other two take what clients write, whoever led before. */
+/** One broker's disk stays full. The other two must accept writes, no matter which broker was the leader. */
 import { Violation } from '../raft-oracle.ts';
 import { StoryCluster } from './story-cluster.ts';
 
 const TOPIC = 'topic';
 const RECORDS = 20;
 const STEP_MS = 10_000;
-/** Between two records, at most: until a broker has looked at its disk and told the others. */
+/** The longest pause between records: enough for a broker to check its disk and tell its peers. */
 const PAUSE_MS = 500;
 
 export async function diskStaysFull(seed: number): Promise<void> {

@@ -32,7 +32,7 @@ export async function earlierRejects(seed: number): Promise<void> {
   const write = async (values: readonly string[]): Promise<void> => {
     await createExportedTopic(cluster, TOPIC, stage.lake);
     const batch = encodeRecordBatch(values.map((value) => ({ timestamp: 1, value: Buffer.from(value) })));
-    await cluster.appendBatch(TOPIC, batch, STEP_MS, 'The records are not taken');
+    await cluster.appendBatch(TOPIC, batch, STEP_MS, 'The records are not acknowledged');
   };
   const untilOffsets = (table: string, offsets: readonly number[]): Promise<true> => {
     const read = async (): Promise<true | undefined> => {

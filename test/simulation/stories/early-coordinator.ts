@@ -1,6 +1,7 @@
 /**
- * A coordinator dies when it is the first and only one to know that a generation of a group is committed, and has told its member. Who leads next has that generation in its log, not applied; while the disks stall it stays
- * so. Members that come in that time must wait, or be given a later generation: the group's state as applied there is the one from before. The one that was told goes on: what it hears is nothing that stops a client.
+ * A coordinator dies after it told a member of a new generation, before its followers know of the commit. Stalled disks
+ * keep the next coordinator from applying that generation. New members must wait or get a later generation, and the
+ * existing member must get no fatal error.
  */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { heartbeatApi } from '../../../src/kafka-protocol/messages/heartbeat.ts';
@@ -55,7 +56,7 @@ export async function earlyCoordinator(seed: number): Promise<void> {
   await cluster.until(isEven, STEP_MS, 'A broker is not caught up');
 }
 
-/** A member says that it lives, and asks for its assignment again, as its client does when the answer was lost. */
+/** Sends a Heartbeat, and repeats SyncGroup as a client does after a lost response. */
 async function goOn(cluster: StoryCluster, { port }: SimulatedNode, { memberId, generationId }: Joined): Promise<void> {
   const { client } = cluster;
   const member = { groupId: GROUP, memberId, generationId };
@@ -70,7 +71,7 @@ async function goOn(cluster: StoryCluster, { port }: SimulatedNode, { memberId, 
   await cluster.settle(ask(), ANSWER_MS, 'A coordinator that loads does not answer');
 }
 
-/** A new member, once it has its assignment. */
+/** Resolves once the new member has its assignment. */
 function join(cluster: StoryCluster, { port }: SimulatedNode): Promise<Joined> {
   let memberId = '';
   const { client } = cluster;

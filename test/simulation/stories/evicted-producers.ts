@@ -1,4 +1,4 @@
-/** Short-lived producers exceed the limit of the brokers. Nothing is stored twice or out of order, also after all brokers were killed. */
+/** Short-lived producers exceed the brokers' limit. Nothing may be duplicated or reordered, even after a crash. */
 
 import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';

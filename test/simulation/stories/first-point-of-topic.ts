@@ -1,6 +1,6 @@
 /**
- * Two new topics get more than one object of records before their first point. The smaller one must be in it whole. The
- * larger one is uploaded from its end, and no point may be called consistent until all of it is there.
+ * Two new topics get more than one object of records before their first recovery point, which must contain all of the
+ * smaller topic. The larger one is uploaded from its end, and no recovery point is consistent until it is complete.
  */
 
 import { backupApi } from '../../../src/kafka-protocol/command-api.ts';

@@ -1,6 +1,6 @@
 /**
- * Who leads next has entries of which it does not know yet that they are committed, while its follower has applied them; its disk stalls, so that this stays so for a while; and the link between the two breaks. Whatever the
- * leader finds out about its follower then, being behind it is no reason to stop.
+ * A follower has applied entries that the next leader does not know to be committed. The leader's disk stalls, and the
+ * link between the two breaks. The leader must not crash when it finds the follower ahead of it.
  */
 import { laggingFollower } from './lagging-follower.ts';
 
@@ -9,7 +9,7 @@ const STEP_MS = 5_000;
 const CAMPAIGN_EVERY_MS = 5;
 const STALL_MS = 1_500;
 
-/** The other follower may win: then the story begins anew. */
+/** The story restarts if the other follower wins the election. */
 const ATTEMPTS_MAX = 20;
 
 export async function followerAhead(seed: number): Promise<void> {
@@ -26,7 +26,7 @@ async function isTold(seed: number): Promise<boolean> {
   const end = (): number => groupOf(leader)!.lastIndex;
   const isEven = (): boolean => groupOf(follower)?.appliedIndex === end() && groupOf(third)?.appliedIndex === end();
   await until(isEven, 4 * STEP_MS, 'A follower is not caught up');
-  // The next leader gets the entries, and not that they are committed.
+  // The next leader gets the entries, but not their commit.
   const before = end();
   propose(BURST);
   await until(() => end() > before, STEP_MS, 'Nothing is proposed');
@@ -34,7 +34,7 @@ async function isTold(seed: number): Promise<boolean> {
   network.block(leader.brokerId, third.brokerId);
   await until(() => groupOf(follower)!.appliedIndex === end(), STEP_MS, 'Entries are not applied');
   const ahead = end();
-  // Neither hears the end of the old leader: they miss it at about the same time.
+  // Neither follower sees the connection close, so both time out at about the same time.
   network.block(leader.brokerId, follower.brokerId);
   leader.crash(random, false);
   const leads = (broker: typeof leader): boolean => groupOf(broker)!.role === 'leader';

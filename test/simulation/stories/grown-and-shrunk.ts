@@ -1,7 +1,6 @@
 /**
- * Three brokers become five and then three again, any three, while producers write, brokers are killed, frozen and cut
- * off, and an operator moves partitions and thinks better of it. In some runs one of the two that leave is not drained:
- * it dies for good while partitions are on their way to it.
+ * Three brokers grow to five and shrink to any three, under load, faults and cancelled reassignments. In some runs one
+ * of the two that leave is not drained, but dies permanently while partitions are moving to it.
  */
 
 import type { PlacementStatus } from '../../../src/admin-api/placement.ts';
@@ -57,13 +56,13 @@ export async function grownAndShrunk(seed: number): Promise<void> {
   await topic.expectRest('Partitions do not come to rest');
   if (topic.placements.some(({ replicas }) => replicas.length !== 3)) throw new Violation('A replica is missing');
 
-  // Any two of the three that are left must do, for metadata and for records.
+  // Any two of the remaining three must suffice, for metadata and for records.
   random.pick(staying).crash(random, true);
   await askUntil(cluster, { command: 'status' }, ({ brokers }) => brokers.every(({ votes }) => votes));
   await topic.expectWhole();
 }
 
-/** One fault after the other, for as long as there are `nodes`. */
+/** Injects one fault at a time until `nodes` is empty. */
 async function harm(cluster: StoryCluster, nodes: ReadonlySet<SimulatedNode>): Promise<void> {
   const { random, client, network } = cluster;
   while (nodes.size > 0) {

@@ -1,4 +1,4 @@
-/** What clusters do that want the place of a lost one. */
+/** Steps for clusters that take over from a lost one. */
 
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -6,13 +6,13 @@ import type { StoryCluster } from './story-cluster.ts';
 
 const ANSWER_MS = 10_000;
 
-/** True: it did. False: another one was faster. */
+/** Returns false if another cluster took over first. */
 export async function takeOver({ client }: StoryCluster, clusterId: string): Promise<boolean> {
   const options = Buffer.from(JSON.stringify({ from: 's3://backups/prod', clusterId, takesOver: true }));
   for (;;) {
     const answer = await client.ask(restoreApi, 0, { command: 'start', options }, ANSWER_MS);
     client.switchBroker();
-    // What else is refused is for want of a broker that is down.
+    // Any other rejection is caused by an offline broker.
     if (/took over from cluster/.test(`${answer?.errorMessage}`)) return false;
     const result = answer?.errorCode === ErrorCode.NONE ? JSON.parse(Buffer.from(answer.result).toString()) : undefined;
     if (result?.isDone === true) return true;

@@ -28,7 +28,7 @@ async function idle(scene: TransactionScene): Promise<void> {
   await scene.commit(slow);
   await scene.expectPosition(1);
   await scene.write(finished, 3, ErrorCode.INVALID_PRODUCER_ID_MAPPING);
-  await scene.expect('Who was forgotten', finished.init());
+  await scene.expect('An expired producer', finished.init());
   await scene.write(finished, 4);
   await scene.commit(finished);
   await scene.expectValues([1, 2, 4]);

@@ -1,7 +1,7 @@
 /**
- * A group has read records that a recovery loses. `flotilla recover` has to be repeated: with odd seeds it is killed when
- * the partition gets its leader, and with even ones the group's coordinator waits for a broker. The group must end up at
- * the first new record all the same.
+ * A group has read records that a recovery loses. `flotilla recover` has to be repeated: with odd seeds it is killed
+ * when the partition gets its leader, and with even ones the group's coordinator waits for a broker. The group must
+ * still end up at the first new record.
  */
 
 import { RECOVERY } from '../../../src/admin-api/recovery.ts';
@@ -27,7 +27,7 @@ export async function interruptedRecovery(seed: number): Promise<void> {
     cluster.step(commitOffsets(clientOf(cluster), GROUP, [{ topic: TOPIC, partition: 0, offset }]));
   const write = async (): Promise<void> => {
     for (let left = KEPT; left > 0; left--)
-      await cluster.append(TOPIC, random.bytes(50), STEP_MS, 'A record is not taken');
+      await cluster.append(TOPIC, random.bytes(50), STEP_MS, 'A record is not acknowledged');
   };
   await cluster.form();
   const [survivor, , slow] = nodes;

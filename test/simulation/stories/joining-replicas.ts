@@ -11,14 +11,14 @@ const RECORDS = 40;
 const DELETED = 'deleted key';
 
 const append = (cluster: StoryCluster, sizeBytes: number, topic = MOVED): Promise<void> =>
-  cluster.append(topic, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not taken');
+  cluster.append(topic, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
 
 function untilFillBegins(cluster: StoryCluster, nodes: readonly SimulatedNode[]): Promise<void> {
   const hasBegun = (node: SimulatedNode): boolean => (cluster.replicaOf(node, MOVED)?.lastIndex ?? 0) > 0;
   return cluster.until(() => nodes.some(hasBegun), STEP_MS, 'No new replica is filled');
 }
 
-/** The only replica is lost while two more are filled. They must not take their part for the whole. */
+/** The only replica is lost while two new ones are catching up. They must not treat their partial logs as complete. */
 export async function lostWhileGrown(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   await cluster.form();
@@ -34,7 +34,7 @@ export async function lostWhileGrown(seed: number): Promise<void> {
     throw new Violation('Acknowledged records were given up without a command');
 }
 
-/** A new replica's fill is interrupted, and the tombstone that it has not got yet is removed meanwhile. */
+/** A snapshot transfer is interrupted, and a tombstone that the new replica lacks is removed meanwhile. */
 export async function interruptedFill(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed, [1, 1, 1], { 'log.cleaner.backoff.ms': '500' });
   const { time, client } = cluster;
@@ -49,7 +49,7 @@ export async function interruptedFill(seed: number): Promise<void> {
   });
   const put = (key: string, value: Uint8Array | null): Promise<void> => {
     const batch = encodeRecordBatch([{ timestamp: time.wallMs(), key: Buffer.from(key), value }]);
-    return cluster.appendBatch(MOVED, batch, STEP_MS, 'A record is not taken');
+    return cluster.appendBatch(MOVED, batch, STEP_MS, 'A record is not acknowledged');
   };
   for (const [round, value] of [Buffer.from('value'), null].entries()) {
     await put(DELETED, value);
@@ -98,7 +98,7 @@ export async function lateFounder(seed: number): Promise<void> {
   await cluster.until(() => cluster.leaderOf(MOVED) !== undefined, STEP_MS, 'Two of three replicas elect nobody');
 }
 
-/** The replication factor is lowered so that a quorum needs a replica that is far behind. Writes must go on. */
+/** A lower replication factor would make the quorum depend on a lagging replica. Writes must continue. */
 export async function shrunkOntoLagging(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const lagging = cluster.nodes[2]!;

@@ -1,4 +1,4 @@
-/** Three brokers of which one was down for so long that its next entry is gone from the WALs of the others: where stories about catch-ups begin. */
+/** Setup for stories about snapshot transfers: one of three brokers needs entries that have left the others' WALs. */
 import { PartitionDamageError } from '../../../src/broker/partition/log/partition-damage-error.ts';
 import type { RaftGroup } from '../../../src/raft/raft-group.ts';
 import { groupId } from '../../../src/std/brands.ts';
@@ -8,7 +8,7 @@ import type { SimulatedBroker } from '../simulated-broker.ts';
 import { smallCluster } from '../small-cluster.ts';
 
 export const GROUP = groupId(1);
-/** More of them than a WAL holds. */
+/** Together the commands exceed the WAL. */
 const COMMAND_BYTES = 10_000;
 const COMMANDS = 160;
 const SIZES = {
@@ -17,7 +17,7 @@ const SIZES = {
 };
 const WRITE_MS = 10_000;
 
-/** The follower is down when this resolves. Whatever a broker fails with ends the story. */
+/** The follower is down when this resolves. Any broker failure ends the story. */
 export async function laggingFollower(seed: number) {
   let failure: { readonly error: unknown } | undefined;
   const failed = (error: unknown): void => {
@@ -25,7 +25,7 @@ export async function laggingFollower(seed: number) {
   };
   const cluster = await smallCluster(seed, 1, { replicaLagTimeMaxMs: 1_000 }, 'partition', failed, SIZES);
   const { time, brokers, random } = cluster;
-  /** Virtual time goes on until `condition` holds. Rejects with {@link Violation} `otherwise` if that takes too long. */
+  /** Advances virtual time until `condition` holds. On timeout, rejects with `otherwise` as a {@link Violation}. */
   const until = async (condition: () => boolean, limitMs: number, otherwise: string): Promise<void> => {
     let isLate = false;
     await time
@@ -80,7 +80,7 @@ export async function laggingFollower(seed: number) {
   return { ...cluster, groupOf, until, propose, write, leader, follower, third, expectComplete };
 }
 
-/** The leader finds damage when a follower asks for its state, once; at that moment `found` is called. Then it gives that catch-up up, and begins another one after a pause. */
+/** Makes the leader's next snapshot fail with corruption, and calls `found` then. The leader retries after a pause. */
 export function damageFoundOnce(leader: SimulatedBroker, found: () => void): void {
   const machine = leader.listOf(GROUP)!;
   const { openCatchUp } = machine;

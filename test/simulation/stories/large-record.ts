@@ -1,4 +1,4 @@
-/** A record that is larger than what a link takes in one piece, and than a segment of the WAL, is acknowledged, and each broker has it. */
+/** A record that exceeds the link's message size and a WAL segment must be acknowledged and reach every broker. */
 import { SMALL_MESSAGE_BYTES_MAX } from '../simulated-network.ts';
 import { StoryCluster } from './story-cluster.ts';
 

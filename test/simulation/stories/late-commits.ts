@@ -29,7 +29,7 @@ export async function lateCommits(seed: number): Promise<void> {
   await createExportedTopic(cluster, TOPIC, stage.lake);
   const { faults } = stage.lake.bucket;
   for (let index = 0; index < RECORDS; index++) {
-    await cluster.append(TOPIC, Buffer.from(`${index}`), STEP_MS, 'A record is not taken');
+    await cluster.append(TOPIC, Buffer.from(`${index}`), STEP_MS, 'A record is not acknowledged');
     faults.lateWrites = random.pick([0, 0.3]);
     // The old exporter's commit is still on its way when the next one begins.
     if (random.chance(0.5)) await cluster.moveLeader(TOPIC, random.pick(cluster.nodes));

@@ -21,7 +21,7 @@ export async function lateJoiner(seed: number): Promise<void> {
   await cluster.step(survivor!.stop());
   const joiner = await cluster.join();
   await cluster.createTopic(TOPIC, [], [joiner.brokerId]);
-  await cluster.append(TOPIC, Buffer.from('kept'), STEP_MS, 'A record is not taken');
+  await cluster.append(TOPIC, Buffer.from('kept'), STEP_MS, 'A record is not acknowledged');
   await time.runFor(3_000);
   const isRunning = seed % 2 === 1;
   if (!isRunning) await cluster.step(joiner.stop());
@@ -42,5 +42,5 @@ export async function lateJoiner(seed: number): Promise<void> {
     return hasStopped;
   };
   joiner.start();
-  await cluster.until(() => hasStopped, STEP_MS, 'A broker that the cluster does not know goes on');
+  await cluster.until(() => hasStopped, STEP_MS, 'A broker that the cluster does not know keeps running');
 }

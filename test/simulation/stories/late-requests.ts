@@ -1,4 +1,4 @@
-/** Requests of transactional producers that arrive when their transaction, or their connection, is a thing of the past. */
+/** Transactional requests that arrive after their transaction ended or their connection was abandoned. */
 
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
@@ -25,7 +25,7 @@ async function lateEnd(scene: TransactionScene): Promise<void> {
   await scene.expectValues([1]);
 }
 
-/** It does not fence who repeated it; a successor that really is on an older connection gets through. */
+/** A late InitProducerId must not fence its retry, but a real successor on an older connection must succeed. */
 async function lateInit(scene: TransactionScene): Promise<void> {
   const givenUp = await scene.connect(TRANSACTION_STATE_TOPIC);
   const successor = scene.newcomer();
@@ -38,7 +38,7 @@ async function lateInit(scene: TransactionScene): Promise<void> {
   await scene.write(producer, 2, ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED);
 }
 
-/** The coordinator's yes reaches a partition that never heard of the producer after the abort does. */
+/** The coordinator's approval of a first batch reaches the partition after the abort marker. */
 async function lateFirstBatch(scene: TransactionScene): Promise<void> {
   const producer = await scene.producer();
   const release = scene.hold(JOIN_SERVICE, 'answers');
@@ -50,7 +50,7 @@ async function lateFirstBatch(scene: TransactionScene): Promise<void> {
   await scene.expectValues([]);
 }
 
-/** Also the one with which the epochs of its producer id are used up. */
+/** Includes the EndTxn that exhausts the epochs of a producer id. */
 async function repeatedEnd(scene: TransactionScene): Promise<void> {
   const producer = await scene.producer({ transactionalId: `${AGED}writer`, isRenewing: true });
   const { producerId } = producer.identity;
@@ -64,7 +64,7 @@ async function repeatedEnd(scene: TransactionScene): Promise<void> {
   await scene.expectValues(values);
 }
 
-/** The rest of a transaction that was aborted for its age is no new one, and its producer goes on without a restart. */
+/** The rest of a timed-out transaction must not open a new one, and its producer continues without a restart. */
 async function timedOut(scene: TransactionScene): Promise<void> {
   const producer = await scene.producer({ timeoutMs: 500 });
   await scene.write(producer, 1);

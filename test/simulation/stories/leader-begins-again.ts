@@ -1,11 +1,11 @@
 /**
- * A leader gives up a catch-up, and the word of that finds no room in a channel that others fill: its follower waits for the end of something that is over. The next one by the same leader must not have to wait until the
- * follower has given up the first by itself.
+ * A leader aborts a snapshot transfer, but a full channel drops the abort message. Its next transfer must not have to
+ * wait until the follower times out the first.
  */
 import { CHANNEL } from '../../../src/raft/transport.ts';
 import { damageFoundOnce, laggingFollower } from './lagging-follower.ts';
 
-/** The leader tries again after a second; far less than a catch-up may stall. */
+/** The leader retries after a second. This is far below the stall timeout of a transfer. */
 const CATCH_UP_MS = 10_000;
 const FULL_MS = 500;
 
@@ -19,7 +19,7 @@ export async function leaderBeginsAgain(seed: number): Promise<void> {
   });
   follower.start();
   const isInstalled = (): boolean => follower.driver?.metrics.catchUpsInstalled === 1;
-  await until(isInstalled, CATCH_UP_MS, 'A follower waits for the end of a catch-up that its leader gave up');
+  await until(isInstalled, CATCH_UP_MS, 'A follower keeps waiting for a snapshot that its leader aborted');
   await write(3);
   await time.runFor(2_000);
   expectComplete();

@@ -1,6 +1,6 @@
 /**
- * Two brokers of three are lost, after they went on for a while without the third. The third, whose clock is wrong, is
- * recovered alone. Then the two old disks come back together, a majority of the cluster as they remember it, before empty ones replace them.
+ * Two of three brokers are lost after running for a while without the third. The third, whose clock is wrong, is
+ * recovered alone. Then the two old disks return together, as a majority of the old cluster, before they are wiped.
  */
 import type { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -23,7 +23,7 @@ export async function lostForGood(seed: number): Promise<void> {
   const { random, time, client, nodes } = cluster;
   const [survivor, ...victims] = random.shuffle(nodes) as [SimulatedNode, SimulatedNode, SimulatedNode];
   const lost = victims.map(({ brokerId }) => brokerId).sort();
-  const append = (): Promise<void> => cluster.append(TOPIC, random.bytes(100), STEP_MS, 'A record is not taken');
+  const append = (): Promise<void> => cluster.append(TOPIC, random.bytes(100), STEP_MS, 'A record is not acknowledged');
   await cluster.form();
   await cluster.createTopic(TOPIC);
   for (let i = 0; i < KEPT; i++) await append();
@@ -73,7 +73,7 @@ export async function lostForGood(seed: number): Promise<void> {
     node.crash(random, false);
     return true;
   };
-  // The second time, nobody is there to tell them.
+  // The second time, no peer is running to reject them.
   for (const isAlone of [false, true]) {
     if (isAlone) survivor.crash(random, true);
     refused.clear();

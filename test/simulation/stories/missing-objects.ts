@@ -25,7 +25,7 @@ const ROOMY_CONFIGS = TIERED_CONFIGS.map((config) =>
   config.name === 'local.retention.bytes' ? { ...config, value: '250000' } : config,
 );
 
-/** Somebody deletes an object just before its local copy is due. */
+/** An object is deleted just before its local copy expires. */
 export async function deletedObject(seed: number): Promise<void> {
   const { cluster, backup } = await formBackedUpCluster(seed);
   await cluster.createTopic(TOPIC, ROOMY_CONFIGS);
@@ -38,13 +38,13 @@ export async function deletedObject(seed: number): Promise<void> {
 async function pushOffDisks(cluster: StoryCluster, backup: SimulatedBackup): Promise<void> {
   await fillTieredTopic(cluster);
   if (cluster.machinesOf(TOPIC).some(({ log }) => log.localStartOffset === 0)) {
-    throw new Violation('Local retention does not go on');
+    throw new Violation('Local retention does not resume');
   }
   await cluster.settle(readAll(cluster), STEP_MS, 'Records that were on the disks are lost');
   checkNewestPoint(cluster, backup);
 }
 
-/** An heir has emptied the folder of a cluster, which comes back with its disks and is reopened. */
+/** A successor has deleted the objects of a cluster, which returns with its disks and is reopened. */
 export async function emptiedFolder(seed: number): Promise<void> {
   const { cluster, backup } = await formBackedUpCluster(seed, {}, 300, ({ plan }) => {
     Object.assign(plan.overrides, { 'backup.keep.deleted.ms': 10_000 });
@@ -59,10 +59,10 @@ export async function emptiedFolder(seed: number): Promise<void> {
   heir.ignoreHistory();
   await heir.form();
   await heir.step(takeOver(heir, clusterId));
-  // The old backup expires by the time of the heir's points, which need a change.
+  // The old backup expires by the time of the successor's recovery points, and only writes create those.
   for (let seconds = 0; backup.bucket.keys().some((key) => key.startsWith(`prod/${clusterId}/tier/`)); seconds++) {
     if (seconds > 100) throw new Violation('The old backup is not removed');
-    await heir.append(TOPIC, Buffer.from('tick'), STEP_MS, 'A record is not taken');
+    await heir.append(TOPIC, Buffer.from('tick'), STEP_MS, 'A record is not acknowledged');
     await time.runFor(1_000);
   }
   for (const node of heir.nodes) node.crash(random, true);
@@ -77,7 +77,7 @@ export async function emptiedFolder(seed: number): Promise<void> {
   await pushOffDisks(cluster, backup);
 }
 
-/** A survivor was away for so long that the objects it names have expired. Doctor's advice must get it going again. */
+/** A survivor was offline for so long that its tiered objects have expired. Doctor's advice must fix it. */
 export async function expiredObjects(seed: number): Promise<void> {
   const { cluster, backup } = await formBackedUpCluster(seed, {}, 300, ({ plan }) => {
     Object.assign(plan.overrides, { 'backup.keep.deleted.ms': 5_000 });
@@ -90,7 +90,7 @@ export async function expiredObjects(seed: number): Promise<void> {
   survivor!.crash(random, true);
   for (let i = 0; i < 2; i++) await fillTieredTopic(cluster);
   for (let i = 0; i < 12; i++) {
-    await cluster.append(TOPIC, Buffer.from('tick'), STEP_MS, 'A record is not taken');
+    await cluster.append(TOPIC, Buffer.from('tick'), STEP_MS, 'A record is not acknowledged');
     await time.runFor(1_000);
   }
   for (const node of lost) node.crash(random, true);
@@ -106,7 +106,7 @@ export async function expiredObjects(seed: number): Promise<void> {
   if (offset === undefined) throw new Violation('Doctor does not name the missing objects');
   await cluster.retry(() => deleteRecords(cluster, Number(offset)), STEP_MS, 'The records are not deleted');
   await fillTieredTopic(cluster);
-  if ((await advice()) !== undefined) throw new Violation('Doctor still misses objects');
-  if (cluster.machinesOf(TOPIC)[0]!.log.localStartOffset < 150) throw new Violation('Tiering does not go on');
+  if ((await advice()) !== undefined) throw new Violation('Doctor still reports missing objects');
+  if (cluster.machinesOf(TOPIC)[0]!.log.localStartOffset < 150) throw new Violation('Tiering does not resume');
   checkNewestPoint(cluster, backup);
 }

@@ -1,4 +1,4 @@
-/** A partition is told to keep two of its three replicas, one of which is dead. It must go on, and a cancel must work. */
+/** A partition is reassigned to two of its three replicas, one of them dead. Writes and a cancellation must work. */
 import { MovingTopic } from './moving-topic.ts';
 import { StoryCluster } from './story-cluster.ts';
 
@@ -13,6 +13,6 @@ export async function movedOntoAbsent(seed: number): Promise<void> {
   await time.runFor(2_000);
   await topic.expectProgress('A move onto a dead broker stops the partition');
   await topic.move(null);
-  await topic.expectRest('A move that was cancelled goes on');
+  await topic.expectRest('A cancelled reassignment continues');
   await topic.expectWhole();
 }

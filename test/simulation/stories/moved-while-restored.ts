@@ -21,7 +21,7 @@ export async function movedWhileRestored(seed: number): Promise<void> {
   const { random, time, nodes, client } = cluster;
   const write = async (count: number, sizeBytes: number): Promise<void> => {
     for (let left = count; left > 0; left--)
-      await cluster.append(TOPIC, random.bytes(sizeBytes), STEP_MS, 'A record is not taken');
+      await cluster.append(TOPIC, random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
   };
   const isSingle = seed % 2 === 0;
   await cluster.createTopic(TOPIC, [], isSingle ? [1] : undefined);

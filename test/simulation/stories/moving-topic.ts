@@ -1,4 +1,4 @@
-/** A topic of a story that an operator moves around while an idempotent producer writes numbers into each partition. */
+/** A topic that is reassigned while an idempotent producer writes numbers to each partition. */
 import { isMoving } from '../../../src/broker/cluster/is-moving.ts';
 import type { PartitionPlacement } from '../../../src/broker/cluster/metadata-image.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -18,7 +18,7 @@ export const MOVED = 'moved';
 export const STEP_MS = 30_000;
 const ANSWER_MS = 1_000;
 const PAUSE_MS = 250;
-/** Large enough that the WAL lets go of old entries, so new replicas are filled from files. */
+/** Large enough that old entries leave the WAL, so that new replicas need a snapshot. */
 const RECORD_BYTES = 2_000;
 
 export class MovingTopic {
@@ -38,7 +38,7 @@ export class MovingTopic {
     return new MovingTopic(cluster, 1);
   }
 
-  /** `brokers`: of each partition. Resolves when each has a record. */
+  /** `brokers` has the replicas of each partition. Resolves when each partition has a record. */
   static async create(cluster: StoryCluster, brokers: readonly (readonly number[])[]): Promise<MovingTopic> {
     const { client } = cluster;
     const assignments = brokers.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
@@ -51,7 +51,7 @@ export class MovingTopic {
     const producerId = await cluster.retry(begin, STEP_MS, 'The topic is not created');
     const topic = new MovingTopic(cluster, brokers.length);
     topic.#writers = Promise.all(brokers.map((_, partition) => topic.#write(partition, producerId)));
-    await topic.expectProgress('A new topic takes no records');
+    await topic.expectProgress('A new topic accepts no records');
     return topic;
   }
 
@@ -74,7 +74,7 @@ export class MovingTopic {
       await this.askToMove(0, replicas);
       return this.placements[0]!.version > version || undefined;
     };
-    await this.#cluster.retry(attempt, STEP_MS, 'A move is not taken');
+    await this.#cluster.retry(attempt, STEP_MS, 'A reassignment is not accepted');
   }
 
   expectRest(otherwise: string): Promise<void> {
@@ -90,9 +90,9 @@ export class MovingTopic {
     );
   }
 
-  /** Ends the writing. Every record that was acknowledged must be there once, in its place. */
+  /** Stops writing, and checks that every acknowledged record is stored once, at its offset. */
   async expectWhole(): Promise<void> {
-    await this.expectProgress('A partition that was moved takes no records');
+    await this.expectProgress('A partition that was moved accepts no records');
     this.#isWriting = false;
     await this.#cluster.settle(this.#writers!, STEP_MS, 'The last records are not acknowledged');
     for (const partition of this.#acknowledged.keys()) {

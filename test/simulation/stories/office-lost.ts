@@ -1,11 +1,11 @@
 /**
- * A leader loses its office in the middle of a catch-up, and the word that the catch-up is over finds no room. The follower learns of the other leader, which began nothing: that must be enough for it to go on, long before
- * the catch-up counts as stalled.
+ * A leader is deposed during a snapshot transfer, and a full channel drops its abort message. The follower must resume
+ * as soon as it learns of the new leader, long before the transfer times out.
  */
 import { CHANNEL } from '../../../src/raft/transport.ts';
 import { damageFoundOnce, GROUP, laggingFollower } from './lagging-follower.ts';
 
-/** Far less than a catch-up may stall. */
+/** Far below the stall timeout of a transfer. */
 const CATCH_UP_MS = 12_000;
 
 export async function officeLost(seed: number): Promise<void> {
@@ -21,7 +21,7 @@ export async function officeLost(seed: number): Promise<void> {
   follower.start();
   await until(() => third.driver?.get(GROUP)?.isReady === true, CATCH_UP_MS, 'The third broker does not lead');
   const isInstalled = (): boolean => follower.driver?.metrics.catchUpsInstalled === 1;
-  await until(isInstalled, CATCH_UP_MS, 'A follower waits for the end of a catch-up whose leader lost its office');
+  await until(isInstalled, CATCH_UP_MS, 'A follower keeps waiting for a snapshot from a deposed leader');
   await write(3);
   await time.runFor(2_000);
   expectComplete();

@@ -1,6 +1,6 @@
 /**
- * One disk of three is replaced. A partition with two replicas has everything on the other one and goes on by itself.
- * One whose only replica was there must wait for an operator.
+ * One of three disks is replaced. A partition with two replicas recovers automatically from the other one. A partition
+ * whose only replica was lost must wait for an operator.
  */
 import { findingsOf, recover } from '../cluster/recovery-operator.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
@@ -15,7 +15,7 @@ export async function oneDiskLost(seed: number): Promise<void> {
   const [victim, other] = random.shuffle(cluster.nodes) as [SimulatedNode, SimulatedNode];
   const topic = await MovingTopic.create(cluster, [[victim.brokerId, other.brokerId]]);
   await cluster.createTopic('single', [], [victim.brokerId]);
-  await cluster.append('single', random.bytes(100), STEP_MS, 'A record is not taken');
+  await cluster.append('single', random.bytes(100), STEP_MS, 'A record is not acknowledged');
   await time.runFor(random.between(500, 2_000));
   victim.wipe(random);
   victim.start();
@@ -31,5 +31,5 @@ export async function oneDiskLost(seed: number): Promise<void> {
   }
   cluster.oracle.rewound(cluster.groupIdOf('single')!, 0, 0);
   await cluster.settle(recover(client, []), STEP_MS, 'The recovery does not end');
-  await cluster.append('single', random.bytes(100), STEP_MS, 'The empty partition takes no record');
+  await cluster.append('single', random.bytes(100), STEP_MS, 'The empty partition accepts no record');
 }

@@ -28,5 +28,5 @@ export async function oversizedSegment(seed: number): Promise<void> {
   node.start();
   await cluster.until(() => node.state === 'running', STEP_MS, 'The broker does not start');
   await time.runFor(1_000);
-  await cluster.append(TOPIC, random.bytes(10), APPEND_MS, 'The broker takes no records after its restart');
+  await cluster.append(TOPIC, random.bytes(10), APPEND_MS, 'The broker accepts no records after its restart');
 }

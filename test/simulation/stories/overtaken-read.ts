@@ -1,4 +1,4 @@
-/** A restarted follower reads entries from a slow disk to apply them, and a catch-up is installed before the read returns. */
+/** A restarted follower reads entries from a slow disk, and a snapshot is installed before the read returns. */
 import { Violation } from '../raft-oracle.ts';
 import { laggingFollower } from './lagging-follower.ts';
 

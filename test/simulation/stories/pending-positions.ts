@@ -1,4 +1,4 @@
-/** Offsets that a group commits in transactions, and what may come between them and their end. */
+/** Races between transactional offset commits and the end of their transaction. */
 
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { CONSUMER_OFFSETS_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
@@ -43,7 +43,7 @@ async function latePosition(scene: TransactionScene): Promise<void> {
   await scene.expectPosition(2);
 }
 
-/** It is a member when its offsets arrive, and none any more when they are written. */
+/** The member leaves the group after its offsets arrive and before they are written. */
 async function formerMember(scene: TransactionScene): Promise<void> {
   const groupId = scene.name;
   const producer = await scene.producer();

@@ -1,6 +1,6 @@
 /**
- * A topic is deleted and created again under an idempotent producer, which goes on where it was. The second time its leader changes, too, while the producer's next batch is on its way to the old one: the batch behind it,
- * which comes to the new leader first, must wait for it.
+ * A topic is recreated under an idempotent producer, which continues its sequence. The second time, the leader also
+ * changes while a batch is in flight to the old one. The next batch reaches the new leader first, and must wait.
  */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { initProducerIdApi } from '../../../src/kafka-protocol/messages/init-producer-id.ts';
@@ -46,7 +46,7 @@ export async function pipelinedProducer(seed: number): Promise<void> {
   await cluster.retry(() => accepted(0), STEP_MS, 'The first batch is not acknowledged');
   await recreate(cluster);
   if ((await cluster.settle(accepted(1), STEP_MS, 'No answer')) !== 0) {
-    throw new Violation('The producer does not go on in the new topic');
+    throw new Violation('The producer cannot continue in the recreated topic');
   }
 
   await recreate(cluster);
@@ -56,7 +56,7 @@ export async function pipelinedProducer(seed: number): Promise<void> {
   await cluster.until(moved, STEP_MS, 'The leader does not change');
   await time.runFor(random.below(SETTLED_MS));
   const early = await cluster.settle(send(3), STEP_MS, 'No answer');
-  if (early !== undefined && early >= 0) throw new Violation('A batch is taken before the one that was sent before it');
+  if (early !== undefined && early >= 0) throw new Violation('A batch overtook its predecessor');
 }
 
 async function recreate(cluster: StoryCluster): Promise<void> {

@@ -1,4 +1,4 @@
-/** A topic is compacted all the time while a slow bucket takes its records. Every partition has a leader, so every point must be consistent. */
+/** A topic is compacted continuously during a backup to a slow bucket. Every recovery point must be consistent. */
 
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
 import { pointNumberOf } from '../../../src/modules/remote/backup/backup-keys.ts';

@@ -1,6 +1,6 @@
 /**
- * A partition is recovered from a replica that has a transaction's records and lacks its marker. The producer begins the
- * next transaction before the recovery has ended the old one, and must not be told that it committed what is then aborted.
+ * A partition is recovered from a replica that has a transaction's records but not its marker. The producer begins the
+ * next transaction before the recovery has ended the old one. No acknowledged commit may then be aborted.
  */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { endOrphanedTransactions, planRecovery, recoverGroups } from '../cluster/recovery-operator.ts';

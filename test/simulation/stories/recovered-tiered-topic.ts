@@ -31,7 +31,7 @@ export async function recoveredTieredTopic(seed: number): Promise<void> {
   await cluster.settle(recover(client, []), STEP_MS, 'The recovery does not end');
   const lastWithRecords = await lastPointWithTieredKeys(cluster, backup.bucket);
   for (let point = 0; point < LATER_POINTS; point++) {
-    await cluster.append(TOPIC, random.bytes(100), STEP_MS, 'The empty partition takes no record');
+    await cluster.append(TOPIC, random.bytes(100), STEP_MS, 'The empty partition accepts no record');
     await time.runFor(500);
   }
   await time.runFor(SWEPT_MS);

@@ -1,6 +1,6 @@
 /**
- * A topic is deleted and created again under its name while one broker's disk is slow with a checkpoint of the old replica, whose files can only go when that is over. By then the new replica has files of its own: nobody
- * but itself may touch them, and a restart finds them.
+ * A topic is recreated while a slow checkpoint delays the deletion of an old replica's files. That deletion must not
+ * touch the files of the new replica, and a restart must find them.
  */
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
 import { encodeRecordBatch } from '../../../src/kafka-protocol/records.ts';
@@ -39,7 +39,7 @@ export async function recreatedTopic(seed: number): Promise<void> {
   await cluster.createTopic(TOPIC);
   await produce(cluster);
   await even(cluster, slow);
-  // So few records are in no file before a checkpoint.
+  // So few records reach a file only with a checkpoint.
   slow.driver!.checkpoint(cluster.groupIdOf(TOPIC)!);
   await time.runFor(200);
   if (time.now > slowUntilMs) throw new Error('The old replica was gone before the new one came');

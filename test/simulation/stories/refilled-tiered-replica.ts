@@ -1,4 +1,4 @@
-/** A replica of a tiered topic loses its disk, is filled again and becomes the leader. It serves the bucket's records too. */
+/** A replica of a tiered topic is wiped, re-replicated and elected. It must also serve the tiered records. */
 import { Violation } from '../raft-oracle.ts';
 import { readAll, STEP_MS, TOPIC, writeTieredTopic } from './tiered-topic.ts';
 
@@ -8,7 +8,8 @@ export async function refilledTieredReplica(seed: number): Promise<void> {
   const written = await cluster.settle(readAll(cluster), STEP_MS, 'The records cannot be read');
   // More than a WAL holds, so that the replica gets a snapshot transfer instead of the log.
   await cluster.createTopic('filler');
-  for (let i = 0; i < 30; i++) await cluster.append('filler', random.bytes(40_000), STEP_MS, 'A record is not taken');
+  for (let i = 0; i < 30; i++)
+    await cluster.append('filler', random.bytes(40_000), STEP_MS, 'A record is not acknowledged');
   const victim = random.pick(nodes);
   victim.wipe(random);
   victim.start();

@@ -1,6 +1,6 @@
 /**
- * A broker dies at the moment at which the removal of its replica of a deleted topic is on its disk, and nothing else of the deletion is but the entry, of which nobody told that disk that it is committed. When the
- * broker starts again the replica must not come back: it would be empty, and vote.
+ * A broker dies just when the removal of a deleted topic's replica is durable, before anything else has recorded the
+ * commit of the deletion. After the restart the replica must not return, because it would vote with an empty log.
  */
 import type { Lsn } from '../../../src/std/brands.ts';
 import { Violation } from '../raft-oracle.ts';

@@ -17,7 +17,7 @@ export async function replacedWal(seed: number): Promise<void> {
   const cluster = new StoryCluster(seed);
   const { random, time } = cluster;
   const [holder, absent, victim] = cluster.nodes as [SimulatedNode, SimulatedNode, SimulatedNode];
-  const append = (): Promise<void> => cluster.append(TOPIC, random.bytes(100), STEP_MS, 'A record is not taken');
+  const append = (): Promise<void> => cluster.append(TOPIC, random.bytes(100), STEP_MS, 'A record is not acknowledged');
   await cluster.form();
   await cluster.createTopic(TOPIC);
   await append();

@@ -1,6 +1,7 @@
 /**
- * A cluster is backed up while a group commits beyond what the point has of its topic, and is lost. Some time later another one takes the backup over, whose brokers die and whose bucket is away meanwhile.
- * It must have every record at its offset, old ones too, take new ones, and give the group a place that exists. A consumer reads all of it and does not wait until brokers have copied it.
+ * A cluster is lost after a backup in which a group's committed offset is past the log end. Much later another cluster
+ * restores it, during crashes and bucket outages. It must have every record at its offset, accept new ones, and give
+ * the group a valid offset. A consumer reads everything before the brokers have finished copying.
  */
 
 import { storedNextOffset, storedSizeBytes } from '../../../src/broker/partition/log/stored-batch.ts';
@@ -34,7 +35,7 @@ export async function restoredCluster(seed: number): Promise<void> {
   await cluster.form();
   await time.runFor(AGE_MS);
 
-  await cluster.retry(() => restore(cluster), STEP_MS, 'The backup is not taken over');
+  await cluster.retry(() => restore(cluster), STEP_MS, 'The restore does not start');
   const read = readEverything(cluster, decodePartitionState(lost.state));
   const isComplete = (): boolean => nodes.every((node) => imageOf(node)?.restored?.isComplete === true);
   for (let faults = random.below(4); faults > 0 && !isComplete(); faults--) {
@@ -46,25 +47,25 @@ export async function restoredCluster(seed: number): Promise<void> {
     await time.runFor(random.below(500));
   }
   backups.faults.unavailable = false;
-  const batches = await cluster.settle(read, 2 * STEP_MS, 'The restored records can not be read');
+  const batches = await cluster.settle(read, 2 * STEP_MS, 'The restored records cannot be read');
   if (Buffer.compare(batches, lost.batches) !== 0)
     throw new Violation('A consumer gets other records than the lost cluster had');
   await cluster.until(isComplete, 2 * STEP_MS, 'The restore does not end');
-  if ([...backups.keys()].some((key) => key.includes('/holds/'))) throw new Violation('The backup is held for ever');
-  // Nobody needs it any more, whatever happens.
+  if ([...backups.keys()].some((key) => key.includes('/holds/'))) throw new Violation('The backup is held forever');
+  // The cluster must no longer depend on the backup.
   for (const key of [...backups.keys()]) backups.change(key, undefined);
   if (random.chance(0.5)) {
     for (const node of nodes) node.crash(random, true);
     await cluster.form();
   }
-  // Retention looks some times.
+  // Let retention run a few times.
   await time.runFor(5_000);
   for (const node of nodes) await compare(cluster, node, lost);
   cluster.oracle.restored(cluster.groupIdOf(TOPIC)!, decodePartitionState(lost.state).logEndOffset);
-  await cluster.append(TOPIC, Buffer.from('new'), STEP_MS, 'A restored partition takes no record');
+  await cluster.append(TOPIC, Buffer.from('new'), STEP_MS, 'A restored partition accepts no record');
 }
 
-/** What the point has of the topic. */
+/** Returns the topic's contents in the recovery point. */
 async function backUp(cluster: StoryCluster, store: MapObjectStore): Promise<PartitionContent> {
   const { client, random, time } = cluster;
   await cluster.form();
@@ -110,7 +111,7 @@ async function backUp(cluster: StoryCluster, store: MapObjectStore): Promise<Par
 
 async function append(cluster: StoryCluster, count: number): Promise<void> {
   for (let left = count; left > 0; left--) {
-    await cluster.append(TOPIC, cluster.random.bytes(2_000), STEP_MS, 'A record is not taken');
+    await cluster.append(TOPIC, cluster.random.bytes(2_000), STEP_MS, 'A record is not acknowledged');
   }
 }
 
@@ -163,7 +164,7 @@ async function readEverything(
 async function compare(cluster: StoryCluster, node: SimulatedNode, lost: PartitionContent): Promise<void> {
   const id = node.brokerId;
   const contentAt = (groupId: ReturnType<StoryCluster['groupIdOf']>): Promise<PartitionContent> =>
-    cluster.settle(contentOf(node.driver!, groupId!), STEP_MS, 'A replica can not be read');
+    cluster.settle(contentOf(node.driver!, groupId!), STEP_MS, 'A replica cannot be read');
   const { state, base, batches } = await contentAt(cluster.groupIdOf(TOPIC));
   const { logStartOffset, logEndOffset } = decodePartitionState(state);
   const before = decodePartitionState(lost.state);

@@ -1,6 +1,6 @@
 /**
- * A compacted topic stays far below its `retention.bytes`, while its backup has every value that was ever written. It is
- * restored, in every other seed onto disks that are smaller than that backup. It must have all keys, also those that were written once at its start.
+ * A compacted topic stays far below its `retention.bytes`, while its backup has every value ever written. It is
+ * restored, in every other seed onto disks smaller than that backup, and must have all keys, including the oldest.
  */
 import { iterateBatches } from '../../../src/kafka-protocol/record-batch.ts';
 import { encodeRecordBatch, readRecords } from '../../../src/kafka-protocol/records.ts';

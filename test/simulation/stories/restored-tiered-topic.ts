@@ -1,4 +1,4 @@
-/** A tiered topic comes back from the backup while brokers die and the bucket is away: its records are read as before, and never pass over the disks of the brokers. */
+/** A tiered topic is restored during crashes and bucket outages. Its records must be readable without local copies. */
 import { imageOf } from '../cluster/node-image.ts';
 import { Violation } from '../raft-oracle.ts';
 import { restoreTopic } from './backed-up-stage.ts';
@@ -7,7 +7,7 @@ import { RECORDS, readAll, STEP_MS, TOPIC, writeTieredTopic } from './tiered-top
 export async function restoredTieredTopic(seed: number): Promise<void> {
   const { cluster, backup } = await writeTieredTopic(seed);
   const { nodes, random, time } = cluster;
-  const written = await cluster.settle(readAll(cluster), STEP_MS, 'The records can not be read');
+  const written = await cluster.settle(readAll(cluster), STEP_MS, 'The records cannot be read');
   await cluster.deleteTopic(TOPIC);
   await time.runFor(2_000);
   // Less than the records take, beside disk.free.min.bytes.
@@ -35,6 +35,6 @@ export async function restoredTieredTopic(seed: number): Promise<void> {
   await cluster.until(isComplete, 2 * STEP_MS, 'The restore does not end');
   if (hereBytes > 0) throw new Violation(`A broker had ${hereBytes} bytes of the restored topic`);
   cluster.oracle.restored(cluster.groupIdOf(TOPIC)!, RECORDS);
-  const restored = await cluster.settle(readAll(cluster), STEP_MS, 'The restored records can not be read');
-  if (!restored.equals(written)) throw new Violation('The restored records are others');
+  const restored = await cluster.settle(readAll(cluster), STEP_MS, 'The restored records cannot be read');
+  if (!restored.equals(written)) throw new Violation('The restored records differ');
 }

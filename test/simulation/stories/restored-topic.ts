@@ -1,6 +1,6 @@
 /**
- * A topic is deleted, and brought back from the backup much later than its retention allows, while brokers die and the bucket is away. It must have all that it had, and the topic beside it takes records
- * all the time.
+ * A deleted topic is restored long after its retention time, during crashes and bucket outages. It must have all its
+ * records, and another topic must accept writes throughout.
  */
 import { decodePartitionState, decodeProducers } from '../../../src/broker/partition/partition-checkpoint.ts';
 import { restoreApi } from '../../../src/kafka-protocol/command-api.ts';
@@ -25,7 +25,7 @@ export async function restoredTopic(seed: number): Promise<void> {
     await cluster.createTopic(topic, [{ name: 'retention.ms', value: `${RETENTION_MS}` }]);
   }
   for (let left = random.between(5, 20); left > 0; left--) {
-    await cluster.append(TOPIC, random.bytes(2_000), STEP_MS, 'A record is not taken');
+    await cluster.append(TOPIC, random.bytes(2_000), STEP_MS, 'A record is not acknowledged');
   }
   const groupId = cluster.groupIdOf(TOPIC)!;
   const lost = await cluster.settle(contentOf(cluster.leaderOf(TOPIC)!.driver!, groupId), STEP_MS, 'No content');
@@ -36,7 +36,7 @@ export async function restoredTopic(seed: number): Promise<void> {
   await cluster.deleteTopic(TOPIC);
   await time.runFor(2 * RETENTION_MS);
 
-  await cluster.retry(() => restore(cluster), STEP_MS, 'The topic is not taken from the backup');
+  await cluster.retry(() => restore(cluster), STEP_MS, 'The restore of the topic does not start');
   const restored = (): string | undefined => imageOf(nodes[0]!)?.topics.get(TOPIC)?.topicId;
   const isComplete = (): boolean =>
     nodes.every((node) => imageOf(node)?.restoredTopics.get(restored() ?? '')?.isComplete === true);
@@ -44,17 +44,17 @@ export async function restoredTopic(seed: number): Promise<void> {
     backups.faults.unavailable = random.chance(0.3);
     const node = random.pick(nodes);
     node.crash(random, random.chance(0.5));
-    await cluster.append(OTHER, random.bytes(100), STEP_MS, 'The topic beside it takes nothing');
+    await cluster.append(OTHER, random.bytes(100), STEP_MS, 'The other topic accepts no records');
     node.start();
     await time.runFor(random.below(500));
   }
   backups.faults.unavailable = false;
   await cluster.until(isComplete, 2 * STEP_MS, 'The restore does not end');
-  // Retention looks some times.
+  // Let retention run a few times.
   await time.runFor(5_000);
   for (const node of nodes) {
     const read = contentOf(node.driver!, cluster.groupIdOf(TOPIC)!);
-    const { state, batches } = await cluster.settle(read, STEP_MS, 'A replica can not be read');
+    const { state, batches } = await cluster.settle(read, STEP_MS, 'A replica cannot be read');
     const { logStartOffset, logEndOffset, producers } = decodePartitionState(state);
     if (Buffer.compare(batches, lost.batches) !== 0 || decodeProducers(producers).count > 0) {
       throw new Violation(
@@ -63,8 +63,8 @@ export async function restoredTopic(seed: number): Promise<void> {
     }
   }
   cluster.oracle.restored(cluster.groupIdOf(TOPIC)!, decodePartitionState(lost.state).logEndOffset);
-  await cluster.append(TOPIC, Buffer.from('new'), STEP_MS, 'A restored topic takes no record');
-  if ([...backups.keys()].some((key) => key.includes('/holds/'))) throw new Violation('The backup is held for ever');
+  await cluster.append(TOPIC, Buffer.from('new'), STEP_MS, 'A restored topic accepts no record');
+  if ([...backups.keys()].some((key) => key.includes('/holds/'))) throw new Violation('The backup is held forever');
 }
 
 async function restore({ client }: StoryCluster): Promise<true | undefined> {

@@ -1,7 +1,7 @@
 /**
- * A cluster is backed up while producers commit and abort, with offsets, in a topic that is plain, compacted or tiered.
- * Its captures and markers are slow, so that points meet transactions in every state. In clusters that are restored
- * from it each transaction is whole or not there, and groups are where their output ends.
+ * A plain, compacted or tiered topic is backed up while producers commit and abort transactions with offsets. Captures
+ * and markers are slow, so recovery points catch transactions in every state. After a restore, each transaction must be
+ * complete or absent, and committed offsets must match the output.
  */
 
 import { decodeMetadataState } from '../../../src/broker/cluster/metadata-state-codec.ts';
@@ -41,9 +41,9 @@ export async function restoredTransactions(seed: number): Promise<void> {
   }
   const topic = startTransactions(old, [{}, OFTEN_COMPACTED, TIERED][seed % 3]!);
   await time.runFor(5_000);
-  // A single topic comes from the newest point, and only an even one promises whole transactions.
+  // A topic restore uses the newest recovery point, which must be consistent to guarantee whole transactions.
   for (let waitedMs = 0; !isNewestEven(backup.snapshot()!); waitedMs += 100) {
-    if (waitedMs > STEP_MS) throw new Violation('No point is even');
+    if (waitedMs > STEP_MS) throw new Violation('No recovery point is consistent');
     await time.runFor(100);
   }
   const ofTopic = backup.snapshot()!;
@@ -58,11 +58,12 @@ export async function restoredTransactions(seed: number): Promise<void> {
     if (only !== undefined) await heir.settle(expectWarning(heir, objects), STEP_MS, 'The backup is not checked');
     const restored = ask(heir, only === undefined ? 'start' : 'startTopic', only);
     const { mayTearTransactions } = await heir.settle(restored, STEP_MS, 'The backup is not restored');
-    if (mayTearTransactions === true) throw new Violation('An even point is said to tear transactions');
+    if (mayTearTransactions === true)
+      throw new Violation('A consistent recovery point is reported to tear transactions');
     await heir.settle(
       topic.readRestored(heir.client, only === undefined),
       STEP_MS,
-      'What is restored can not be read to the end',
+      'What is restored cannot be read to the end',
     );
   }
 }
@@ -79,7 +80,7 @@ function isNewestEven(objects: ReadonlyMap<string, Uint8Array>): boolean {
   return newestPoint(objects).point.gaps.length === 0;
 }
 
-/** For a moment the newest point says that a partition of the topic, or of its coordinators, was not reached. */
+/** Temporarily gives the newest recovery point a gap in the topic or in a coordinator's partition. */
 async function expectWarning(heir: StoryCluster, objects: ReadonlyMap<string, Uint8Array>): Promise<void> {
   const { key, point } = newestPoint(objects);
   const name = heir.random.pick([TRANSACTIONAL, TRANSACTION_STATE_TOPIC]);
@@ -87,7 +88,8 @@ async function expectWarning(heir: StoryCluster, objects: ReadonlyMap<string, Ui
   const gaps = [{ topicId, partition: 0, completeUntilMs: 0, reason: 'It has no leader that answers' }];
   heir.backups.change(key, encodePoint({ ...point, gaps }));
   const { mayTearTransactions } = await ask(heir, 'checkTopic', TRANSACTIONAL);
-  if (mayTearTransactions !== true) throw new Violation(`Nobody is warned of a point that is uneven in ${name}`);
+  if (mayTearTransactions !== true)
+    throw new Violation(`There is no warning for a recovery point with a gap in ${name}`);
   heir.backups.change(key, objects.get(key)!);
 }
 

@@ -1,4 +1,4 @@
-/** Two clusters are restored from one backup, one after the other. A producer of the first goes on writing to the second. */
+/** Two clusters are restored in turn from one backup. A producer of the first keeps writing to the second. */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { MapObjectStore } from '../../fakes/map-object-store.ts';
 import { writeBackup } from '../../support/write-backup.ts';
@@ -16,7 +16,7 @@ export async function restoredTwice(seed: number): Promise<void> {
   const lost = new StoryCluster(seed);
   await lost.form();
   await lost.createTopic(TOPIC);
-  await lost.append(TOPIC, Buffer.from('old'), STEP_MS, 'A record is not taken');
+  await lost.append(TOPIC, Buffer.from('old'), STEP_MS, 'A record is not acknowledged');
   const written = writeBackup(lost.leaderOf(TOPIC)!.driver!, { store, startedMs: lost.time.wallMs() });
   await lost.settle(written, STEP_MS, 'The backup is not written');
 

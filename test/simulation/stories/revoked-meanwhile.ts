@@ -1,5 +1,6 @@
 /**
- * A user loses a right while a broker is away. That broker comes back and finds none of the others: what it knows itself is from yesterday, so it serves nobody until it has heard from them. Then it refuses.
+ * A permission is revoked while a broker is offline. That broker restarts in isolation, and must serve no client until
+ * its metadata is current. Then it must deny the request.
  */
 import type { Connection } from '../../../src/client/connection.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -50,11 +51,11 @@ export async function revokedMeanwhile(seed: number): Promise<void> {
     }
   };
   await cluster.settle(tryAlone(), STEP_MS, 'A guest does not end');
-  if (code !== undefined) throw new Violation(`A broker that knows only yesterday answers ${nameOfCode(code)}`);
+  if (code !== undefined) throw new Violation(`A broker with stale ACLs responds with ${nameOfCode(code)}`);
   network.heal();
   const after = await cluster.retry(() => codeAt(guest, away), STEP_MS, 'A broker that is back serves nobody');
   if (after !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
-    throw new Violation(`A guest gets ${nameOfCode(after)} for what was taken from him`);
+    throw new Violation(`A guest gets ${nameOfCode(after)} after the revocation`);
   }
 }
 
@@ -70,7 +71,7 @@ async function change(cluster: StoryCluster, ask: (connection: Connection) => Pr
   await cluster.retry(attempt, STEP_MS, 'ACLs are not changed');
 }
 
-/** What a broker says of the topic, which does not exist; undefined without an answer. */
+/** The broker's error code for the topic, which does not exist. Undefined without a response. */
 async function codeAt(guest: VirtualClient, node: SimulatedNode): Promise<number | undefined> {
   const connection = await guest.connect(node.port);
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: -1 }] }];

@@ -1,6 +1,6 @@
 /**
- * All brokers start from snapshots of their volumes, so the backup is ahead of them. It must keep its newer records, and
- * must not join them with the different ones that the cluster then writes at the same offsets.
+ * All brokers start from volume snapshots, so the backup is ahead of them. It must keep its newer records, and must not
+ * mix them with those that the cluster then writes at the same offsets.
  */
 import { Violation } from '../raft-oracle.ts';
 import { formBackedUpCluster, restoreTopic } from './backed-up-stage.ts';

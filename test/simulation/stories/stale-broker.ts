@@ -11,7 +11,7 @@ import { ANSWER_MS, fillTieredTopic, STEP_MS, TIERED_CONFIGS, TOPIC } from './ti
 type Configs = readonly { readonly name: string; readonly value: string }[];
 
 const SMALL_SEGMENTS = { name: 'segment.bytes', value: '10000' };
-/** What the topic had, and what the broker does not hear of. */
+/** The topic's old configs, and the change that the broker misses. */
 const CHANGES: readonly (readonly [Configs, Configs])[] = [
   [[{ name: 'retention.ms', value: '100' }], [{ name: 'retention.ms', value: '-1' }]],
   [[{ name: 'remote.log.delete.on.disable', value: 'true' }], TIERED_CONFIGS],

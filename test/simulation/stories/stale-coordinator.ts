@@ -1,6 +1,6 @@
 /**
- * A coordinator whose clock is slow is cut off from the other brokers and takes itself for the leader while they have elected another one. An offset is committed there; who asks the old one afterwards must not be told
- * the offset from before.
+ * A coordinator with a slow clock is cut off, and has not noticed that it was replaced. Once its successor has
+ * committed an offset, it must not return the previous one.
  */
 
 import type { Connection } from '../../../src/client/connection.ts';
@@ -15,7 +15,7 @@ const TOPIC = 'topic';
 const GROUP = 'group';
 const STEP_MS = 20_000;
 const ANSWER_MS = 1_000;
-/** Its heartbeats still come in time, and it misses its followers long after they missed it. */
+/** Its heartbeats still arrive in time, but it times out long after its followers do. */
 const SLOW = 0.3;
 
 export async function staleCoordinator(seed: number): Promise<void> {
@@ -43,7 +43,7 @@ export async function staleCoordinator(seed: number): Promise<void> {
   );
   await commit(cluster, old, 1);
   const kept = await cluster.settle(client.connect(old.port), STEP_MS, 'A broker takes no connection');
-  if ((await fetch(cluster, kept!)) !== 1) throw new Violation('An offset that is committed is not told');
+  if ((await fetch(cluster, kept!)) !== 1) throw new Violation('OffsetFetch does not return the committed offset');
   cluster.isolate(old);
   await cluster.until(
     () => cluster.leaderOf(undefined, others) !== undefined,
@@ -51,13 +51,17 @@ export async function staleCoordinator(seed: number): Promise<void> {
     'Nobody takes over from a coordinator that is cut off',
   );
   await commit(cluster, cluster.leaderOf(undefined, others)!, 2);
-  if (cluster.replicaOf(old)?.role !== 'leader') throw new Error('The old coordinator knows that it is none any more');
+  if (cluster.replicaOf(old)?.role !== 'leader') throw new Error('The old coordinator stepped down too early');
   const answer = await fetch(cluster, kept!);
   if (answer !== undefined && answer < 2) {
-    throw new Violation(`Offset ${answer} is told by an old coordinator after 2 was committed`);
+    throw new Violation(`A deposed coordinator returned offset ${answer} after 2 was committed`);
   }
   cluster.network.heal();
-  await cluster.until(() => cluster.replicaOf(old)?.role === 'follower', STEP_MS, 'The old coordinator stays one');
+  await cluster.until(
+    () => cluster.replicaOf(old)?.role === 'follower',
+    STEP_MS,
+    'The old coordinator does not step down',
+  );
 }
 
 async function commit(cluster: StoryCluster, { port }: SimulatedNode, offset: number): Promise<void> {

@@ -22,7 +22,7 @@ export async function staleLeader(seed: number): Promise<void> {
   await cluster.createTopic(TOPIC);
   const [old, ...others] = nodes;
   await cluster.moveLeader(TOPIC, old!);
-  await cluster.append(TOPIC, Buffer.from('first'), STEP_MS, 'A record is not taken');
+  await cluster.append(TOPIC, Buffer.from('first'), STEP_MS, 'A record is not acknowledged');
   const consumer = (await cluster.step(client.connect(old!.port)))!;
   cluster.isolate(old!);
   await cluster.until(() => cluster.leaderOf(TOPIC, others) !== undefined, STEP_MS, 'No other leader is elected');

@@ -1,4 +1,4 @@
-/** All brokers are killed, more than once, and no disk has a free byte. They must start and delete a topic on request, which frees space. */
+/** All brokers are killed repeatedly with full disks. They must start, and be able to delete a topic to free space. */
 import { StoryCluster } from './story-cluster.ts';
 
 const STEP_MS = 30_000;

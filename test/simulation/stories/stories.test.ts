@@ -4,9 +4,9 @@ import { importBundled } from '../import-bundled.ts';
 const { STORIES } = await importBundled<typeof import('./stories.ts')>('test/simulation/stories/stories.ts');
 const SEEDS = [1, 2, 3];
 
-describe('A story, told with production code,', () => {
+describe('Scripted scenario', () => {
   for (const [name, story] of Object.entries(STORIES)) {
-    it(`ends well: ${name}`, async () => {
+    it(`passes: ${name}`, async () => {
       for (const seed of SEEDS) await expect(story(seed), `seed ${seed}`).resolves.toBeUndefined();
     });
   }

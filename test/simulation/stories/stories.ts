@@ -1,6 +1,6 @@
 /**
- * Stories: states that dice reach hardly ever, reached by a script. A seed still chooses latencies and moments, but what happens and in which order is written down. Each one runs production code and rejects with what
- * went wrong; each is there for a canary that nothing else finds soon (test/canaries).
+ * Stories are scripted scenarios for states that random seeds rarely reach. The seed still chooses latencies and
+ * timing. Each story runs production code, and catches a canary (test/canaries) that other harnesses are slow to find.
  */
 
 import { abandonedProposals } from './abandoned-proposals.ts';

@@ -1,4 +1,4 @@
-/** Three whole brokers with a client on the wire and the oracle of the random clusters beside them: the stage of stories about what clients are told. Nothing happens by itself. */
+/** Three whole brokers, a client and the cluster oracle, for stories. There is no workload or fault by default. */
 
 import { PartitionStateMachine } from '../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -46,9 +46,7 @@ const KIB = 1024;
 /** What several clusters of a story share. */
 export interface SharedStage {
   readonly time: SimulatedTime;
-  /** Where each of them backs itself up to. */
   readonly backup: SimulatedBackup;
-  /** Where they export topics to; undefined: nowhere. */
   readonly lake?: SimulatedLake;
 }
 
@@ -63,7 +61,7 @@ export class StoryCluster {
   readonly backups: SimulatedBucket;
   /** Brokers whose disks the story has damaged. */
   readonly damaged = new Set<number>();
-  /** A replica came to be, or a broker that starts finds it. */
+  /** Called when a replica is created, or opened at startup. */
   onReplica: (node: SimulatedNode, group: RaftGroup) => void = () => undefined;
   /** A broker stops or refuses to start. True: the story expects it. */
   onFailed: (node: SimulatedNode, error: unknown) => boolean = () => false;
@@ -75,7 +73,9 @@ export class StoryCluster {
   readonly #bootstrap: number[];
   #failure: { readonly error: unknown } | undefined;
 
-  /** `clockRates`: how fast the clocks of each broker run. `properties`: beside those of all stories. `users`: with an authorizer. */
+  /**
+   * `clockRates` are the brokers' clock speeds, `properties` extend the defaults, and `users` enables the authorizer.
+   */
   constructor(
     seed: number,
     clockRates: readonly number[] = [1, 1, 1],
@@ -131,7 +131,7 @@ export class StoryCluster {
         lake: stage?.lake,
         log: (own, _level, message, fields) => {
           if (this.damaged.has(own)) return;
-          if (isDamageLine(fields)) fail(new Violation(`Broker ${own} has damage that nobody did: ${message}`));
+          if (isDamageLine(fields)) fail(new Violation(`Broker ${own} reports unexpected corruption: ${message}`));
         },
         watch: (node, group, machine) => {
           this.oracle.watch(node.brokerId, group, machine);
@@ -154,7 +154,7 @@ export class StoryCluster {
     });
   }
 
-  /** All brokers run and know each other. */
+  /** Starts the brokers and waits until all are registered. */
   async form(): Promise<void> {
     for (const node of this.nodes) node.start();
     const isFormed = (): boolean =>
@@ -173,7 +173,10 @@ export class StoryCluster {
     return node;
   }
 
-  /** Virtual time goes on until `condition` holds. Rejects with {@link Violation} `otherwise` if that takes too long, and with whatever a broker did wrong meanwhile. */
+  /**
+   * Advances virtual time until `condition` holds. Rejects on any broker failure, and on timeout with `otherwise` as a
+   * {@link Violation}.
+   */
   async until(condition: () => boolean, limitMs: number, otherwise: string): Promise<void> {
     let isLate = false;
     await this.time
@@ -185,7 +188,7 @@ export class StoryCluster {
     if (isLate) throw new Violation(otherwise);
   }
 
-  /** Virtual time goes on until the promise settles. */
+  /** Advances virtual time until the promise settles. */
   async settle<T>(promise: Promise<T>, limitMs: number, otherwise: string): Promise<T> {
     let ended = false;
     const settled = (): void => {
@@ -206,7 +209,7 @@ export class StoryCluster {
     Object.assign(this.oracle, { watch: () => undefined, sent: () => undefined });
   }
 
-  /** Asks again until `attempt` gives something. */
+  /** Retries until `attempt` returns a value. */
   retry<T>(attempt: () => Promise<T | undefined>, limitMs: number, otherwise: string): Promise<T> {
     const again = async (): Promise<T> => {
       for (;;) {
@@ -287,7 +290,7 @@ export class StoryCluster {
       .filter((machine) => machine instanceof PartitionStateMachine);
   }
 
-  /** Asks one broker, and the next one the next time; true if the topic is gone. */
+  /** Makes one attempt, and switches brokers if it fails. Returns true if the topic is gone. */
   async askToDelete(name: string): Promise<true | undefined> {
     const body = { topics: [{ name, topicId: NO_TOPIC_ID }], topicNames: [], timeoutMs: REQUEST_TIMEOUT_MS };
     const answer = await this.client.ask(deleteTopicsApi, 6, body);
@@ -297,13 +300,13 @@ export class StoryCluster {
     return undefined;
   }
 
-  /** Nobody knows it any more when this resolves. */
+  /** Resolves when no broker knows the topic. */
   async deleteTopic(name: string): Promise<void> {
     await this.retry(() => this.askToDelete(name), FORM_MS, `Topic ${name} is not deleted`);
     await this.until(() => this.groupIdOf(name) === undefined, FORM_MS, `Topic ${name} is still there`);
   }
 
-  /** Of the one partition. */
+  /** The Raft group of the topic's only partition. */
   groupIdOf(topic: string): GroupId | undefined {
     for (const node of this.nodes) {
       const found = imageOf(node)?.topics.get(topic)?.partitions[0]?.groupId;
@@ -317,7 +320,7 @@ export class StoryCluster {
     return id === undefined ? undefined : node.driver?.get(id);
   }
 
-  /** Whose leader is ready; of brokers among `some`. */
+  /** The node among `some` that is a ready leader. */
   leaderOf(topic = CONSUMER_OFFSETS_TOPIC, some: readonly SimulatedNode[] = this.nodes): SimulatedNode | undefined {
     return some.find((node) => this.replicaOf(node, topic)?.isReady === true);
   }
@@ -333,7 +336,7 @@ export class StoryCluster {
     await this.retry(handOver, FORM_MS, `Broker ${node.brokerId} does not become the leader of ${topic}`);
   }
 
-  /** Both ways. Clients reach it still. */
+  /** Cuts all peer links in both directions. Clients can still connect. */
   isolate(node: SimulatedNode): void {
     for (const other of this.nodes) if (other !== node) this.cut(node, other);
   }

@@ -1,6 +1,7 @@
 /**
- * A cluster exports a topic and is lost when its backup is behind. The one that takes its place has other records at the offsets that are missing there; its brokers die, and the bucket of the tables loses
- * answers. The table must have what this cluster has, and the one beside it what was lost.
+ * A cluster is lost while its export is ahead of its backup. Its successor writes different records at the lost
+ * offsets, during crashes and lost bucket responses. The table must match the successor, and the `__superseded` table
+ * must have the lost records.
  */
 
 import { positionOf } from '../../../src/iceberg/watermark.ts';
@@ -44,7 +45,8 @@ export async function supersededRows(seed: number): Promise<void> {
   await createExportedTopic(old, TOPIC, lake);
   const write = async (cluster: StoryCluster, by: string, count: number): Promise<string[]> => {
     const values = Array.from({ length: count }, (_, i) => `${by} ${i}`);
-    for (const value of values) await cluster.append(TOPIC, Buffer.from(value), STEP_MS, 'A record is not taken');
+    for (const value of values)
+      await cluster.append(TOPIC, Buffer.from(value), STEP_MS, 'A record is not acknowledged');
     return values;
   };
   const kept = await write(old, 'kept', random.between(1, 20));

@@ -1,4 +1,4 @@
-/** The bucket answers the first uploads of a tiered topic with success and stores nothing. No record may leave the disks for such an object. */
+/** The bucket acknowledges the first tiered uploads but stores nothing. Their records must stay on the disks. */
 import { TIER } from '../../../src/broker/partition/tier/tiered-extent.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { readAll, STEP_MS, TOPIC, writeTieredTopic } from './tiered-topic.ts';

@@ -1,6 +1,6 @@
 /**
- * A cluster is lost, and two others want its place, whose brokers die meanwhile: one gets it. Then the lost one comes back, with all that it had. It must take no record from the first moment on and leave
- * its backup alone, which its heir removes in the end; until somebody says that it is to go on.
+ * Two clusters race to take over from a lost one while their brokers crash, and one wins. Then the lost cluster
+ * returns. Until it is reopened, it must reject all writes and leave its backup alone, which the successor deletes.
  */
 
 import { backupApi } from '../../../src/kafka-protocol/command-api.ts';
@@ -19,7 +19,7 @@ const TOPIC = 'orders';
 const STEP_MS = 60_000;
 const ANSWER_MS = 10_000;
 const KEPT_MS = 20_000;
-/** Rounds of the backup that the old cluster could make. */
+/** Long enough for several backup rounds. */
 const WATCHED_MS = 5_000;
 const RECORDS = 12;
 
@@ -37,7 +37,8 @@ export async function takenOver(seed: number): Promise<void> {
   const old = new StoryCluster(seed, [1, 1, 1], {}, stage);
   await old.form();
   await old.createTopic(TOPIC);
-  for (let i = 0; i < RECORDS; i++) await old.append(TOPIC, old.random.bytes(500), STEP_MS, 'A record is not taken');
+  for (let i = 0; i < RECORDS; i++)
+    await old.append(TOPIC, old.random.bytes(500), STEP_MS, 'A record is not acknowledged');
   await time.runFor(3_000);
   const { clusterId } = imageOf(old.nodes[0]!)!;
   for (const node of old.nodes) node.crash(old.random, true);
@@ -64,16 +65,16 @@ export async function takenOver(seed: number): Promise<void> {
   }
 
   heir.oracle.restored(heir.groupIdOf(TOPIC)!, RECORDS);
-  await heir.append(TOPIC, Buffer.from('new'), STEP_MS, 'The heir takes no record');
+  await heir.append(TOPIC, Buffer.from('new'), STEP_MS, 'The successor accepts no records');
   const isLeft = (): boolean => [...contentOf(backup, clusterId).keys()].some((key) => !key.includes('/owners/'));
-  // The backup of a cluster that stands still is as old as its last point.
+  // An idle cluster creates no recovery points, so the old backup would not expire.
   const write = async (): Promise<true | undefined> => {
-    await heir.append(TOPIC, Buffer.from('more'), STEP_MS, 'The heir takes no record');
+    await heir.append(TOPIC, Buffer.from('more'), STEP_MS, 'The successor accepts no records');
     await time.runFor(1_000);
     return isLeft() ? undefined : true;
   };
   for (let rounds = 0; (await write()) === undefined; rounds++) {
-    if (rounds === 120) throw new Violation('The backup of the old cluster stays for ever');
+    if (rounds === 120) throw new Violation('The backup of the old cluster stays forever');
   }
 
   const reopen = async (): Promise<true | undefined> => {
@@ -81,12 +82,12 @@ export async function takenOver(seed: number): Promise<void> {
     old.client.switchBroker();
     return answer?.errorCode === ErrorCode.NONE ? true : undefined;
   };
-  await old.retry(reopen, STEP_MS, 'The old cluster is not to go on');
-  await old.append(TOPIC, Buffer.from('again'), STEP_MS, 'The old cluster takes no record although it is to go on');
+  await old.retry(reopen, STEP_MS, 'The old cluster cannot be reopened');
+  await old.append(TOPIC, Buffer.from('again'), STEP_MS, 'The reopened cluster accepts no records');
   await old.until(isLeft, STEP_MS, 'The old cluster has no backup any more');
 }
 
-/** Gives how often it was refused. */
+/** Returns the number of rejected writes. */
 async function tryToWrite(cluster: StoryCluster, untilMs: number): Promise<number> {
   const { client, time } = cluster;
   const records = encodeRecordBatch([{ timestamp: time.wallMs(), value: Buffer.from('too late') }]);
@@ -123,7 +124,7 @@ async function read(cluster: StoryCluster): Promise<true | undefined> {
   return (answer?.responses[0]?.partitions[0]?.records?.length ?? 0) > 0 ? true : undefined;
 }
 
-/** Without what others hold there. */
+/** Excludes the holds of other clusters. */
 function contentOf({ bucket }: SimulatedBackup, clusterId: string): ReadonlyMap<string, Uint8Array> {
   const keys = bucket.keys().filter((key) => key.startsWith(`prod/${clusterId}/`) && !key.includes('/holds/'));
   return new Map(keys.map((key) => [key, bucket.contentOf(key)!]));

@@ -1,4 +1,4 @@
-/** The stage of stories about a topic whose older records are only in the bucket. */
+/** Setup for stories about a topic whose older records are only in the bucket. */
 
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
@@ -36,7 +36,7 @@ export async function writeTieredTopic(
 export async function fillTieredTopic(cluster: StoryCluster): Promise<void> {
   const { random, time } = cluster;
   for (let i = 0; i < RECORDS; i++) {
-    await cluster.append(TOPIC, random.bytes(RECORD_BYTES), STEP_MS, 'A record is not taken');
+    await cluster.append(TOPIC, random.bytes(RECORD_BYTES), STEP_MS, 'A record is not acknowledged');
   }
   await time.runFor(5_000);
 }

@@ -1,4 +1,4 @@
-/** The stage of stories in which transactional producers go step by step, and messages of brokers are held back. */
+/** Setup for stories that step through transactions and delay messages between brokers. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Connection } from '../../../src/client/connection.ts';
 import { ErrorCode, errorName } from '../../../src/kafka-protocol/error-codes.ts';
@@ -21,7 +21,7 @@ export interface SceneOptions {
   readonly properties?: Readonly<Record<string, string>>;
 }
 
-/** One after the other in one cluster. Each has a topic, a transactional id and a group of its name. */
+/** Runs the scenes in turn on one cluster. Each has a topic, a transactional id and a group named after it. */
 export async function playScenes(
   seed: number,
   scenes: Readonly<Record<string, (scene: TransactionScene) => Promise<void>>>,
@@ -44,14 +44,14 @@ export class TransactionScene {
   readonly name: string;
   readonly #isRenewing: boolean;
 
-  /** `isRenewing`: the protocol of producers for which the scene names none. */
+  /** `isRenewing` is the default protocol of the scene's producers. */
   constructor(cluster: StoryCluster, name: string, isRenewing: boolean) {
     this.cluster = cluster;
     this.name = name;
     this.#isRenewing = isRenewing;
   }
 
-  /** Without an identity. */
+  /** A producer that has not sent InitProducerId yet. */
   newcomer(options: Partial<TransactionalProducerOptions> = {}): TransactionalProducer {
     const { name, cluster } = this;
     const defaults = { transactionalId: name, topic: name, timeoutMs: 2 * STEP_MS, isRenewing: this.#isRenewing };
@@ -96,7 +96,7 @@ export class TransactionScene {
     if (position !== expected) throw new Violation(`Group ${this.name} is at ${position} instead of ${expected}`);
   }
 
-  /** Until the function that it gives is called, for all brokers. */
+  /** Delays a service's messages on all brokers, until the returned function is called. */
   hold(held: string, what: 'requests' | 'answers'): () => void {
     let release!: () => void;
     const released = new Promise<void>((resolve) => {
@@ -111,12 +111,12 @@ export class TransactionScene {
     return release;
   }
 
-  /** Long enough for all to happen that is not held back. */
+  /** Long enough for everything that is not delayed to finish. */
   pause(ms = 100): Promise<void> {
     return this.cluster.client.sleep(ms);
   }
 
-  /** To who leads the one partition of a topic. */
+  /** Connects to the leader of the topic's only partition. */
   async connect(topic: string): Promise<Connection> {
     return (await this.cluster.client.connect(this.cluster.leaderOf(topic)!.port))!;
   }

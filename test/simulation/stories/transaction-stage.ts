@@ -12,7 +12,7 @@ export const TRANSACTION_PROPERTIES = {
   'log.cleaner.dedupe.buffer.size': '1048576',
 };
 
-/** The producers and readers of the random clusters. */
+/** Starts the transactional workload of the cluster simulation. */
 export function startTransactions(
   { client, random, oracle }: StoryCluster,
   configs: Readonly<Record<string, string>>,

@@ -1,7 +1,7 @@
 /**
- * Producers of both protocols write in transactions. Right after each of the seven entries that a transaction consists
- * of, the broker that applied it first dies, is cut off or gives its leadership away, or all brokers lose power. All the
- * while, what brokers tell each other about transactions comes late and twice.
+ * Producers of both protocols write in transactions. Right after each of a transaction's seven entries, the broker that
+ * applied it first dies, is cut off or steps down, or all brokers lose power. Transaction messages between brokers are
+ * delayed and duplicated throughout.
  */
 import { END_SERVICE, JOIN_SERVICE } from '../../../src/modules/transactions/transaction-messages.ts';
 import { brokerId, groupId } from '../../../src/std/brands.ts';
@@ -31,12 +31,12 @@ export async function transactionSteps(seed: number): Promise<void> {
     await time.runFor(random.below(1_000));
   }
   await cluster.settle(topic.stop(), STEP_MS, 'The last transactions do not end');
-  await cluster.settle(topic.readLast(), STEP_MS, 'What is committed can not be read to the end');
+  await cluster.settle(topic.readLast(), STEP_MS, 'What is committed cannot be read to the end');
 }
 
 async function strike(cluster: StoryCluster, node: SimulatedNode, group: number): Promise<void> {
   const { random, nodes, client, network } = cluster;
-  // Before anybody is told, or when some are.
+  // Before any message is sent, or after some.
   await client.sleep(random.pick([0, 0, 1, 5]) * random.next());
   const fault = random.pick(['kill', 'killAll', 'isolate', 'pause', 'handOver'] as const);
   const dead = nodes.filter((each) => fault === 'killAll' || (fault === 'kill' && each === node));

@@ -54,7 +54,7 @@ async function missingObject(seed: number): Promise<void> {
 
 async function write(cluster: StoryCluster, count: number, sizeBytes: number): Promise<void> {
   for (let left = count; left > 0; left--) {
-    await cluster.append(TOPIC, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not taken');
+    await cluster.append(TOPIC, cluster.random.bytes(sizeBytes), STEP_MS, 'A record is not acknowledged');
   }
 }
 

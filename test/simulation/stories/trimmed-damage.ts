@@ -24,7 +24,7 @@ export async function trimmedDamage(seed: number): Promise<void> {
   await cluster.configure(TOPIC, CONFIGS);
   for (let index = 0; index < 40; index++) {
     const record = { timestamp: time.wallMs(), key: Buffer.from(`${index >> 1}`), value: Buffer.alloc(500, index) };
-    await cluster.appendBatch(TOPIC, encodeRecordBatch([record]), STEP_MS, 'A record is not taken');
+    await cluster.appendBatch(TOPIC, encodeRecordBatch([record]), STEP_MS, 'A record is not acknowledged');
   }
   await cluster.until(
     () => cluster.machinesOf(TOPIC).every(({ compactedTo }) => compactedTo > 0),

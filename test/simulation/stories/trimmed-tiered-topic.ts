@@ -4,7 +4,7 @@ import { deleteRecords, readAll, STEP_MS, writeTieredTopic } from './tiered-topi
 export async function trimmedTieredTopic(seed: number): Promise<void> {
   const { cluster } = await writeTieredTopic(seed);
   const first = cluster.random.between(1, 50);
-  // Of two neighbouring offsets, at most one is the first of an object.
+  // At most one of two adjacent offsets is the first of an object.
   for (const offset of [first, first + 1]) {
     await cluster.retry(() => deleteRecords(cluster, offset), STEP_MS, 'The records are not deleted');
     await cluster.time.runFor(2_000);

@@ -1,4 +1,4 @@
-/** A coordinator of transactions that knows less than the cluster does must not act on what it lacks. */
+/** A transaction coordinator must not act on stale state. */
 
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../src/kafka-protocol/internal-topics.ts';
@@ -8,7 +8,7 @@ import { imageOf } from '../cluster/node-image.ts';
 import { ledgerRecord } from '../cluster/transactions/transaction-ledger.ts';
 import { playScenes, type TransactionScene } from './transaction-scene.ts';
 
-/** Broker 1 misses its followers long after they missed it. */
+/** Broker 1 times out long after its followers do. */
 const CLOCK_RATES = [0.3, 1, 1];
 
 export async function uninformedCoordinator(seed: number): Promise<void> {
@@ -27,7 +27,7 @@ async function deposed(scene: TransactionScene): Promise<void> {
   while (cluster.leaderOf(TRANSACTION_STATE_TOPIC, others) === undefined) await scene.pause(10);
   const toSuccessor = await cluster.client.connect(cluster.leaderOf(TRANSACTION_STATE_TOPIC, others)!.port);
   await scene.expect('A partition', producer.joinAttempt(0)(toSuccessor!));
-  if (cluster.replicaOf(old!, name)?.role !== 'leader') throw new Error('The old leader knows that it is none');
+  if (cluster.replicaOf(old!, name)?.role !== 'leader') throw new Error('The old leader stepped down too early');
   const written = producer
     .writeAttempt(0, [ledgerRecord(1)])(toOld)
     .catch(() => ErrorCode.REQUEST_TIMED_OUT);

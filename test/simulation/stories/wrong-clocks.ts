@@ -1,6 +1,7 @@
 /**
- * A topic whose records carry the time of the append, with a retention of a day. Its leader's clock goes wrong by 40 days, another one takes over, the cluster is off for two days: records carry the right
- * time, none goes early, and those of before the days off go afterwards, from the segment that is written to.
+ * A topic has LogAppendTime and one day of retention. Its leader's clock jumps by 40 days, the leader changes, and the
+ * cluster is down for two days. Timestamps must stay correct, and no record may expire early. Records from before the
+ * downtime must then expire, even from the active segment.
  */
 
 import type { Connection } from '../../../src/client/connection.ts';
@@ -22,9 +23,9 @@ const DAY_MS = 86_400_000;
 const STEP_MS = 20_000;
 const ANSWER_MS = 3_000;
 const EARLIEST = -2;
-/** The clocks of a cluster's machines differ by up to twice two seconds. */
+/** Each machine's clock is off by up to two seconds in either direction. */
 const OFF_MAX_MS = 4_100;
-/** A majority that contradicts a clock is believed after a moment. */
+/** The time until a broker trusts the majority over its own clock. */
 const DOUBT_MS = 1_000;
 
 export async function wrongClocks(seed: number): Promise<void> {
@@ -71,7 +72,7 @@ export async function wrongClocks(seed: number): Promise<void> {
   await startsAt(cluster, 5, 'The last record of an idle topic is not deleted');
 }
 
-/** Appends a record, and gives its time once that was found right. */
+/** Appends a record, and checks and returns its timestamp. */
 async function append(cluster: StoryCluster): Promise<number> {
   const { time } = cluster;
   const records = encodeRecordBatch([{ timestamp: 1, value: Buffer.from('value') }]);

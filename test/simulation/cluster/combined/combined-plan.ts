@@ -1,4 +1,4 @@
-/** What a seed decides about its combined topic: the one on which all features meet, and are switched on and off. */
+/** The settings that a seed draws for the combined topic, on which all features are switched on and off. */
 import type { BrokerConfig } from '../../../../src/broker/config/broker-config.ts';
 import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
 

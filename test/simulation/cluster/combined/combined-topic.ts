@@ -1,7 +1,6 @@
 /**
- * One topic with transactions, compaction, tiering, export and backup, as far as its cluster has them, which are switched
- * on and off while everything goes wrong. The topic, its table, each point of the backup and each restored copy must have
- * the last committed value of every key.
+ * One topic on which transactions, compaction, tiering, export and backup are switched on and off under faults. The
+ * topic, its table, each recovery point and each restored copy must have the last committed value of every key.
  */
 import type { PartitionStateMachine } from '../../../../src/broker/partition/partition-state-machine.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
@@ -74,7 +73,7 @@ export class CombinedTopic {
     await this.check();
   }
 
-  /** As a consumer sees the topic itself. */
+  /** Checks the topic through a consumer. */
   async check(): Promise<void> {
     if (!this.isCreated) return;
     const client = this.#newClient();
@@ -87,7 +86,7 @@ export class CombinedTopic {
     client.close();
   }
 
-  /** As a consumer sees a restored copy. `rangeOf`: the offsets that its point has of a partition. */
+  /** Checks a restored copy through a consumer. `rangeOf` gives a partition's offsets in the recovery point. */
   async checkCopy(client: VirtualClient, topic: string, rangeOf: (partition: number) => OffsetRange): Promise<void> {
     for (const [partition, history] of this.#histories.entries()) {
       const { records } = await readCommitted(client, topic, partition);

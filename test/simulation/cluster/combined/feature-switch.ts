@@ -25,7 +25,7 @@ const COMPACTION: Feature = {
 export class FeatureSwitch {
   /** How often each change was made, such as `tieringOff`. */
   readonly changes: Record<string, number> = {};
-  /** It was requested, which deletes the records that are only in the bucket. */
+  /** Tiering may have been turned off, which deletes the records that are only in the bucket. */
   mayHaveLeftBucket = false;
   readonly #client: VirtualClient;
   readonly #log: (line: string) => void;

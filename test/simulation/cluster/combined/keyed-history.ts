@@ -1,11 +1,11 @@
-/** Every record that one partition of the combined topic got, and what a consumer must therefore find in any copy of it. */
+/** Every record of one partition of the combined topic. Copies of the partition are checked against it. */
 import { isAbortMarker } from '../../../../src/broker/partition/transactions/control-batch.ts';
 import { iterateBatches, RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 import { type LogRecord, readRecords } from '../../../../src/kafka-protocol/records.ts';
 import { crc32c } from '../../../../src/std/crc32c.ts';
 
 interface Transaction {
-  /** Of its marker. */
+  /** The offset of its marker. */
   endOffset: number;
   isCommitted: boolean;
 }
@@ -92,8 +92,8 @@ export class KeyedHistory {
   }
 
   /**
-   * What is wrong with all that a consumer of committed records got of a range. Each key must end with its last value, and
-   * a deleted key must stay deleted. A transaction that was committed after `end` is there whole or not at all.
+   * Checks a read_committed consumer's view of a range. Each key must end with its last value, and a deleted key must
+   * stay deleted. A transaction that was committed after `end` must be complete or absent.
    */
   flawOfView(range: OffsetRange, records: readonly LogRecord[]): string | undefined {
     const flaw = this.#flawOfRecords(records);

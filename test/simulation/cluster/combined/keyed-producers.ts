@@ -1,4 +1,4 @@
-/** The clients that write keys and tombstones to the combined topic. What they were told does not matter: the checks go by what was applied. */
+/** Writes keys and tombstones to the combined topic. The checks use the applied records, not the responses. */
 import { gzip } from 'pako';
 import { Codec } from '../../../../src/kafka-protocol/compression.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';

@@ -15,7 +15,7 @@ export interface ConsumerView extends OffsetRange {
   readonly records: readonly LogRecord[];
 }
 
-/** What a consumer of committed records gets of a partition that nobody writes to any more. It waits for open transactions. */
+/** Reads an idle partition with read_committed, after waiting for open transactions. */
 export async function readCommitted(client: VirtualClient, topic: string, partition: number): Promise<ConsumerView> {
   const leader = RoutedConnection.toLeader(client, topic, partition);
   const retry = async (): Promise<void> => {

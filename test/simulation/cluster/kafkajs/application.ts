@@ -10,7 +10,7 @@ import type { Promises, SendLedger, Transaction } from './send-ledger.ts';
 
 const KEYS = 24;
 const ABORTS = 0.25;
-/** A sender slows down after so many, or a run that waits long for something else would cost minutes. */
+/** A sender slows down after this many sends. Otherwise a long wait would take minutes of real time. */
 const BRISK_SENDS = 100;
 const NAP_MS = 2_000;
 
@@ -40,7 +40,7 @@ export class Application {
     this.options = options;
     this.view = options.newView();
     const { kind, isKeyed, concurrency, settings } = options.plan;
-    // A client that gives a request up sooner than its gateway does has two of them under way.
+    // A client that times out before its gateway does has two requests in flight.
     const keepsOrder = concurrency === 1 && settings.requestTimeoutMs >= DEFAULT_SETTINGS.requestTimeoutMs;
     const isIdempotent = kind !== 'default';
     this.promises = {

@@ -10,7 +10,7 @@ import type { Socket } from '../../../../src/std/network.ts';
 import { ClientFailure } from './client-failure.ts';
 import type { ClientProcess } from './client-process.ts';
 
-/** kafkajs never gives a silent connection up, which our own client does by its timers. */
+/** Unlike our client, kafkajs never times out a silent connection. */
 const NO_TIMERS: Timers = { after: () => ({ cancel: () => undefined }), soon: () => undefined };
 /** The share of ended connections that the client sees as a reset. */
 const RESETS = 0.3;
@@ -53,7 +53,7 @@ export class ClientConnection {
     if (!this.isOpen) throw this.#failure();
     const response = await this.#await(this.#connection.request(api, version, body));
     if (api.key === produceApi.key && this.#process.options.losesResponse()) this.#connection.close();
-    // A lost response takes those after it along.
+    // After a lost response, all later ones are lost too.
     if (api.key === produceApi.key && !this.#connection.isOpen) throw this.#failure();
     const { throttleTimeMs = 0 } = response as { throttleTimeMs?: number };
     if (throttleTimeMs > 0) this.#holdBack(throttleTimeMs);

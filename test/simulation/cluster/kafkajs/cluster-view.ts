@@ -16,7 +16,7 @@ export interface Routes {
   readonly isPromised: boolean;
 }
 
-/** Called when Metadata is requested at a port. What it returns is called with the response, for `isPromised`. */
+/** Called for each Metadata request. The returned function takes the response and computes `isPromised`. */
 export type MetadataWatch = (port: number) => (leaders: Routes['leaders']) => boolean;
 
 export class ClusterView {

@@ -4,7 +4,7 @@ import { LEVEL } from '../../../../src/std/feature-level.ts';
 import { imageOf } from '../node-image.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 
-/** Call it with a request for Metadata, and what it returns with the response. */
+/** Call when Metadata is requested, and call the returned function when the response arrives. */
 export function watchPromise(node: SimulatedNode, clientId: string): () => boolean {
   const look = () => {
     const image = imageOf(node);

@@ -1,4 +1,4 @@
-/** What an operator does for the kafkajs clients of a run. Each function makes one attempt, and says if it worked. */
+/** Admin operations for the kafkajs clients. Each makes one attempt, and returns whether it succeeded. */
 import { EXEMPT_CLIENT_IDS } from '../../../../src/broker/config/gateway-properties.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';

@@ -1,4 +1,4 @@
-/** What a seed decides about its kafkajs clients, if it has any. */
+/** The kafkajs clients that a seed draws. */
 import type { SeededRandom } from '../../../../src/std/seeded-random.ts';
 import { type ClientSettings, DEFAULT_SETTINGS } from './client-process.ts';
 
@@ -7,7 +7,7 @@ export interface SenderPlan {
   readonly isKeyed: boolean;
   /** Sends at a time; 1: each is awaited. */
   readonly concurrency: number;
-  /** Records of a send. 61 divide among no number of partitions, so a keyless retry moves them; 0: any count. */
+  /** Records per send, or 0 for a random count. 61 is prime, so a keyless retry moves records between partitions. */
   readonly count: 0 | 1 | 61;
   readonly isCompressed: boolean;
   readonly hasOneAddress: boolean;
@@ -31,7 +31,7 @@ export interface KafkajsPlan {
 }
 
 const SHARE = 0.37;
-/** Dense runs last seconds, in which the default settings reach few retries and no timeout. */
+/** Busy runs last seconds, in which the default settings reach few retries and no timeout. */
 const SETTINGS: readonly ClientSettings[] = [
   DEFAULT_SETTINGS,
   { ...DEFAULT_SETTINGS, initialRetryMs: 20, retries: 12 },

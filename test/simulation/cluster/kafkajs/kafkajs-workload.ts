@@ -19,7 +19,7 @@ import { countSends } from './send-coverage.ts';
 import { SendLedger } from './send-ledger.ts';
 
 const RETRY_MS = 50;
-/** Sends that take longer after the stop end with their process. */
+/** How long sends may continue after the stop, before their process exits. */
 const EXIT_AFTER_MS = 3_000;
 const SWITCH_PAUSE_MS = 800;
 const EXEMPTIONS = ['*', 'sender-0', 'tool,s*-1', 'consumer-*'];
@@ -218,7 +218,7 @@ export class KafkajsWorkload {
     }
   }
 
-  /** Each attempt comes from other addresses, as a broker that stays unreachable may be the gateway of some. */
+  /** Each attempt uses new addresses, because some addresses may map to an unreachable gateway. */
   async #insist(clientId: string, attempt: (view: ClusterView) => Promise<unknown>): Promise<void> {
     for (let isDone = false; !isDone; ) {
       const view = this.#newView(clientId, { settings: BRISK, address: undefined });

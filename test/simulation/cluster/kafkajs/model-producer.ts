@@ -21,7 +21,7 @@ export interface Message {
   /** Unique in a run, and the beginning of the value. */
   readonly id: number;
   readonly topic: string;
-  /** Stands for its own hash. */
+  /** Also used as the key's hash. */
   readonly key: number | undefined;
   readonly sizeBytes: number;
 }
@@ -30,9 +30,9 @@ export interface Batch extends TopicPartition {
   readonly messages: readonly Message[];
 }
 
-/** What the checks learn of a send. Nothing here changes what the producer does. */
+/** Observes a send for the checks, without affecting the producer. */
 export interface SendWatch {
-  /** An attempt begins. `isPromised`: brokers have to keep the promise for it. */
+  /** `isPromised`: the gateway's guarantees apply to this attempt. */
   attempted(isPromised: boolean): void;
   acknowledged(batch: Batch, baseOffset: number, connection: object): void;
 }

@@ -1,4 +1,4 @@
-/** What an idempotent kafkajs producer has beside a default one: its id, sequences, locks and open transaction. */
+/** The state of an idempotent kafkajs producer: its id, sequences, locks and open transaction. */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { addPartitionsToTxnApi } from '../../../../src/kafka-protocol/messages/add-partitions-to-txn.ts';
 import { endTxnApi } from '../../../../src/kafka-protocol/messages/end-txn.ts';

@@ -1,4 +1,4 @@
-/** What the sends of a run went through, as counters. */
+/** Coverage counters for the sends of a run. */
 import type { Send, SendLedger } from './send-ledger.ts';
 
 export function countSends(ledger: SendLedger): Record<string, number> {

@@ -66,7 +66,7 @@ describe('SendLedger', () => {
     ['aborted', [false], 'was aborted'],
     ['committed', [true], 'was committed'],
     ['unknown', [false, true], 'committed in part'],
-  ] as const)('finds a transaction that is %s and stored otherwise', (outcome, staysOpen, finding) => {
+  ] as const)('finds a transaction whose records contradict the outcome %s', (outcome, staysOpen, finding) => {
     const { ledger, send } = stage();
     const transaction = { outcome };
     for (const isOpen of staysOpen) send(ONCE, transaction, isOpen);

@@ -1,10 +1,10 @@
-/** What applications sent with kafkajs and were told, held against what the partitions have stored. */
+/** Checks the results of kafkajs sends against the stored records. */
 import { Violation } from '../../raft-oracle.ts';
 import type { Batch, Message, SendWatch } from './model-producer.ts';
 import { nameOf } from './producer-session.ts';
 import { StoredLog, type StoredRecord } from './stored-log.ts';
 
-/** What brokers promise an application beyond losing nothing. */
+/** The guarantees for an application, in addition to durability. */
 export interface Promises {
   readonly name: string;
   readonly isIdempotent: boolean;
@@ -83,7 +83,7 @@ export class SendLedger {
     throw new Violation(`${describe(send)} resolved, and ${lost} of its ${send.messages.length} records are lost`);
   }
 
-  /** When all transactions have ended. */
+  /** Call after all transactions have ended. */
   judge(): void {
     for (const send of this.sends) this.#judgeCopies(send);
     this.#judgeUnknownTransactions();

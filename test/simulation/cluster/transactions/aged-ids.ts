@@ -2,10 +2,10 @@ import type { PartitionStateMachine } from '../../../../src/broker/partition/par
 import { TransactionExtension } from '../../../../src/modules/transactions/transaction-extension.ts';
 import { LAST_EPOCH } from '../../../../src/modules/transactions/transaction-state.ts';
 
-/** Transactional ids that begin like this run out of epochs soon. */
+/** Transactional ids with this prefix run out of epochs early. */
 export const AGED = 'aged-';
 
-/** Has a replica skip most epochs of such ids whenever a newcomer gets one, which no run is long enough to use up. */
+/** Makes a replica skip most epochs of such ids when a new producer starts. No run is long enough to use them up. */
 export function ageTransactionalIds({ extension }: PartitionStateMachine): void {
   if (!(extension instanceof TransactionExtension)) return;
   const { state } = extension;

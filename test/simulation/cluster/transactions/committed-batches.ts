@@ -1,7 +1,7 @@
 import { isAbortMarker } from '../../../../src/broker/partition/transactions/control-batch.ts';
 import type { RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
 
-/** What counts of a whole log that was not compacted, by its markers alone. */
+/** The committed batches of a complete, uncompacted log, judged by its markers alone. */
 export function committedBatches(batches: readonly RecordBatch[]): RecordBatch[] {
   const committing = new Set<number>();
   const committed = batches.toReversed().filter((batch) => {

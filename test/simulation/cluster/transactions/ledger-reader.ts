@@ -17,9 +17,9 @@ export interface LedgerReaderOptions {
   readonly client: VirtualClient;
   readonly topic: string;
   readonly partition: number;
-  /** At a time; one is drawn for each fetch. */
+  /** Each fetch picks one of these sizes. */
   readonly fetchBytes: readonly number[];
-  /** It gets everything, and goes by the markers. */
+  /** Uses read_uncommitted, and filters by the markers itself. */
   readonly isUncommitted?: boolean;
   readonly onRead?: (read: ReadValue) => void;
 }
@@ -41,7 +41,7 @@ export class LedgerReader {
     return batches.filter(({ isControl }) => !isControl).flatMap(ledgerValues);
   }
 
-  /** A transaction whose producer died holds it up until its time is over, and ends behind what is there now. */
+  /** Rechecks the end, because a dead producer's transaction blocks the read until it times out and adds a marker. */
   async readToEnd(): Promise<ReadValue[]> {
     for (let end = await this.#end(); this.position < end; end = await this.#end()) {
       while (this.position < end) await this.poll();
@@ -50,7 +50,6 @@ export class LedgerReader {
     return this.values;
   }
 
-  /** One fetch. */
   async poll(): Promise<void> {
     const { client, topic, partition, fetchBytes, onRead, isUncommitted } = this.#options;
     const { random, requestTimeoutMs } = client.options;
@@ -89,9 +88,9 @@ export class LedgerReader {
     this.#batches.push(...batches);
     for (const batch of batches) this.position = batch.lastOffset + 1;
     if (isUncommitted) return;
-    // Without either, the filters of all clients let everything pass, also those that are wrong.
+    // Without either, even a buggy client filter lets all records pass.
     if (abortedTransactions?.length !== 0 || batches.some(isAbortMarker)) {
-      throw new Violation('A reader has to leave out aborted transactions itself');
+      throw new Violation('A consumer has to filter out aborted transactions itself');
     }
     for (const read of batches.filter(({ isControl }) => !isControl).flatMap(ledgerValues)) onRead?.(read);
     if (this.position > lastStableOffset && this.position > before) {
@@ -103,7 +102,7 @@ export class LedgerReader {
     this.#leader.close();
   }
 
-  /** Of all records, committed or not. */
+  /** The high watermark. */
   async #end(): Promise<number> {
     const { client, topic, partition } = this.#options;
     const topics = [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }];

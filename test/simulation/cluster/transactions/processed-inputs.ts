@@ -1,16 +1,16 @@
 /**
- * Where a producer that makes its records from others is with those: it commits that in the transaction of what it made. The others are the numbers from 0 on, so in the end each number up to the committed one
- * has become one record.
+ * The input position of a consume-transform-produce loop, which is committed in the transaction of its output. The
+ * inputs are 0, 1, 2 …, and each one below the committed position must become exactly one record.
  */
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { offsetFetchApi } from '../../../../src/kafka-protocol/messages/offset-fetch.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
 
 const RETRY_MS = 40;
-/** The first that can ask for what no open transaction changes. */
+/** The first OffsetFetch version with requireStable. */
 const STABLE_VERSION = 7;
 
-/** Groups of such producers begin like this. */
+/** The prefix of these producers' group ids. */
 export const INPUTS_OF = 'inputs of ';
 
 export class ProcessedInputs {
@@ -20,7 +20,7 @@ export class ProcessedInputs {
   readonly #coordinator: RoutedConnection;
   #next: number | undefined;
 
-  /** Positions are of partition 0 of a topic that exists, whatever is in it. */
+  /** Offsets are committed for partition 0 of `topic`, which only has to exist. */
   constructor(client: VirtualClient, group: string, topic: string) {
     this.group = group;
     this.#client = client;
@@ -28,7 +28,7 @@ export class ProcessedInputs {
     this.#coordinator = RoutedConnection.toCoordinator(client, group);
   }
 
-  /** Asked for unless it is known. */
+  /** Fetches the position unless it is cached. */
   async next(): Promise<number> {
     while (this.#next === undefined) {
       const connection = await this.#coordinator.get();
@@ -39,7 +39,7 @@ export class ProcessedInputs {
         .catch(() => undefined);
       const partition = answer?.topics[0]?.partitions[0];
       const errorCode = answer?.errorCode || partition?.errorCode;
-      // Not the offset, which a restore cuts to the end of the log.
+      // Use the metadata, because a restore clamps the offset to the log end.
       if (errorCode === ErrorCode.NONE) this.#next = Number(partition!.metadata);
       else {
         if (errorCode !== ErrorCode.UNSTABLE_OFFSET_COMMIT) this.#coordinator.lose();
@@ -49,7 +49,7 @@ export class ProcessedInputs {
     return this.#next;
   }
 
-  /** Undefined: only the coordinator knows. */
+  /** Undefined clears the cache. */
   know(next: number | undefined): void {
     this.#next = next;
   }

@@ -7,7 +7,7 @@ beforeEach(() => {
   ledger = new TransactionLedger();
 });
 
-/** With two records at the given offsets, in a partition each. */
+/** A transaction with one record at `offset` in each of two partitions. */
 function transaction(outcome: TransactionOutcome, offset: number): LedgerTransaction {
   const begun = ledger.begin('writer');
   for (const partition of [0, 1]) begun.writes.push({ partition, offset, value: ledger.newValue(begun) });
@@ -15,13 +15,13 @@ function transaction(outcome: TransactionOutcome, offset: number): LedgerTransac
   return begun;
 }
 
-/** What a reader finds: values by partition, each at its offset. */
+/** Checks the ledger against the records that a consumer found. */
 function judge(...found: readonly LedgerTransaction['writes'][number][]): () => void {
   const of = (partition: number) => found.filter((write) => write.partition === partition);
   return () => ledger.judge(new Map([0, 1].map((partition) => [partition, of(partition)])));
 }
 
-test('takes all of what was committed, nothing of what was aborted, and either of what nobody knows', () => {
+test('accepts committed records, no aborted ones, and either for an unknown outcome', () => {
   const committed = transaction('committed', 0);
   transaction('aborted', 1);
   const unknown = transaction('unknown', 2);
@@ -29,7 +29,7 @@ test('takes all of what was committed, nothing of what was aborted, and either o
   expect(judge(...committed.writes, ...unknown.writes)).not.toThrow();
 });
 
-test('has each input of a group become one record', () => {
+test('requires exactly one record for each input of a group', () => {
   const begun = ledger.begin('writer', { group: 'g', next: 0 });
   const writes = [0, 1].map((offset) => ({ partition: 0, offset, value: ledger.newValue(begun) }));
   const judged = (count: number, next: number) => () =>
@@ -39,7 +39,7 @@ test('has each input of a group become one record', () => {
   expect(judged(1, 1)).toThrow('1 instead of 0');
 });
 
-test('finds what is torn, missing, aborted, doubled or from nowhere', () => {
+test('finds torn, missing, aborted, duplicated and unknown records', () => {
   const committed = transaction('committed', 0);
   const aborted = transaction('aborted', 1);
   const unknown = transaction('unknown', 2);

@@ -1,5 +1,6 @@
 /**
- * What transactional clients know of their transactions, and whether what readers of committed records got fits: of each transaction all records or none, and the right ones of the two where its producer was told.
+ * Checks what read_committed consumers got against the producers' results. Each transaction must be complete or absent,
+ * in agreement with its acknowledged outcome.
  */
 
 import type { RecordBatch } from '../../../../src/kafka-protocol/record-batch.ts';
@@ -7,7 +8,7 @@ import { readRecords } from '../../../../src/kafka-protocol/records.ts';
 import { Violation } from '../../raft-oracle.ts';
 import type { TextRecord } from './transactional-producer.ts';
 
-/** `unknown`: it was to be committed, and nobody said whether it was. */
+/** `unknown`: the commit got no definite response. */
 export type TransactionOutcome = 'open' | 'committed' | 'aborted' | 'unknown';
 
 export interface LedgerTransaction {
@@ -16,7 +17,7 @@ export interface LedgerTransaction {
   outcome: TransactionOutcome;
   /** Acknowledged, in the order of sending. */
   readonly writes: { readonly partition: number; readonly value: number; readonly offset: number }[];
-  /** What its records are made from; undefined: from nothing. */
+  /** The inputs that it transforms, if any. */
   readonly inputs: { readonly group: string; next: number } | undefined;
 }
 
@@ -61,12 +62,11 @@ export class TransactionLedger {
     return value;
   }
 
-  /** Of transactions that ended so. */
   count(outcome: TransactionOutcome): number {
     return this.#transactions.filter((transaction) => transaction.outcome === outcome).length;
   }
 
-  /** A reader got it just now. */
+  /** Checks a record at the time it is consumed. */
   check(partition: number, { offset, value }: ReadValue): void {
     const transaction = this.#byValue.get(value);
     if (transaction === undefined) throw new Violation(`Partition ${partition} has value ${value}, which nobody wrote`);
@@ -76,7 +76,7 @@ export class TransactionLedger {
     );
   }
 
-  /** `read`: by partition, all that there is in the end. `next`: the input that a group would go on with. */
+  /** `read`: the final contents by partition. `next`: the group's committed input position. */
   judgeInputs(read: ReadonlyMap<number, readonly ReadValue[]>, group: string, next: number): void {
     const made = [...read.values()]
       .flat()
@@ -90,7 +90,7 @@ export class TransactionLedger {
     );
   }
 
-  /** `read`: by partition, all that there is in the end. `isEarlier`: at some earlier moment, as in a backup. */
+  /** `read`: the final contents by partition. `isEarlier`: they come from an earlier moment, as in a backup. */
   judge(read: ReadonlyMap<number, readonly ReadValue[]>, isEarlier = false): void {
     const found = new Map<number, string>();
     for (const [partition, values] of read) {

@@ -1,7 +1,7 @@
 /**
- * Follows every transaction through the logs of its coordinator and its partitions, with books of its own: one decision,
- * no marker before it and no record behind that, nothing open once it is settled, no success for who was fenced, and
- * the right last stable offset on every replica.
+ * Independently tracks every transaction through the logs of its coordinator and partitions. It checks for a single
+ * decision, no marker before the decision, no record after the marker, nothing open once settled, no success for a
+ * fenced producer, and the right last stable offset on every replica.
  */
 import { storedProducerId, storedSizeBytes } from '../../../../src/broker/partition/log/stored-batch.ts';
 import type { PartitionCommand } from '../../../../src/broker/partition/partition-command.ts';
@@ -49,12 +49,12 @@ export interface FirstApplied {
   readonly machine: PartitionStateMachine;
   readonly command: PartitionCommand;
   readonly result: unknown;
-  /** Offsets that it took. */
+  /** The number of offsets that the entry used. */
   readonly grownBy: number;
 }
 
 export class TransactionOracle {
-  /** A broker is the first to have applied a step: nobody else may know yet. */
+  /** Called when a broker is the first to apply a step. Others may not know of it yet. */
   onStep: (step: Step, brokerId: number, groupId: number) => void = () => undefined;
   readonly #fail: (what: string) => void;
   readonly #nowMs: () => number;
@@ -62,7 +62,7 @@ export class TransactionOracle {
   readonly #transactions = new Map<string, Transaction>();
   /** By transactional id. */
   readonly #unsettled = new Map<string, Transaction>();
-  /** By transactional id: the identities that were given out since the last newcomer came. */
+  /** By transactional id: the identities issued since the latest producer instance started. */
   readonly #entitled = new Map<string, Set<string>>();
   readonly #partitions = new Map<number, PartitionFacts>();
   readonly #unfollowed = new Set<number>();
@@ -81,18 +81,18 @@ export class TransactionOracle {
     if (extension instanceof TransactionExtension) this.#coordinatorChanges++;
   }
 
-  /** Its topic is deleted, with what was open in it. */
+  /** Forgets the open transactions of a deleted partition. */
   deleted(groupId: number): void {
     for (const { openIn } of this.#unsettled.values()) openIn.delete(groupId);
   }
 
-  /** A recovery is about to lose markers of a partition, which these books cannot undo. */
+  /** Stops tracking a partition whose markers a recovery is about to lose. */
   losesMarkers(groupId: number): void {
     this.deleted(groupId);
     this.#unfollowed.add(groupId);
   }
 
-  /** Gives what is to be called when the client is told that it succeeded. */
+  /** Returns a check to call when the commit is acknowledged. */
   commitBegins(identity: ProducerIdentity): () => void {
     const transaction = [...this.#unsettled.values()].find((each) => nameOf(each.identity) === nameOf(identity));
     const [sinceMs, changes] = [this.#nowMs(), this.#coordinatorChanges];
@@ -212,7 +212,7 @@ export class TransactionOracle {
     const transaction = this.#find(producerId, number);
     if (transaction === undefined) return undefined;
     const isSettled = ![...this.#unsettled.values()].includes(transaction);
-    if (isSettled || transaction.endedIn.has(groupId)) this.#broken(transaction, 'is written to behind its end');
+    if (isSettled || transaction.endedIn.has(groupId)) this.#broken(transaction, 'is written to after its end');
     transaction.openIn.add(groupId);
     return transaction;
   }

@@ -1,4 +1,4 @@
-/** The requests of a transactional producer, in either protocol. Each is repeated until its answer is a final one. */
+/** A transactional producer for both protocol versions. It retries each request until the response is final. */
 
 import type { Connection } from '../../../../src/client/connection.ts';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
@@ -14,7 +14,7 @@ import { isWorthAnotherTry } from '../../../chaos/clients/outcome.ts';
 import { RoutedConnection, type VirtualClient } from '../virtual-client.ts';
 
 const RETRY_MS = 40;
-/** Then a client gives a batch up, and the transaction with it. */
+/** The delivery timeout, which also fails the transaction. */
 const DELIVERY_MS = 8_000;
 const NO_IDENTITY = { producerId: -1, producerEpoch: -1 };
 const COORDINATOR_CODES: ReadonlySet<number> = new Set([
@@ -29,13 +29,13 @@ export interface TransactionalProducerOptions {
   readonly transactionalId: string;
   readonly topic: string;
   readonly timeoutMs: number;
-  /** Speaks as Kafka's clients from 4.0 on: it names no partitions, and gets a new identity with each end. */
+  /** Acts like Kafka 4.0 clients: it sends no AddPartitionsToTxn, and gets a new epoch with each EndTxn. */
   readonly isRenewing: boolean;
   readonly batchOptions?: BatchOptions;
 }
 
 export interface Answer {
-  /** REQUEST_TIMED_OUT: it was given up. */
+  /** REQUEST_TIMED_OUT if the producer gave up. */
   readonly errorCode: number;
 }
 
@@ -44,7 +44,7 @@ export type Attempt<A extends Answer = Answer> = (connection: Connection) => Pro
 
 export interface PendingPosition {
   readonly groupId: string;
-  /** Of partition 0. */
+  /** For partition 0. */
   readonly offset: number;
   readonly member?: { readonly memberId: string; readonly generationId: number };
 }
@@ -63,12 +63,12 @@ export class TransactionalProducer {
     this.coordinator = RoutedConnection.toTransactionCoordinator(options.client, options.transactionalId);
   }
 
-  /** Another process takes its place, which knows nothing. */
+  /** Simulates a new process, which has no producer id. */
   restart(): void {
     this.identity = NO_IDENTITY;
   }
 
-  /** `limitMs`: then it gives up. */
+  /** Returns up after `limitMs`. */
   async init(limitMs?: number): Promise<number> {
     const answer = await this.#repeat(this.coordinator, this.initAttempt(), limitMs);
     if (answer?.errorCode === ErrorCode.NONE) this.#adopt(answer);
@@ -81,7 +81,7 @@ export class TransactionalProducer {
     return (connection) => connection.request(initProducerIdApi, version, request, this.#answerMs);
   }
 
-  /** Does nothing where that is not needed. */
+  /** Adds the partition to the transaction if needed. */
   async #join(partition: number): Promise<number> {
     if (this.options.isRenewing || this.#joined.has(partition)) return ErrorCode.NONE;
     this.#joined.add(partition);
@@ -234,7 +234,7 @@ export function toRecords(texts: readonly TextRecord[], timestamp: number): Para
   }));
 }
 
-/** Undefined without an answer. */
+/** Undefined without a response. */
 export async function tryOnce<A extends Answer>(route: RoutedConnection, attempt: Attempt<A>): Promise<A | undefined> {
   const connection = await route.get();
   return connection && attempt(connection).catch(() => undefined);

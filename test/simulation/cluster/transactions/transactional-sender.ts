@@ -1,6 +1,6 @@
 /**
- * A program that writes in transactions: it commits or aborts, and sometimes dies in between, sleeps through its
- * time-out, misses the answer to an end, or aborts while a batch is under way.
+ * A transactional application. It commits or aborts, and sometimes crashes, exceeds its timeout, misses an EndTxn
+ * response, or aborts with a batch in flight.
  */
 import { ErrorCode, errorName } from '../../../../src/kafka-protocol/error-codes.ts';
 import { Violation } from '../../raft-oracle.ts';
@@ -16,7 +16,7 @@ const DEATHS = 0.05;
 const COMMITS = 0.7;
 const LOST_ANSWERS = 0.1;
 const STRAY_BATCHES = 0.5;
-/** Time-outs up to this one are slept through now and then. */
+/** The sender occasionally sleeps past timeouts up to this length. */
 const NAP_MAX_MS = 1_000;
 
 const FENCED = [ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_ID_MAPPING];
@@ -27,7 +27,7 @@ export interface TransactionalSenderOptions {
   readonly ledger: TransactionLedger;
   readonly oracle: TransactionOracle;
   readonly partitions: number;
-  /** What it makes its records from; undefined: from nothing. */
+  /** The inputs that it transforms, if any. */
   readonly inputs: ProcessedInputs | undefined;
 }
 
@@ -35,7 +35,7 @@ export class TransactionalSender {
   readonly #options: TransactionalSenderOptions;
   readonly #producer: TransactionalProducer;
   #needsIdentity = true;
-  /** Of an earlier transaction. Where each has an identity of its own, it may come again at any time. */
+  /** An earlier transaction's EndTxn. With an epoch per transaction, resending it must be safe at any time. */
   #earlierEnd: Attempt | undefined;
   #isActive = true;
   #ended: Promise<void> = Promise.resolve();
@@ -102,7 +102,7 @@ export class TransactionalSender {
     else await this.#abort(transaction, isWhole);
   }
 
-  /** What is going to be aborted has the keys of earlier records, which compaction must keep nevertheless. */
+  /** Records that will be aborted reuse the keys of earlier records, which compaction must still keep. */
   async #write(transaction: LedgerTransaction, partition: number, commits: boolean): Promise<boolean> {
     const { random } = this.#producer.options.client.options;
     const values = Array.from({ length: random.between(1, 3) }, () => this.#options.ledger.newValue(transaction));
@@ -136,7 +136,7 @@ export class TransactionalSender {
     }
   }
 
-  /** `isWhole`: all that it sent was acknowledged, so that it knows its sequences. */
+  /** `isWhole`: all batches were acknowledged, so the sequences are known. */
   async #abort(transaction: LedgerTransaction, isWhole: boolean): Promise<void> {
     const { client, isRenewing } = this.#producer.options;
     transaction.outcome = 'aborted';
@@ -146,7 +146,7 @@ export class TransactionalSender {
     else if (!isRenewing && (!isWhole || stray !== undefined)) this.#needsIdentity = true;
   }
 
-  /** A batch that reaches its partition at about the time at which the end of its transaction does. */
+  /** Sends a batch that races with the marker of its transaction. */
   async #sendStray(transaction: LedgerTransaction): Promise<void> {
     const { client } = this.#producer.options;
     const { partition } = transaction.writes[0]!;

@@ -1,4 +1,4 @@
-/** A topic that is written in transactions and read by readers of committed records while everything goes wrong. */
+/** A topic with transactional producers and read_committed consumers, under faults. */
 import { isDeepStrictEqual } from 'node:util';
 import { ErrorCode } from '../../../../src/kafka-protocol/error-codes.ts';
 import { createTopicsApi } from '../../../../src/kafka-protocol/messages/create-topics.ts';
@@ -39,7 +39,7 @@ export class TransactionalTopic {
   readonly #partitions: number;
   readonly #senders: TransactionalSender[] = [];
   readonly #readers: LedgerReader[] = [];
-  /** That process inputs. */
+  /** The groups that process inputs. */
   readonly #groups = new Set<string>();
   #isActive = false;
   #isCreated = false;
@@ -64,7 +64,7 @@ export class TransactionalTopic {
     while (this.#options.oracle.unsettled > 0) await client.sleep(RETRY_MS);
   }
 
-  /** When all is healed: transactions are whole, and each reader got the same. */
+  /** After the healing: checks that transactions are atomic, and that all consumers got the same records. */
   async readLast(): Promise<void> {
     if (!this.#isCreated) return;
     const client = this.#newClient();
@@ -83,7 +83,7 @@ export class TransactionalTopic {
     client.close();
   }
 
-  /** `client`: of a cluster that was restored from a backup of this one. */
+  /** `client` connects to a cluster that was restored from this one's backup. */
   async readRestored(client: VirtualClient, hasGroups: boolean): Promise<void> {
     const read = await this.#read(client);
     this.ledger.judge(read, true);
@@ -118,7 +118,7 @@ export class TransactionalTopic {
     for (let at = 0; at < count && this.#isActive; at++) {
       const client = this.#newClient();
       const transactionalId = `${prefix}${isShared && at === 1 ? 0 : at}`;
-      // Who shares an id does the same work.
+      // Producers with the same id share their inputs.
       const group = `${INPUTS_OF}${transactionalId}`;
       if (at === 0 || random.chance(0.5)) this.#groups.add(group);
       const producer = new TransactionalProducer({

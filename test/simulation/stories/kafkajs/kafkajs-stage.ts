@@ -6,7 +6,7 @@ import type { StoryCluster } from '../story-cluster.ts';
 
 export const STEP_MS = 90_000;
 
-/** The sender that gets every promise. */
+/** A sender to which all guarantees apply. */
 export const EXACTLY_ONCE: SenderPlan = {
   kind: 'idempotent',
   isKeyed: true,

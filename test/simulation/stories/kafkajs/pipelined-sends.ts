@@ -6,7 +6,7 @@ import { EXACTLY_ONCE, judgeKafkajs, sendsResolve, startKafkajs } from './kafkaj
 
 const FAULTS = ['holdLink', 'breakLink', 'breakLink', 'freeze'] as const;
 const CONCURRENCY = 32;
-/** Shorter than it takes brokers to miss each other. */
+/** Shorter than the liveness timeout. */
 const HOLD_MS = 150;
 
 export async function pipelinedSends(seed: number): Promise<void> {
@@ -24,7 +24,7 @@ export async function pipelinedSends(seed: number): Promise<void> {
     else network.block(brokerId(gateway.brokerId), brokerId(leader.brokerId));
     await time.runFor(HOLD_MS / 3);
     if (fault === 'holdLink') {
-      // New sends could go to the heir while older ones are still on their way to the old leader.
+      // New sends could reach the new leader while older ones are still in flight to the old one.
       await cluster.moveLeader(topic, heir);
       await time.runFor(HOLD_MS);
     } else if (fault === 'breakLink') {

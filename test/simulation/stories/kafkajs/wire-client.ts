@@ -18,7 +18,7 @@ import { STEP_MS } from './kafkajs-stage.ts';
 const TIMEOUT_MS = 30_000;
 
 export interface Identity {
-  /** Of its ApiVersions; undefined: it sends none. */
+  /** The version of its ApiVersions request. Undefined: it sends none. */
   readonly apiVersions?: number | undefined;
   readonly user?: string;
   readonly clientId?: string;

@@ -1,6 +1,6 @@
 /**
- * One or two faults last for minutes. Whatever stands still by then, doctor has a finding that explains it. After the
- * faults end, everything moves again and doctor has no warning left.
+ * One or two faults last for minutes. Doctor must have a finding for each activity that stalls. After the faults end,
+ * everything must resume, and doctor must have no warnings.
  */
 
 import type { Finding } from '../../../../src/admin-api/finding.ts';

@@ -1,4 +1,4 @@
-/** Faults that nobody heals. Each returns what ends it. */
+/** Long-lasting faults. Each returns a function that heals it. */
 import { CHANNEL } from '../../../../src/raft/transport.ts';
 import { brokerId } from '../../../../src/std/brands.ts';
 import type { SimulatedNode } from '../../cluster/simulated-node.ts';
