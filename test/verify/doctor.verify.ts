@@ -43,7 +43,7 @@ afterEach(() => cluster.heal(), 120_000);
 afterAll(() => loaded?.close(), 120_000);
 
 test('a slow network', () =>
-  expectNamed(/waits long for the other replicas.*\n.*network between them is slow/, () => {
+  expectNamed(/Replication from broker \d is slow.*\n.*network between them is slow/, () => {
     for (const from of cluster.ids) {
       for (const to of cluster.ids) if (to !== from) cluster.setLink(from, to, { delayMs: 50, jitterMs: 40 });
     }
@@ -61,36 +61,37 @@ test('connections that are reset', () =>
   }));
 
 test('a killed broker', () =>
-  expectNamed(/Broker 3 .* is away\n.*does not run: nothing listens/, () => cluster.kill(3)));
+  expectNamed(/Broker 3 .* is offline\n.*is not running: nothing listens/, () => cluster.kill(3)));
 
-test('a frozen broker', () => expectNamed(/Broker 1 .* is away\n.*frozen/, () => cluster.pause(1)));
+test('a frozen broker', () => expectNamed(/Broker 1 .* is offline\n.*frozen/, () => cluster.pause(1)));
 
 test('a broker that is cut off', async () => {
-  const output = await expectNamed(/1 does not hear 2; 2 does not hear 1, 3; 3 does not hear 2/, () => {
+  const output = await expectNamed(/1 does not hear from 2; 2 does not hear from 1, 3; 3 does not hear from 2/, () => {
     for (const other of [1, 3]) cluster.cut(2, other);
   });
-  expect(output).not.toMatch(/is away$|Start brokers/m);
+  expect(output).not.toMatch(/is offline$|Start brokers/m);
 });
 
-test('a broker that can not send', () =>
-  expectNamed(/1 does not hear 3; 2 does not hear 3/, () => {
+test('a broker that cannot send', () =>
+  expectNamed(/1 does not hear from 3; 2 does not hear from 3/, () => {
     for (const other of [1, 2]) cluster.setLink(3, other, { held: true });
   }));
 
-test('one link that is cut', () => expectNamed(/: 1 does not hear 2; 2 does not hear 1\n/, () => cluster.cut(1, 2)));
+test('one link that is cut', () =>
+  expectNamed(/: 1 does not hear from 2; 2 does not hear from 1\n/, () => cluster.cut(1, 2)));
 
-test('a topic whose only replica is away', () =>
+test('a topic whose only replica is offline', () =>
   expectNamed(/without a leader: single-0\n.*\n.*\n.*Start broker 1/, () => cluster.kill(1)));
 
 test('fewer replicas than a topic asks for', () =>
-  expectNamed(/takes no records: strict-0\n.*replicas on 2 /, () => cluster.kill(2)));
+  expectNamed(/rejects writes: strict-0\n.*replicas on broker 2 /, () => cluster.kill(2)));
 
 test('no quorum', () => expectNamed(/has no controller\n.*\n.*\n.*Start brokers 2, 3/, () => cluster.kill(2, 3)));
 
-test('no broker at all', () => expectNamed(/No broker answers\n.*ECONNREFUSED/, () => cluster.kill(1, 2, 3)));
+test('no broker at all', () => expectNamed(/No broker is responding\n.*ECONNREFUSED/, () => cluster.kill(1, 2, 3)));
 
 test('a crash loop', () =>
-  expectNamed(/Broker 3 .* starts again and again/, async () => {
+  expectNamed(/Broker 3 .* keeps restarting/, async () => {
     for (let count = 0; count < 3; count++) {
       await cluster.kill(3);
       await cluster.restart(3);
@@ -98,7 +99,7 @@ test('a crash loop', () =>
   }));
 
 test('a process that stalls', () =>
-  expectNamed(/Broker 2 stands still again and again/, async () => {
+  expectNamed(/Broker 2 keeps stalling/, async () => {
     for (let count = 0; count < 6; count++) {
       cluster.pause(2);
       await pause(700);
@@ -111,7 +112,7 @@ test('a slow disk', () =>
   expectNamed(/disk of broker 3 is slow/, () => cluster.control(3).set('syncDelayUs', 200_000)));
 
 test('a disk that stands still', () =>
-  expectNamed(/disk of broker 2 stands still/, () => cluster.control(2).set('syncStalled', 1)));
+  expectNamed(/disk of broker 2 has stalled/, () => cluster.control(2).set('syncStalled', 1)));
 
 test('a disk that is nearly full', () =>
   expectNamed(/disk of broker 1 is nearly full/, () => cluster.control(1).set('freeBytes', 2 ** 30)));
@@ -122,7 +123,7 @@ test('a full disk', () =>
   ));
 
 test('a disk that changes bytes', () =>
-  expectNamed(/Broker 2 (found . damaged place|has damaged files)/, async () => {
+  expectNamed(/Broker 2 (found . corrupt range|has corrupt files)/, async () => {
     const segment = (): string | undefined =>
       readdirSync(cluster.dataDirectory(2), { recursive: true, encoding: 'utf8' }).find(
         (path) => path.includes(`/${TOPIC}-`) && path.endsWith('.log'),
@@ -139,7 +140,7 @@ test('a wrong clock', () =>
   expectNamed(/clock of broker 1 is 3\d\d\d s ahead/, () => cluster.control(1).set('clockOffsetNs', 3_600e9)));
 
 test('records that are too large', () =>
-  expectNamed(/refuses records with MESSAGE_TOO_LARGE/, async () => {
+  expectNamed(/is rejecting records with MESSAGE_TOO_LARGE/, async () => {
     const brokers = [`127.0.0.1:${cluster.kafkaPort(1)}`];
     const producer = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING }).producer();
     await producer.connect();
@@ -150,26 +151,26 @@ test('records that are too large', () =>
   }));
 
 test('more connections than a broker takes', () =>
-  expectNamed(/Broker 2 refused \d+ connection/, async () => {
+  expectNamed(/Broker 2 rejected \d+ connection/, async () => {
     const sockets = Array.from({ length: 250 }, () => connect(cluster.kafkaPort(2), '127.0.0.1').on('error', () => {}));
     await Promise.race(sockets.map((socket) => new Promise((resolve) => socket.resume().once('close', resolve))));
     for (const socket of sockets) socket.destroy();
   }));
 
-test('a move to a broker that is away', () =>
-  expectNamed(/can not move to broker 2: single-0/, async () => {
+test('a move to a broker that is offline', () =>
+  expectNamed(/cannot move to broker 2: single-0/, async () => {
     await cluster.kill(2);
     const moving = flotilla('partitions move single 0 --to 2');
     onTestFinished(async () => expect((await moving).code).toBe(0), 60_000);
   }));
 
 test('a drain without brokers to take over', async () => {
-  await expectNamed(/Broker 3 is drained, but keeps \d+ partitions/, () => flotilla('drain 3 --timeout 3'));
+  await expectNamed(/Broker 3 is being drained, but still has \d+ partitions/, () => flotilla('drain 3 --timeout 3'));
   await flotilla('undrain 3');
 });
 
-test('a log that can not be written', async () => {
-  await expectNamed(/Broker 3 can not write its log/, async () => {
+test('a log that cannot be written', async () => {
+  await expectNamed(/Broker 3 cannot write its log/, async () => {
     await cluster.stop(3);
     rmSync(cluster.logFile(3));
     symlinkSync('/dev/full', cluster.logFile(3));

@@ -73,12 +73,12 @@ test('a full bucket is said, and filled on when there is room', async () => {
   bucket.fill();
   written += await write();
   await until(async () => (await metric('remote_storage_full')) === 1);
-  expect(broker.output).toContain('give it more room');
+  expect(broker.output).toContain('The object store is full or over its quota. Enlarge it');
   expect((await readAll(leaders, TOPIC)).records).toBe(written);
 
   bucket.makeSpace();
   await until(async () => (await metric('remote_storage_full')) === 0 && (await isCopied()));
   await until(async () => (await metric('remote_copy_held_bytes')) === 0);
-  expect(broker.output).toContain('Records of tiered topics are copied to the bucket again');
+  expect(broker.output).toContain('Uploads of tiered records have resumed');
   expect((await readAll(leaders, TOPIC)).records).toBe(written);
 });

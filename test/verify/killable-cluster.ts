@@ -51,7 +51,7 @@ export class KillableCluster {
       rmSync(this.directory, { recursive: true, force: true });
       expect(diedUnasked).toEqual([]);
       // That is how a broker answers a request that it does not serve, and clients hide it by trying again.
-      expect(log.filter((line) => line.includes('Closing the connection of a client'))).toEqual([]);
+      expect(log.filter((line) => line.includes('Closing a client connection'))).toEqual([]);
     });
   }
 
