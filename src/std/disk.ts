@@ -74,6 +74,11 @@ export function isNoSpace(error: unknown): error is DiskError {
   return error instanceof DiskError && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }
 
+/** A bad sector. Readers treat it as corruption. */
+export function isUnreadable(error: unknown): boolean {
+  return error instanceof DiskError && error.code === 'EIO';
+}
+
 /** For a write that is not worth waiting for. False if the disk is full. */
 export async function ifThereIsSpace(write: () => Promise<void>): Promise<boolean> {
   try {

@@ -106,14 +106,21 @@ describe('SpaceWatcher', () => {
     expect([space.hasReserve, changes]).toEqual([false, [true]]);
   });
 
-  test('tolerates ENOSPC while creating the reserve, but reports other errors', async () => {
+  test.each(['ENOSPC', 'EDQUOT'])('tolerates %s while creating the reserve, but reports other errors', async (code) => {
     await watcher.start();
-    space.failsWith = 'ENOSPC';
+    space.failsWith = code;
     await looks(10_000);
     expect([space.hasReserve, failures]).toEqual([false, []]);
     space.failsWith = 'EIO';
     await looks(10_000);
     expect(failures).toMatchObject([{ code: 'EIO' }]);
+  });
+
+  test('tolerates a disk that has no inode left for the reserve', async () => {
+    await watcher.start();
+    space.disk.openFile = () => Promise.reject(new DiskError('open', 'reserve', 'ENOSPC'));
+    await looks(10_000);
+    expect(failures).toEqual([]);
   });
 
   test('stops', async () => {

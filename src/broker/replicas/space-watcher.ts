@@ -7,7 +7,7 @@
  * free space can still write. It is recreated later.
  */
 import { assert } from '../../std/assert.ts';
-import { type Disk, DiskError } from '../../std/disk.ts';
+import { type Disk, ifThereIsSpace } from '../../std/disk.ts';
 import type { TimerHandle, Timers } from '../../std/environment.ts';
 import type { Log } from '../../std/log.ts';
 
@@ -72,7 +72,8 @@ export class SpaceWatcher {
     }
     if (this.#hasReserve && freeBytes < reserveBytes) await this.#giveUpReserve();
     else if (makesReserve && !this.#hasReserve && reserveBytes > 0 && freeBytes > goesOnAtBytes + 2 * reserveBytes) {
-      await this.#makeReserve();
+      // Other writes may take the space first. The reserve is optional.
+      if (!(await ifThereIsSpace(() => this.#makeReserve())) && this.#hasReserve) await this.#giveUpReserve();
     }
   }
 
@@ -87,18 +88,14 @@ export class SpaceWatcher {
 
   async #makeReserve(): Promise<void> {
     const { disk, reserveBytes } = this.#options;
-    this.#hasReserve = true;
     const file = await disk.openFile(RESERVE_PATH, { create: true });
+    this.#hasReserve = true;
     const zeros = new Uint8Array(WRITE_BYTES);
     try {
       for (let position = 0; position < reserveBytes && !this.#stopped; position += WRITE_BYTES) {
         await file.write(position, [zeros.subarray(0, Math.min(WRITE_BYTES, reserveBytes - position))]);
       }
       await file.sync();
-    } catch (error) {
-      // Other writes took the space first. The reserve is optional.
-      if (!(error instanceof DiskError) || error.code !== 'ENOSPC') throw error;
-      await this.#giveUpReserve();
     } finally {
       await file.close();
     }

@@ -8,6 +8,7 @@
  * process are cleaned up before the first write.
  */
 import type { DiskFile } from '../../../std/disk.ts';
+import { isUnreadable } from '../../../std/disk.ts';
 import type { LogSegment } from './log-segment.ts';
 import { PartitionDamageError } from './partition-damage-error.ts';
 import type { PartitionResources } from './partition-resources.ts';
@@ -135,13 +136,15 @@ export class LogFiles {
     }
   }
 
-  /** Rejects with {@link PartitionDamageError} if the file is missing or shorter than `sizeBytes`. */
+  /** Rejects with {@link PartitionDamageError} if the file is missing, unreadable or shorter than `sizeBytes`. */
   async readStateFile(name: string, sizeBytes: number): Promise<Uint8Array> {
     const path = `${this.#directory}/${name}`;
     await this.#checkSize(path, sizeBytes);
     const file = await this.#resources.disk.openFile(path);
     try {
       return await file.read(0, sizeBytes);
+    } catch (error) {
+      throw isUnreadable(error) ? new PartitionDamageError(path, 'the disk cannot read it') : error;
     } finally {
       await file.close();
     }

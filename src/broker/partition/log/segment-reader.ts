@@ -2,7 +2,7 @@
  * Reads whole batches from a segment file. Verifies length, magic and checksum, plus the base offset and leader epoch,
  * which Kafka's checksum omits. A batch that fails is reported as corrupt and never served.
  */
-import { DiskError, type DiskFile } from '../../../std/disk.ts';
+import { DiskError, type DiskFile, isUnreadable } from '../../../std/disk.ts';
 import type { EpochTable } from './epoch-table.ts';
 import type { FileUse } from './file-pool.ts';
 import type { LogSegment } from './log-segment.ts';
@@ -274,7 +274,7 @@ async function findIndexEntry(shared: Shared, segment: LogSegment, offset: numbe
   return index.findInFile(bytes, relativeOffset);
 }
 
-/** Loads at least the first `sizeBytes` of an index file through the cache. Undefined if it is missing or short. */
+/** Loads at least the first `sizeBytes` of an index file through the cache. Undefined if they cannot be read. */
 async function loadIndex(shared: Shared, path: string, sizeBytes: number): Promise<Uint8Array | undefined> {
   const known = shared.indexes.get(path) ?? new Uint8Array(0);
   if (known.length >= sizeBytes) return known;
@@ -291,6 +291,9 @@ async function loadIndex(shared: Shared, path: string, sizeBytes: number): Promi
     const bytes = known.length === 0 ? rest : Buffer.concat([known, rest]);
     shared.indexes.set(path, bytes);
     return bytes;
+  } catch (error) {
+    if (isUnreadable(error)) return undefined;
+    throw error;
   } finally {
     use.release();
   }
@@ -344,8 +347,7 @@ class SegmentWindow {
   async load(position: number, atLeastBytes: number): Promise<number> {
     const wanted = Math.min(this.limit - position, Math.max(atLeastBytes, this.#windowBytes));
     const bytes = await this.#file.read(position, wanted).catch((error: unknown) => {
-      // An unreadable sector counts as corruption.
-      if (error instanceof DiskError && error.code === 'EIO') throw this.damage(position, 'the disk cannot read it');
+      if (isUnreadable(error)) throw this.damage(position, 'the disk cannot read it');
       throw error;
     });
     if (bytes.length < wanted) throw this.damage(position, `the file ends ${wanted - bytes.length} bytes early`);

@@ -161,6 +161,18 @@ describe('SegmentedLog', () => {
     expect(fixture.resources.files.openCount).toBeLessThanOrEqual(4);
   });
 
+  it('finds a batch although the disk cannot read the index', async () => {
+    const { fixture, random, batches } = await filled({ settings: { indexIntervalBytes: 100 } }, 600, 5);
+    const checkpoint = await fixture.checkpoint();
+    fixture.platter.crash(random, 'lose');
+    await fixture.start(checkpoint);
+    fixture.platter.onOperation = ({ kind, path }) =>
+      kind === 'read' && path.endsWith('index') ? { error: 'EIO' } : undefined;
+    const { baseOffset } = batches[10]!;
+    expect(splitBatches((await readAt(fixture, baseOffset, 1, true)).pieces)[0]!.baseOffset).toBe(baseOffset);
+    expect(await findByTimestampIn(fixture, 1_000)).toBe(0);
+  });
+
   it('finds every batch despite a corrupt index', async () => {
     const { fixture, random, batches } = await filled({ settings: { indexIntervalBytes: 100 } }, 600, 5);
     const checkpoint = await fixture.checkpoint();

@@ -220,7 +220,7 @@ describe('The scrubber', () => {
     expect([contents(0), contents(1)]).toEqual(before);
   });
 
-  it('requests a new checkpoint when the state file is corrupt', async () => {
+  it.each(['corrupt', 'unreadable'])('requests a new checkpoint when the state file is %s', async (how) => {
     const { time, fixtures, scrubbers, again } = await replicas(1);
     const { platter, machine } = fixtures[0]!;
     for (let id = 0; id < 100; id++) {
@@ -230,7 +230,9 @@ describe('The scrubber', () => {
     machine.checkpointDurable((await fixtures[0]!.checkpoint()).index);
     await time.settle(scrubbers[0]!.scrubNow());
     expect(again).toEqual([]);
-    platter.flipBit(platter.paths().find((path) => path.endsWith('.state'))!, 100, 1);
+    const file = platter.paths().find((path) => path.endsWith('.state'))!;
+    if (how === 'corrupt') platter.flipBit(file, 100, 1);
+    else platter.onOperation = ({ kind, path }) => (kind === 'read' && path === file ? { error: 'EIO' } : undefined);
     await time.settle(scrubbers[0]!.scrubNow());
     expect(again).toEqual([1]);
     machine.checkpointDurable((await fixtures[0]!.checkpoint()).index);
