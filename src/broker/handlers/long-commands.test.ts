@@ -24,4 +24,13 @@ describe('LongCommands', () => {
     expect(answers).toEqual([LATER, LATER, DONE, LATER]);
     expect(begun).toBe(2);
   });
+
+  it('does not forget a running command when the result of an earlier one expires', async () => {
+    const time = new SimulatedTime();
+    const commands = new LongCommands(time);
+    await time.settle(commands.answer('verify', async () => DONE));
+    await time.settle(commands.answer('verify', () => new Promise(() => {})));
+    await time.runFor(60_000);
+    expect(await time.settle(commands.answer('verify', async () => DONE))).toEqual(LATER);
+  });
 });

@@ -20,18 +20,19 @@ export class LongCommands {
 
   /** The result `{ isDone: false }` tells the client to poll again. */
   async answer(asked: string, execute: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
-    let running = this.#running.get(asked);
-    if (running === undefined) {
-      running = execute();
+    const running = this.#running.get(asked) ?? execute();
+    const forget = (): void => {
+      if (this.#running.get(asked) === running) this.#running.delete(asked);
+    };
+    if (!this.#running.has(asked)) {
       this.#running.set(asked, running);
       // An uncollected result expires, so that a later request does not get stale data.
-      const forget = (): void => void this.#timers.after(ANSWER_KEPT_MS, () => this.#running.delete(asked));
-      void running.then(forget);
+      void running.then(() => this.#timers.after(ANSWER_KEPT_MS, forget));
     }
     const late = new Promise<undefined>((resolve) => void this.#timers.after(ANSWER_MS, () => resolve(undefined)));
     const answer = await Promise.race([running, late]);
     if (answer === undefined) return { kind: 'done', result: { isDone: false } };
-    this.#running.delete(asked);
+    forget();
     return answer;
   }
 }
