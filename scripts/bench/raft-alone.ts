@@ -8,7 +8,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { openNodeEnvironment } from '../../src/node/node-environment.ts';
+import { NodeDisk } from '../../src/node/disk/node-disk.ts';
+import { nodeRandom } from '../../src/node/node-random.ts';
+import { nodeClock, nodeTimers } from '../../src/node/node-time.ts';
 import { RaftDriver } from '../../src/raft/driver/raft-driver.ts';
 import { COMMIT_BUCKETS_MS } from '../../src/raft/driver/raft-driver-metrics.ts';
 import type { RaftGroup } from '../../src/raft/raft-group.ts';
@@ -103,7 +105,12 @@ const directory = mkdtempSync(join(values.dir, 'bench-raft-'));
 const ids = [1, 2, 3].map(brokerId);
 const drivers: RaftDriver[] = [];
 for (const id of ids) {
-  const environment = await openNodeEnvironment(join(directory, String(id)));
+  const environment = {
+    clock: nodeClock,
+    timers: nodeTimers,
+    random: nodeRandom,
+    disk: await NodeDisk.open(join(directory, String(id))),
+  };
   const storeId = environment.random.bytes(16);
   const { disk, clock, timers, random } = environment;
   const storage = await Wal.open({ disk, clock, timers, directory: 'wal', storeId });

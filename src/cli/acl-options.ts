@@ -139,6 +139,6 @@ function codeOf(name: string): number {
   const names = Object.keys(OPERATION) as OperationName[];
   const found = names.find((each) => plain(each) === plain(name));
   if (found !== undefined) return OPERATION[found];
-  const known = names.map((each) => codeName(OPERATION, OPERATION[each]).toLowerCase().replace('_', '-'));
+  const known = names.map((each) => codeName(OPERATION, OPERATION[each]).toLowerCase().replaceAll('_', '-'));
   throw new Error(`Unknown operation "${name}". Allowed: ${known.join(', ')}`);
 }

@@ -3,6 +3,7 @@ import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
 import { nodeTimers } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
 import { sleep } from '../std/sleep.ts';
 import { print, printError, progress } from './terminal.ts';
 
@@ -28,7 +29,8 @@ export async function untilRestored(client: KafkaClient, json: boolean, topic?: 
       print('Clients can use it now. Records that are not copied yet are served from the backup');
     }
     wasServing ||= isServing;
-    if (!json) progress(`${left} replicas are ${isServing ? 'copying' : 'waiting for'} their records`);
+    if (!json)
+      progress(`${counted(left, 'replica is', 'replicas are')} ${isServing ? 'copying' : 'waiting for'} their records`);
     const problems = brokers.filter(({ problem }) => problem !== undefined);
     const text = problems.map(({ broker, problem }) => `Broker ${broker}: ${problem}`).join('\n');
     if (text !== said && text !== '') printError(text);

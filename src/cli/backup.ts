@@ -12,6 +12,7 @@ import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
 import { sizeText } from '../std/size-text.ts';
 import { addConnectionOptions, type ConnectionOptions, withClient } from './connection-options.ts';
 import { positiveNumber, wholeNumber } from './option-values.ts';
@@ -62,7 +63,7 @@ async function now(client: KafkaClient, options: Shown & { wait: number }): Prom
   for (let round = 1; nodeClock.monotonicMs() < endMs; round++) {
     if (answer.behind.length > 0 ? round >= ROUNDS_MAX : answer.incomplete.length === 0) break;
     if (answer.incomplete.length > 0) {
-      if (!options.json) progress(`Uploading the older records of ${answer.incomplete.length} partitions`);
+      if (!options.json) progress(`Uploading the older records of ${counted(answer.incomplete.length, 'partition')}`);
       await untilUploaded(client, endMs);
     }
     // On timeout, report the current recovery point and what it lacks.
@@ -238,7 +239,7 @@ function printMissing({ behind, incomplete, lost = [] }: BackupStatus): void {
 }
 
 function sizeOf({ partitions, bytes }: PointFacts): string {
-  return `${partitions} partitions, ${sizeText(bytes)}`;
+  return `${counted(partitions, 'partition')}, ${sizeText(bytes)}`;
 }
 
 function timeOf(ms: number): string {

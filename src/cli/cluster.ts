@@ -107,6 +107,10 @@ async function status(client: KafkaClient, options: { json: boolean }): Promise<
       `Feature level ${featureLevel} of ${highest}: run flotilla cluster raise when you no longer need to roll back`,
     );
   }
-  if (leaderless > 0) print(style('red', `${leaderless} partitions have no leader and cannot accept writes`));
-  if (underReplicated > 0) print(style('yellow', `${underReplicated} partitions are under-replicated`));
+  if (leaderless > 0)
+    print(
+      style('red', `${counted(leaderless, 'partition has', 'partitions have')} no leader and cannot accept writes`),
+    );
+  if (underReplicated > 0)
+    print(style('yellow', `${counted(underReplicated, 'partition is', 'partitions are')} under-replicated`));
 }

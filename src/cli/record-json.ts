@@ -7,6 +7,7 @@ import type { OutgoingRecord } from '../client/producer.ts';
 import type { TopicPartition } from '../client/topic-partition.ts';
 import type { RecordHeader } from '../kafka-protocol/record-cursor.ts';
 import type { LogRecord } from '../kafka-protocol/records.ts';
+import { isJson } from '../std/is-json.ts';
 
 /** The members of an object, as raw JSON text. */
 type Members = ReadonlyMap<string, string>;
@@ -69,15 +70,6 @@ function headersOf(json: string): RecordHeader[] {
     if (typeof key !== 'string') throw refusal();
     return { key, value: bytesOf(members, 'value') };
   });
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function membersOf(object: string): Members {

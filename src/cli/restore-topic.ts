@@ -5,6 +5,7 @@ import { RESTORE } from '../admin-api/restore.ts';
 import type { KafkaClient } from '../client/kafka-client.ts';
 import { runCommand } from '../client/run-command.ts';
 import { nodeClock } from '../node/node-time.ts';
+import { counted } from '../std/counted.ts';
 import { sizeText } from '../std/size-text.ts';
 import { untilRestored } from './await-restore.ts';
 import { type CopiedGroups, copyGroups, readGroups } from './copy-groups.ts';
@@ -52,21 +53,26 @@ function say(found: FoundTopic, source: string): void {
     return print(`Topic ${found.topic} was already restored from recovery point ${found.point} of ${time}`);
   const size = sizeText(found.bytes);
   print(
-    `Topic ${source} in recovery point ${found.point} of cluster ${found.clusterId}: ${found.partitions} partitions, ${size}`,
+    `Topic ${source} in recovery point ${found.point} of cluster ${found.clusterId}: ${counted(found.partitions, 'partition')}, ${size}`,
   );
   if (!found.isInBackup)
     return print(style('yellow', 'Its records were not in the backup (backup.enable): it is empty'));
   const isWhole = found.behind + found.incomplete === 0;
   print(`It has ${isWhole ? 'everything that' : 'only part of what'} was acknowledged before ${time}`);
   if (found.behind > 0)
-    print(style('yellow', `${found.behind} partitions lack the last records written before that time`));
+    print(
+      style(
+        'yellow',
+        `${counted(found.behind, 'partition lacks the', 'partitions lack the')} last records written before that time`,
+      ),
+    );
   if (found.mayTearTransactions) {
     print(
       style('yellow', 'The recovery point is partial, so a transaction may be incomplete. Choose another with --point'),
     );
   }
   if (found.incomplete > 0) {
-    const what = `${found.incomplete} partitions start at a later offset: their oldest records were not uploaded`;
+    const what = `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records were not uploaded`;
     print(style('yellow', what));
   }
   printHoles(found.holes);
@@ -77,7 +83,7 @@ function say(found: FoundTopic, source: string): void {
 }
 
 function sayGroups({ copied, running, problems }: CopiedGroups): void {
-  print(`Offsets of ${copied} groups were copied`);
+  print(`Offsets of ${counted(copied, 'group')} were copied`);
   if (running.length > 0) {
     print(
       style(

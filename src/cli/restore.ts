@@ -122,7 +122,10 @@ function say(found: FoundCluster): void {
     );
   if (found.incomplete > 0)
     print(
-      style('yellow', `${found.incomplete} partitions start at a later offset: their oldest records were not uploaded`),
+      style(
+        'yellow',
+        `${counted(found.incomplete, 'partition starts', 'partitions start')} at a later offset: the oldest records were not uploaded`,
+      ),
     );
   printHoles(found.holes);
   const { ownUsers = [] } = found;

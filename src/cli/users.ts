@@ -80,7 +80,11 @@ export function addUserCommands(program: Command): void {
 function addPasswordOptions(command: Command): Command {
   return addConnectionOptions(command)
     .argument('<USER>')
-    .option('--mechanism <NAME>', 'SCRAM-SHA-256 or SCRAM-SHA-512 (default: the latter)', oneMechanism)
+    .option(
+      '--mechanism <NAME>',
+      'SCRAM-SHA-256 or SCRAM-SHA-512 (default: the latter for a new user, else all that the user has)',
+      oneMechanism,
+    )
     .option(
       '--iterations <N>',
       'hash iterations; more make both password guessing and authentication slower',

@@ -305,7 +305,8 @@ export const BROKER_PROPERTIES = {
   'offsets.retention.minutes': int({
     default: 10_080,
     min: 1,
-    documentation: 'How long the committed offsets of an empty group are kept.',
+    documentation:
+      'How long the committed offsets of an empty group are kept, and those for topics that a group no longer subscribes to.',
   }),
   'offsets.retention.check.interval.ms': long({
     default: 600_000,

@@ -23,7 +23,7 @@ export const TIER_PROPERTIES = {
   'remote.log.manager.fetch.max.bytes.per.second': long({
     default: 2n ** 63n - 1n,
     min: 1024,
-    documentation: 'Maximum average rate at which a broker reads from the bucket for consumers.',
+    documentation: 'Maximum average rate at which a broker reads from the bucket for consumers and restores.',
   }),
   'remote.fetch.max.wait.ms': int({
     default: 500,
@@ -35,6 +35,6 @@ export const TIER_PROPERTIES = {
     default: 64 * MIB,
     min: 16 * MIB,
     documentation:
-      'Cache for records read from the bucket, shared by all consumers. A sequential consumer needs 24 MiB for full speed.',
+      'Cache for records read from the bucket, shared by all consumers. A sequential consumer needs 24 MiB for full speed. A restore uses a second cache of this size.',
   }),
 };

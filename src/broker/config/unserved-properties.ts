@@ -14,7 +14,7 @@ const AS_CLIENT = 'brokers do not act as Kafka clients';
 const HARMLESS: readonly (readonly [name: string, why: string])[] = [
   ['inter.broker.listener.name', BETWEEN_BROKERS],
   ['security.inter.broker.protocol', BETWEEN_BROKERS],
-  ['controller.listener.names', BETWEEN_BROKERS],
+  ['controller.listener.names', 'every listener serves clients, so remove the controller listeners from listeners'],
   ['control.plane.listener.name', BETWEEN_BROKERS],
   ['early.start.listeners', BETWEEN_BROKERS],
   ['sasl.mechanism.inter.broker.protocol', BETWEEN_BROKERS],

@@ -21,6 +21,7 @@ import { LEVEL } from '../../std/feature-level.ts';
 import type { Log } from '../../std/log.ts';
 import { eraOf } from '../../std/term-era.ts';
 import type { ChangeClient } from '../cluster/change-client.ts';
+import { isController } from '../cluster/is-controller.ts';
 import { encodeMetadataCommand } from '../cluster/metadata-command.ts';
 import type { PartitionPlacement, TopicImage } from '../cluster/metadata-image.ts';
 import type { MetadataStateMachine } from '../cluster/metadata-state-machine.ts';
@@ -62,7 +63,7 @@ type PlannedPartition = Leaderless & { readonly plan: GroupPlan };
 /** Recovery commands are served by the controller, or by any broker if there is none. */
 export function recoveryRules(raft: RaftGroups): ServeRules {
   return {
-    isHere: () => raft.leaderOf(METADATA_GROUP_ID) === undefined || raft.get(METADATA_GROUP_ID)?.isReady === true,
+    isHere: () => raft.leaderOf(METADATA_GROUP_ID) === undefined || isController(raft),
   };
 }
 
@@ -104,7 +105,7 @@ export class Recovery {
   }
 
   get #isController(): boolean {
-    return this.#options.raft.get(METADATA_GROUP_ID)?.isReady === true;
+    return isController(this.#options.raft);
   }
 
   #inTurn<T>(step: () => Promise<T>): Promise<T> {

@@ -1,3 +1,5 @@
+import { isJson } from '../../std/is-json.ts';
+
 const TOKEN = /\s*("[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|-?\d[\d.eE+-]*|true|false|null)\s*/y;
 /** Deeper levels are not indented further: a megabyte of brackets would become a terabyte of spaces. */
 const DEPTH_MAX = 16;
@@ -22,14 +24,4 @@ export function indentJson(text: string, isCut: boolean): string | undefined {
   // The remainder must be a truncated token.
   const rest = text.slice(at);
   return rest.startsWith('"') || rest.length < 'false'.length ? indented + rest : undefined;
-}
-
-/** Invalid JSON is often why a consumer fails, so it is shown unchanged. */
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

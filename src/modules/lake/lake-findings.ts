@@ -1,4 +1,5 @@
 import type { Finding } from '../../admin-api/finding.ts';
+import { advise } from '../../admin-api/finding.ts';
 import { named } from '../../broker/findings/named.ts';
 import { counted } from '../../std/counted.ts';
 import type { TableExport } from './exported-tables.ts';
@@ -15,7 +16,7 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
       problem: `The export to ${counted(failing.length, 'table')} is failing: ${named(failing.map((each) => each.table))}`,
       cause: `${table}: ${status.problem}`,
       consequence: 'The tables get no new rows. Retention and compaction wait for the export, so disks fill up',
-      remedy: 'Fix the cause, and the export resumes. To see it for each table: flotilla lake status',
+      ...advise('Fix the cause, and the export resumes. To see it for each table', 'flotilla lake status'),
     };
   }
   const late = exports.filter(({ status }) => status.lagMs > LAKE_LAG_MS_MAX);
@@ -26,7 +27,7 @@ export function* lakeFindings(exports: readonly TableExport[]): Generator<Findin
       problem: `The export to ${counted(late.length, 'table')} is more than half an hour behind: ${late.map(({ table }) => table).join(', ')}`,
       cause: 'The export is paused, failing or too slow',
       consequence: 'Retention waits for the export, so disks fill up',
-      remedy: 'Find the cause: flotilla lake status',
+      ...advise('Find the cause', 'flotilla lake status'),
     };
   }
 }

@@ -1,5 +1,6 @@
 /** Connects the backup to a broker: its view of the cluster, and the requests between brokers. */
 
+import { isController } from '../../broker/cluster/is-controller.ts';
 import { isLostForGood } from '../../broker/cluster/is-lost-for-good.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { MetadataState } from '../../broker/cluster/metadata-state.ts';
@@ -7,7 +8,6 @@ import { decodeMetadataState, encodeMetadataState } from '../../broker/cluster/m
 import { isInBackup } from '../../broker/config/topic-config.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../kafka-protocol/internal-topics.ts';
-import type { RaftGroups } from '../../raft/raft-group.ts';
 import { brokerId, METADATA_GROUP_ID } from '../../std/brands.ts';
 import { crc32c } from '../../std/crc32c.ts';
 import type { ObjectStore, OpenStore } from '../../std/object-store.ts';
@@ -73,13 +73,9 @@ export function createClusterBackup(options: ClusterBackupOptions, place: Backup
   return backup;
 }
 
-export function isMetadataLeader(raft: RaftGroups): boolean {
-  return raft.get(METADATA_GROUP_ID)?.isReady === true;
-}
-
 function clusterSource(options: ClusterBackupOptions): ClusterSource {
   const { cluster, raft, time } = options;
-  const isKeeper = (): boolean => isMetadataLeader(raft);
+  const isKeeper = (): boolean => isController(raft);
   return {
     clusterId: cluster.image.clusterId,
     brokerId: cluster.brokerId,

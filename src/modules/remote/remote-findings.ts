@@ -1,5 +1,6 @@
 import type { Finding } from '../../admin-api/finding.ts';
-import { named } from '../../broker/findings/named.ts';
+import { advise } from '../../admin-api/finding.ts';
+import { aboutPartitions } from '../../broker/findings/named.ts';
 import type { BrokerId } from '../../std/brands.ts';
 import type { Backup } from './backup/backup.ts';
 import type { Tier } from './tier/tier.ts';
@@ -15,7 +16,7 @@ export function* backupFindings(backup: Backup): Generator<Finding> {
       problem: 'Another cluster has taken over from this one',
       cause: 'Its backup was restored into that cluster with --take-over',
       consequence: 'This cluster rejects writes',
-      remedy: 'Point clients at the other cluster. To keep using this one: flotilla backup reopen',
+      ...advise('Point clients at the other cluster. To keep using this one', 'flotilla backup reopen'),
     };
   }
   const ageMs = backup.recoveryPointAgeMs();
@@ -23,10 +24,12 @@ export function* backupFindings(backup: Backup): Generator<Finding> {
     yield {
       code: 'backup-old',
       severity: 'warning',
-      problem: `The backup is ${Math.round(ageMs / 60_000)} min old`,
+      problem: Number.isFinite(ageMs)
+        ? `The backup is ${Math.round(ageMs / 60_000)} min old`
+        : 'The age of the backup is unknown',
       cause: 'The bucket is not writable, or brokers are offline',
       consequence: 'If all brokers are lost, newer records are lost too',
-      remedy: 'Find the cause: flotilla backup status',
+      ...advise('Find the cause', 'flotilla backup status'),
     };
   }
 }
@@ -37,6 +40,7 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
     yield {
       code: tier.isBucketFull ? 'bucket-full' : 'bucket-away',
       severity: 'warning',
+      broker: id,
       problem: `${broker} cannot upload records of tiered topics to the bucket`,
       cause: tier.isBucketFull
         ? 'The bucket is full, or its quota is used up'
@@ -53,7 +57,11 @@ export function* tierFindings(tier: Tier, id: BrokerId): Generator<Finding> {
     yield {
       code: 'tiered-objects-missing',
       severity: 'critical',
-      problem: `${broker} cannot find objects of tiered partitions in the bucket: ${named(missing.map((each) => `${each.topic}-${each.partition}`))}`,
+      broker: id,
+      ...aboutPartitions(
+        `${broker} cannot find objects of tiered partitions in the bucket`,
+        missing.map((each) => `${each.topic}-${each.partition}`),
+      ),
       cause: `${address} was deleted, or was uploaded by a broker with a different remote.storage.url`,
       consequence: 'Consumers and restores fail at these records, unless brokers still have them. Disks may fill up',
       remedy: `Correct the property, or restore the objects from a copy of the bucket. As a last resort, save the readable records of ${topic}-${partition} below offset ${next}, then delete up to that offset with DeleteRecords`,

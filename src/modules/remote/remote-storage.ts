@@ -5,6 +5,7 @@
  * Reads work as soon as partitions exist. Everything else starts when the broker has joined its cluster.
  */
 
+import { isController } from '../../broker/cluster/is-controller.ts';
 import { decodeMessage, encodeMessage } from '../../broker/cluster/metadata-change.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import type { OpenStore } from '../../std/object-store.ts';
@@ -15,7 +16,7 @@ import { OwnedStore } from './backup/owned-store.ts';
 import { OwnerWatch } from './backup/owner-watch.ts';
 import { readOwner } from './backup/ownership.ts';
 import { TierNeeds } from './backup/tier-needs.ts';
-import { type BackupPlace, createClusterBackup, isMetadataLeader } from './cluster-backup.ts';
+import { type BackupPlace, createClusterBackup } from './cluster-backup.ts';
 import { Tier, type TieredCluster } from './tier/tier.ts';
 import { TIER_RULES, type TierRules } from './tier/tier-rules.ts';
 
@@ -89,7 +90,7 @@ export class RemoteStorage {
         return answers.some(({ value }) => decodeMessage<{ isFound: boolean }>(value).isFound);
       },
       async topicIds() {
-        const isLeader = (): boolean => isMetadataLeader(raft);
+        const isLeader = (): boolean => isController(raft);
         const isCurrent = isLeader() && (await cluster.refresh(REFRESH_TIMEOUT_MS)) && isLeader();
         return isCurrent ? new Set([...cluster.image.topics.values()].map(({ topicId }) => topicId)) : undefined;
       },

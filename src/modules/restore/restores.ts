@@ -3,9 +3,9 @@
 import { RESTORE } from '../../admin-api/restore.ts';
 import type { ServedCommand } from '../../admin-api/serve.ts';
 import { serve } from '../../admin-api/serve.ts';
+import { isController } from '../../broker/cluster/is-controller.ts';
 import type { BrokerCore } from '../../broker/module.ts';
 import { BackgroundTask } from '../../std/background-task.ts';
-import { METADATA_GROUP_ID } from '../../std/brands.ts';
 import { BackupAccess } from './backup-access.ts';
 import { ClusterRestore } from './cluster-restore.ts';
 import { RecordCopies } from './record-copies.ts';
@@ -100,7 +100,7 @@ export class Restores {
   }
 
   get #isLeader(): boolean {
-    return this.#options.raft.get(METADATA_GROUP_ID)?.isReady === true;
+    return isController(this.#options.raft);
   }
 
   async #finish(): Promise<void> {

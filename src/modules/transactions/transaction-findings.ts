@@ -1,6 +1,7 @@
 /** Reports transactions coordinated here that block `read_committed` consumers. */
 
 import type { Finding } from '../../admin-api/finding.ts';
+import { advise } from '../../admin-api/finding.ts';
 import { named } from '../../broker/findings/named.ts';
 import { flotillaCommand } from '../../std/command-text.ts';
 import type { UnfinishedTransaction } from './transaction-coordinator.ts';
@@ -25,7 +26,10 @@ export function* transactionFindings({ transactions, cluster }: TransactionSourc
       problem: `${subjectOf(open)} open, ${open.length === 1 ? '' : 'the oldest '}for ${Math.floor(ageMs / 60_000)} minutes`,
       cause: 'A producer has crashed or is stuck in a transaction, or commits rarely',
       consequence: `Consumers with read_committed, retention, compaction and the export are waiting in ${topicsOf(open)}. The transaction of ${transactionalId} times out in ${Math.max(0, Math.ceil((timeoutMs - ageMs) / 1000))} s`,
-      remedy: `Restart the producer. If it is gone for good: ${flotillaCommand('transactions', 'abort', { operand: transactionalId })}`,
+      ...advise(
+        'Restart the producer. If it is gone for good',
+        flotillaCommand('transactions', 'abort', { operand: transactionalId }),
+      ),
     };
   }
   const ending = all.filter(({ status, unchangedMs }) => status !== 'ongoing' && unchangedMs > ENDING_MAX_MS);
@@ -37,7 +41,10 @@ export function* transactionFindings({ transactions, cluster }: TransactionSourc
       cause: `A partition of ${topicsOf(ending)} has no quorum, or broker ${cluster.brokerId} cannot reach its leader`,
       consequence:
         'The producer cannot begin another transaction. The decision is durable, and the markers are being retried',
-      remedy: `Bring these partitions' brokers back online. To list the partitions: ${flotillaCommand('transactions', 'describe', { operand: ending[0].transactionalId })}`,
+      ...advise(
+        "Bring these partitions' brokers back online. To list the partitions",
+        flotillaCommand('transactions', 'describe', { operand: ending[0].transactionalId }),
+      ),
     };
   }
 }

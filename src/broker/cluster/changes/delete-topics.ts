@@ -36,7 +36,7 @@ export const deleteTopics: CommandDefinition<DeleteTopics> & ChangeDefinition<De
       if (!topic.isInternal) return undefined;
       return refuse(
         ErrorCode.INVALID_TOPIC_EXCEPTION,
-        `Topic ${topic.name} is internal: groups would lose their offsets`,
+        `Topic ${topic.name} is internal: it holds the state of groups or transactions`,
       );
     });
     const topicIds = change.topicIds.filter((_, index) => refusals[index] === undefined);

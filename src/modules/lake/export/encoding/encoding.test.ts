@@ -179,7 +179,7 @@ describe('raw tables', () => {
     const { files, rejects } = await encode(slices);
     expect(rowsOf(files[0]!).map((row) => row.offset)).toEqual([3]);
     expect(rejects).toMatchObject([{ partition: 0, offset: 1, key: null, value: new Uint8Array(broken) }]);
-    expect(rejects[0]!.reason).toMatch(/^The record batch of offsets 1 to 2 can not be read: /);
+    expect(rejects[0]!.reason).toMatch(/^The record batch of offsets 1 to 2 cannot be read: /);
     expect((await encode(slices, { rejected: new Set(rejects.map(rejectFingerprint)) })).rejects).toEqual([]);
   });
 

@@ -115,7 +115,7 @@ function nameFault(name: string): string | undefined {
     return `The name of a field has ${sizeBytes} bytes, and a column's no more than ${NAME_BYTES_MAX}`;
   }
   const isPrintable = !/[\p{Cc}\p{Cs}]/u.test(name);
-  return isPrintable ? undefined : `The name ${JSON.stringify(name)} has characters that a column's can not have`;
+  return isPrintable ? undefined : `The name ${JSON.stringify(name)} has characters that a column's cannot have`;
 }
 
 function seenOf(kind: number, bytes: Uint8Array, start: number, end: number): number {

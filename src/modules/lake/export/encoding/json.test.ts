@@ -201,7 +201,7 @@ describe('JSON tables', () => {
       '{"_kafka_timestamp_day":5}': '_kafka_timestamp_day is a name that Iceberg keeps for itself',
       [`{${'"ab":1,'.repeat(2 ** 18)}"ab":1}`]: 'The object has more than 262144 fields',
       '{"":5}': 'A field has no name',
-      '{"a\\u0000":5}': 'The name "a\\u0000" has characters that a column\'s can not have',
+      '{"a\\u0000":5}': 'The name "a\\u0000" has characters that a column\'s cannot have',
       [`{"${'n'.repeat(256)}":5}`]: "The name of a field has 256 bytes, and a column's no more than 255",
       '[]': 'The value is JSON, but no object',
     };

@@ -91,7 +91,7 @@ function walkBatch(batch: RecordBatch, { partition, range, rejected }: BatchPlac
       partition,
       offset: range.from,
       timestampMs: boundedTableTime(batch.maxTimestamp),
-      reason: `The record batch of offsets ${range.from} to ${range.to - 1} can not be read: ${error.message}`,
+      reason: `The record batch of offsets ${range.from} to ${range.to - 1} cannot be read: ${error.message}`,
       key: null,
       headers: null,
       value: batch.bytes,
