@@ -173,14 +173,17 @@ function hunt(canary: Canary, program: string, first: number, seeds: number): Pr
       const output = outputs.join('\n');
       const failure = /^seed (\d+) (?:failed|FAILED): *(.*)$/m.exec(output);
       if (failure !== null) {
-        resolve({ kind: 'caught', seed: Number(failure[1]), check: checkOf(failure[2]!) });
+        const check = checkOf(failure[2]!);
+        // The compiler never sees a patch, so it may use a name that no longer exists.
+        if (/is not (defined|a function)/.test(check))
+          resolve({ kind: 'missed', why: `the patch is broken: ${check}` });
+        else resolve({ kind: 'caught', seed: Number(failure[1]), check });
       } else if (isTooLate) resolve({ kind: 'missed', why: `nothing in ${minutes} minutes` });
       else if (code === 0) resolve({ kind: 'missed', why: `nothing in ${seeds} seeds` });
       else
         resolve({
-          kind: 'caught',
-          seed: first,
-          check: `the process exited: ${output.trim().split('\n').at(-1) ?? ''}`,
+          kind: 'missed',
+          why: `the process exited: ${output.trim().split('\n').at(-1) ?? ''}`,
         });
     });
   });
