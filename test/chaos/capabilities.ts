@@ -1,4 +1,4 @@
-/** What this machine can inject, probed once and written into every report: what it can not is said, not skipped silently. */
+/** Probes which faults this machine can inject. Every report lists the missing ones. */
 import { execFileSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -8,26 +8,25 @@ import { findMemoryLimits } from './faults/memory-limit.ts';
 import type { Scenario } from './scenarios.ts';
 
 export interface Capabilities {
-  /** Library to preload; undefined if it can not be built. */
+  /** The library to preload; undefined if it cannot be built. */
   readonly shim: string | undefined;
-  /** Program that carries packets between brokers; undefined if it can not be built or devices can not be made. */
+  /** The packet forwarder; undefined if it cannot be built or TUN devices cannot be created. */
   readonly cable: string | undefined;
-  /** Network and mounts of a run's own. */
+  /** Network and mount namespaces. */
   readonly hasNamespaces: boolean;
-  /** Limits of a process' memory. */
   readonly hasMemoryLimits: boolean;
   /** An S3 server; undefined if it is not installed. */
   readonly versitygw: string | undefined;
   /** Iceberg's reference REST catalog; undefined if it is not installed. */
   readonly icebergCatalog: string | undefined;
-  /** What can not be injected, and why. */
+  /** The faults that cannot be injected, and why. */
   readonly missing: readonly string[];
 }
 
 /** Where `npm run verify` installs programs. */
 const VERIFY_PROGRAMS = join(homedir(), '.cache/flotilla-verify/bin');
 
-/** `directory`: for what is compiled. */
+/** Compiles into `directory`. */
 export function probeCapabilities(directory: string): Capabilities {
   mkdirSync(directory, { recursive: true });
   const missing: string[] = [];
@@ -72,7 +71,7 @@ export function probeCapabilities(directory: string): Capabilities {
   };
 }
 
-/** Why a scenario can not be run here; undefined if it can. */
+/** Why the scenario cannot run here; undefined if it can. */
 export function missingFor(scenario: Scenario, capabilities: Capabilities): string | undefined {
   const lacks =
     (scenario.shim === true && capabilities.shim === undefined) ||
@@ -81,7 +80,7 @@ export function missingFor(scenario: Scenario, capabilities: Capabilities): stri
     (scenario.memoryLimits === true && !capabilities.hasMemoryLimits) ||
     ((scenario.lake === 'bucket' || scenario.isTiered === true) && capabilities.versitygw === undefined) ||
     (scenario.lake === 'catalog' && capabilities.icebergCatalog === undefined);
-  return lacks ? 'this machine can not inject it' : undefined;
+  return lacks ? 'this machine cannot inject it' : undefined;
 }
 
 function findProgram(name: string): string | undefined {

@@ -42,7 +42,7 @@ export interface CascadeRow {
 interface Case {
   readonly name: string;
   readonly act: (cluster: ChaosCluster, mark: (f: string) => void) => Promise<void>;
-  /** Brokers that are dead at the end of the case. */
+  /** Brokers that stay down. */
   readonly absent?: readonly number[];
 }
 
@@ -90,7 +90,7 @@ function casesFor(ids: readonly number[]): Case[] {
   const orders = ids.length <= 3 ? permutations(ids) : [ids, [...ids].reverse(), [...ids.slice(2), ...ids.slice(0, 2)]];
   const restartInOrder = async (cluster: ChaosCluster, order: readonly number[], mark: (f: string) => void) => {
     mark(RESTARTED);
-    // The next one is started when the one before runs: with too few of them none can be ready.
+    // Wait for the process, not for readiness, which needs a quorum.
     const restarted: Promise<void>[] = [];
     for (const id of order) {
       restarted.push(cluster.restart(id));
@@ -214,7 +214,7 @@ async function runCase(
   await kafkajs.readTransactions().catch((error: Error) => problems.push(error.message));
   producer.close();
   const unread = await readEverything({ network, recorder, keys, requestTimeoutMs: 2_000 }, READY_TIMEOUT_MS);
-  if (unread.length > 0) problems.push('It could not be read to its end');
+  if (unread.length > 0) problems.push('The topic could not be read to its end');
   recorder.close();
   for (const id of absent) await cluster.restart(id);
   await awaitReady(cluster).catch((error: Error) => problems.push(error.message));
@@ -234,7 +234,6 @@ async function runCase(
   };
 }
 
-/** Until every running broker is ready. Throws if that takes too long. */
 async function awaitReady(cluster: ChaosCluster): Promise<void> {
   const deadlineMs = performance.now() + READY_TIMEOUT_MS;
   for (;;) {

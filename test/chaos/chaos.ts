@@ -1,6 +1,6 @@
 /**
- * `npm run chaos -- --scenario NAME --seconds S --seed N` and `--all`: real brokers under real faults, judged from what clients saw. Exit code 0 only if every run proved something and kept the
- * promise. `--cascade` is the experiment of the cascading failure.
+ * `npm run chaos`: injects faults into real brokers and checks the clients' history. The exit code is 0 only if every
+ * run was conclusive and violated no guarantee.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,19 +34,19 @@ interface Options {
 const NODES_MAX = 9;
 
 const command = new Command('npm run chaos --')
-  .description('Real brokers under real faults, with clients whose history is checked.')
-  .option('--scenario <NAMES>', 'these scenarios, with commas between them', commaList)
-  .option('--all', 'all scenarios', false)
+  .description("Inject faults into real brokers and check the clients' history.")
+  .option('--scenario <NAMES>', 'comma-separated scenarios to run', commaList)
+  .option('--all', 'run all scenarios', false)
   .option('--list', 'show the scenarios', false)
-  .option('--cascade', 'the cascading failures instead', false)
-  .option('--nodes <N,…>', 'brokers of the cascades', nodeCounts, [3, 5, 7])
+  .option('--cascade', 'run the cascading failures instead', false)
+  .option('--nodes <N,…>', 'cluster sizes for --cascade', nodeCounts, [3, 5, 7])
   .option('--seconds <S>', 'length of a run', wholeNumber(1), 60)
-  .option('--seed <N>', 'of the first run (default: from the clock)', wholeNumber(0))
-  .option('--runs <N>', 'of each scenario', wholeNumber(1), 1)
-  .option('--jobs <N>', 'runs side by side', wholeNumber(1), 1)
-  .option('--totals <FILE>', 'runs add up in it; what it has of this commit is not run again')
-  .option('--out <DIR>', 'where histories and reports go', join(tmpdir(), 'flotilla-chaos'))
-  .option('--port <PORT>', `first of the ports, ${PORTS_PER_SLOT} for each job`, wholeNumber(1), 26_092)
+  .option('--seed <N>', 'seed of the first run (default: from the clock)', wholeNumber(0))
+  .option('--runs <N>', 'runs per scenario', wholeNumber(1), 1)
+  .option('--jobs <N>', 'parallel runs', wholeNumber(1), 1)
+  .option('--totals <FILE>', 'accumulate results in this file, and skip the runs it has for this commit')
+  .option('--out <DIR>', 'directory for histories and reports', join(tmpdir(), 'flotilla-chaos'))
+  .option('--port <PORT>', `first port; each job uses ${PORTS_PER_SLOT}`, wholeNumber(1), 26_092)
   .allowExcessArguments(false)
   .parse();
 const options = command.opts<Options>();
@@ -64,12 +64,12 @@ function chosen(): Scenario[] {
   });
 }
 
-/** From {@link CLIENT_PORT_FIRST} on the kernel gives ports to clients, which may then hold a broker's. */
+/** Ports from {@link CLIENT_PORT_FIRST} up are ephemeral, so a client could take a broker's port. */
 function checkPorts(slots: number): void {
   const last = CLIENT_PORT_FIRST - slots * PORTS_PER_SLOT;
   if (options.port <= last) return;
   command.error(
-    `error: --port is ${options.port}; ${slots} jobs need it to be ${last} at most, as clients get the ports from ${CLIENT_PORT_FIRST} on`,
+    `error: --port is ${options.port}, but must be at most ${last} for ${slots} jobs, because ephemeral ports start at ${CLIENT_PORT_FIRST}`,
   );
 }
 
@@ -133,7 +133,7 @@ async function cascade(outDirectory: string, port: number, program: string, comm
   return rows.every(({ problems }) => problems.length === 0) ? 0 : 1;
 }
 
-/** The runs that are missing, all scenarios once before any of them twice; seeds that were used are not used again. */
+/** The remaining runs, round-robin over the scenarios, with unused seeds. */
 function openTasks(scenarios: readonly Scenario[], totals: readonly RunTotal[]): Task[] {
   const firstSeed = options.seed ?? Math.floor(Date.now() / 1000);
   const tasks: Task[] = [];
@@ -150,7 +150,7 @@ function openTasks(scenarios: readonly Scenario[], totals: readonly RunTotal[]):
   return tasks;
 }
 
-/** Undefined if the harness itself failed: such a run is to be repeated. */
+/** Undefined if the harness itself failed, so that the run is repeated. */
 function toTotal(commit: string, seconds: number, { scenario, seed }: Task, outcome: Outcome): RunTotal | undefined {
   if (outcome.kind === 'ran') return totalOf(commit, outcome.result);
   if (outcome.kind === 'failed') return undefined;

@@ -43,9 +43,9 @@ export interface RunResult {
   readonly seconds: number;
   readonly nodes: number;
   readonly verdict: Verdict;
-  /** Sentences; empty if the promise was kept. */
+  /** Empty if all guarantees held. */
   readonly failures: readonly string[];
-  /** Why the run proves nothing; empty if it does. */
+  /** Why the run is inconclusive, if it is. */
   readonly invalid: readonly string[];
   readonly faults: readonly FaultRecord[];
   readonly longestGapMs: number;
@@ -54,9 +54,8 @@ export interface RunResult {
   readonly recoveryP99Ms: number | null;
   readonly latencyP50Ms: number;
   readonly latencyP99Ms: number;
-  /** The longest time for which the machine kept the harness itself from running; such times are not counted in gaps and recoveries. */
+  /** The longest stall of the harness itself. Gaps and recovery times exclude stalls. */
   readonly harnessStallMs: number;
-  /** Where the time of the run went, by phase. */
   readonly phasesMs: Readonly<Record<string, number>>;
   readonly notes: readonly string[];
   /** Bytes of partition files that were found equal on several brokers after the run. */
@@ -72,12 +71,12 @@ const AFTER_MS = 2_000;
 const READY_TIMEOUT_MS = 60_000;
 const FINAL_READ_TIMEOUT_MS = 60_000;
 const EXPORT_TIMEOUT_MS = 60_000;
-/** Behind the brokers' HTTP ports. */
+/** After the brokers' HTTP ports. */
 const LAKE_PORT_OFFSET = 290;
 /** A run with fewer acknowledgements a second proves little. */
 const ACKNOWLEDGED_PER_SECOND_MIN = 20;
 const WATCH_MS = 50;
-/** A timer that is so late was not run because the harness was not; less is what a busy machine does to everybody, brokers included. */
+/** A timer this late means that the harness stalled. Shorter delays are normal on a busy machine. */
 const STALL_MIN_MS = 250;
 const STALL_NOTED_MS = 500;
 const INTERRUPTS = ['SIGINT', 'SIGTERM'] as const;
@@ -183,7 +182,9 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
         failures.push(`Not ready ${READY_TIMEOUT_MS / 1000} s after everything was healed: ${reasons}`);
       }
     } catch (error) {
-      failures.push(`It could not be healed: ${(error as Error).message.trim()} (${await context.reasonsNotReady()})`);
+      failures.push(
+        `Healing the cluster failed: ${(error as Error).message.trim()} (${await context.reasonsNotReady()})`,
+      );
     }
     healedAtSeconds = recorder.now() / 1e9;
     const [stuck] = await Promise.all([workload.kafkajs.awaitProgress(), pause(AFTER_MS)]);
@@ -202,7 +203,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
       failures.push(`Partitions ${unread.join(', ')} could not be read to their end after healing`);
     await workload.kafkajs.readTransactions().catch((error: Error) => failures.push(error.message));
     if (transactional !== undefined) failures.push(...(await transactional.finish()));
-    for (const id of cluster.diedUnasked) failures.push(`Broker ${id} ended by itself at the end`);
+    for (const id of cluster.diedUnasked) failures.push(`Broker ${id} exited unexpectedly after healing`);
     phases.ended('read everything');
     if (tier !== undefined) {
       const bytes = await sumOf(cluster, 'flotilla_remote_fetch_bytes_total');
@@ -235,7 +236,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
     );
     failures.push(...comparison.differences);
   } catch (error) {
-    failures.push(`It could not be stopped: ${(error as Error).message}`);
+    failures.push(`Stopping the cluster failed: ${(error as Error).message}`);
   }
   const logs = readLogs(cluster);
   for (const id of cluster.ids) copyFileSync(cluster.logFile(id), join(outDirectory, `broker-${id}.log`));
@@ -246,10 +247,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
   for (const [kind, count] of Object.entries(verdict.counts)) failures.push(`${count} × ${kind}`);
   if (scenario.transactional) notes.push(describeTransactions(verdict));
   const { lateAnswers } = verdict.statistics;
-  if (lateAnswers > 0)
-    notes.push(
-      `${lateAnswers} times kafkajs gave a consumer what it had asked for from behind records that it had given it before`,
-    );
+  if (lateAnswers > 0) notes.push(`kafkajs refetched records that it had already delivered ${lateAnswers} times`);
   const measurement = measure(recorder.events, faults, stalls);
   for (const { key, spans } of measurement.partitions.slice(0, PARTITIONS)) {
     if (healedAtSeconds === undefined || (spans.at(-1)?.to ?? 0) > healedAtSeconds) continue;
@@ -257,7 +255,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
   }
   const harnessStallMs = Math.round(Math.max(0, ...stalls.map(({ from, to }) => (to - from) / 1e6)));
   if (harnessStallMs > STALL_NOTED_MS)
-    notes.push(`The harness itself stood still for up to ${harnessStallMs} ms, ${stalls.length} times`);
+    notes.push(`The harness itself stalled ${stalls.length} times, for up to ${harnessStallMs} ms`);
   phases.ended('check');
   const invalid = judgeValidity(options, verdict, faults);
   const recoveries = [...measurement.recoveriesMs].sort((a, b) => a - b);
@@ -289,7 +287,7 @@ export async function runScenario(options: RunOptions): Promise<RunResult> {
 
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' } as const;
 
-/** A bucket for records, and a backup that names them there. */
+/** A bucket for tiered storage, and a backup that references its objects. */
 async function openTier({ outDirectory, port, capabilities }: RunOptions): Promise<BucketServer> {
   const { server, properties } = bucketServer({
     folder: join(outDirectory, 'buckets'),
@@ -309,14 +307,14 @@ async function openTier({ outDirectory, port, capabilities }: RunOptions): Promi
   };
 }
 
-/** Of a metric, over all brokers and labels. */
+/** Sums a metric over all brokers and labels. */
 async function sumOf(cluster: ChaosCluster, name: string): Promise<number> {
   const pages = await Promise.all(cluster.ids.map((id) => cluster.http(id, '/metrics')));
   const lines = pages.flatMap((page) => page?.body.split('\n') ?? []).filter((line) => line.startsWith(name));
   return lines.reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' '))), 0);
 }
 
-/** Puts what the topic's table has into the history. Gives a sentence about it. */
+/** Records the table's rows in the history. Returns a note for the report. */
 async function readTable(lake: ChaosLake, { keys }: Workload, recorder: Recorder): Promise<string> {
   const ends = new Map<number, number>();
   for (const [key, records] of finalRecords(pairOperations(recorder.events))) {
@@ -389,7 +387,7 @@ class Phases {
   }
 }
 
-/** Notes brokers that end although nobody ended them, and when the machine kept the harness itself from running. */
+/** Records unexpected broker exits and harness stalls. */
 function watch(cluster: ChaosCluster, recorder: Recorder, failures: string[], stalls: Stall[]): { stop: () => void } {
   const known = new Set<number>();
   let last = recorder.now();
@@ -401,7 +399,7 @@ function watch(cluster: ChaosCluster, recorder: Recorder, failures: string[], st
     for (const id of dead) {
       if (known.has(id)) continue;
       known.add(id);
-      failures.push(`Broker ${id} ended by itself: ${lastLines(cluster.logFile(id))}`);
+      failures.push(`Broker ${id} exited unexpectedly: ${lastLines(cluster.logFile(id))}`);
     }
     for (const id of known) if (!dead.includes(id)) known.delete(id);
   }, WATCH_MS);
@@ -437,7 +435,7 @@ function severeMessage(line: string): string | undefined {
     const { level, msg } = JSON.parse(line) as { level?: number; msg?: string };
     return level !== undefined && level >= 40 ? `${level >= 50 ? 'error' : 'warn'}: ${msg}` : undefined;
   } catch {
-    // What Node prints itself when it ends.
+    // Node's own crash output.
     return line.trim().startsWith('at ') ? undefined : `text: ${line.slice(0, 160)}`;
   }
 }

@@ -1,4 +1,4 @@
-/** Every scenario: a nemesis, what it needs, and what it proves. Each runs with the whole workload and is judged by the whole checker. */
+/** The chaos scenarios. Each runs the full workload and all checks. */
 import type { LakeKind } from './lake/chaos-lake.ts';
 import { jumpClocks } from './nemesis/clock-faults.ts';
 import { stayAwayAndLead } from './nemesis/compaction-faults.ts';
@@ -45,7 +45,7 @@ import { killAtSteps } from './nemesis/transaction-faults.ts';
 
 export interface Scenario {
   readonly name: string;
-  /** What must hold although this happens, in one line. */
+  /** A one-line description. */
   readonly proves: string;
   readonly act: (context: NemesisContext) => Promise<void>;
   readonly nodes?: number;
@@ -55,21 +55,21 @@ export interface Scenario {
   readonly brokerLinks?: true;
   readonly clientLinks?: true;
   readonly heapMegabytes?: number;
-  /** A network and mounts of the run's own; needs root. */
+  /** Uses network and mount namespaces. Needs root. */
   readonly namespaces?: true;
-  /** Carries packets between brokers itself. */
+  /** Uses the packet forwarder. */
   readonly packets?: true;
   /** Control groups that limit memory. */
   readonly memoryLimits?: true;
-  /** A topic comes and goes beside the load. */
+  /** Adds a topic that is repeatedly deleted and recreated. */
   readonly churn?: true;
-  /** The records of a topic are deleted beside the load. */
+  /** Adds a topic with DeleteRecords calls. */
   readonly shrinking?: true;
   /** Transactions write to a plain and a compacted topic beside the load. */
   readonly transactional?: true;
   /** The topic is exported into a table, which is compared with it at the end. */
   readonly lake?: LakeKind;
-  /** The records of the topic are in a bucket, and leave the disks after a second. */
+  /** Uses tiered storage, with one second of local retention. */
   readonly isTiered?: true;
   /** Records of up to 8 kB instead of 256 bytes. */
   readonly hasLargeRecords?: true;
@@ -141,7 +141,7 @@ const GATEWAY_SCENARIOS: readonly Scenario[] = [
 export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'healthy',
-    proves: 'Without faults nothing is lost, doubled or reordered, and nothing is refused',
+    proves: 'Without faults, nothing is lost, duplicated, reordered or rejected',
     act: (context) => context.sleep(context.remainingMs),
     isHealthy: true,
     failsNoSend: true,
@@ -158,7 +158,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'kill-metadata-leader',
-    proves: 'kill -9 of the metadata leader: topics stay served',
+    proves: 'kill -9 of the controller: topics stay available',
     act: (context) => killByRole(context, ['metadata-leader']),
   },
   {
@@ -176,21 +176,21 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: 'no-quorum', proves: 'Without a majority nothing is acknowledged', act: loseQuorum },
   {
     name: 'pause',
-    proves: 'A paused leader neither acknowledges nor answers stale when it goes on (event-loop stalls included)',
+    proves: 'A paused or stalled leader neither acknowledges writes nor serves stale reads when it resumes',
     act: (context) => pauseByRole(context, ['leader', 'coordinator', 'metadata-leader', 'any']),
   },
   {
     name: 'stalls',
-    proves: 'Event loops that stand still for 0.2 to 2 s, again and again: nobody trusts a clock too long',
+    proves: 'Repeated event loop stalls of 0.2 to 2 s break no timing assumption',
     act: stallOften,
   },
   {
     name: 'rolling-restart',
-    proves: 'An upgrade by restarting one broker after the other',
+    proves: 'A rolling restart fails no send',
     act: rollingRestart,
     failsNoSend: true,
   },
-  { name: 'crash-loop', proves: 'kill -9 during recovery: recovering twice is recovering once', act: crashLoop },
+  { name: 'crash-loop', proves: 'kill -9 during recovery: recovery is idempotent', act: crashLoop },
   {
     name: 'started-twice',
     proves: 'Two containers with one volume: the second process is refused, and touches nothing',
@@ -199,13 +199,13 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'isolate',
-    proves: 'One broker without links to the others: it steps down, the rest goes on',
+    proves: 'An isolated broker steps down, and the others continue',
     act: (context) => isolateByRole(context, ['leader', 'metadata-leader', 'coordinator', 'any']),
     ...links,
   },
   {
     name: 'majority-minority',
-    proves: 'Two of five brokers cut off: the majority goes on, the minority acknowledges nothing',
+    proves: 'Two of five brokers isolated: the majority continues, and the minority acknowledges nothing',
     act: splitMajority,
     nodes: 5,
     ...links,
@@ -221,13 +221,13 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: 'corrupt-network', proves: 'Flipped bits between brokers reach no log', act: corruptLinks, ...links },
   {
     name: 'large-requests',
-    proves: 'Brokers that all send each other many megabytes at once go on',
+    proves: 'Brokers make progress while they all send each other many megabytes',
     act: sendLargeRequests,
   },
   { name: 'resets', proves: 'Connections between brokers reset at any moment', act: resetLinks, ...links },
   {
     name: 'packets',
-    proves: 'Packets between brokers lost, doubled, changed and out of order, below TCP',
+    proves: 'Packets between brokers are dropped, duplicated, corrupted and reordered',
     act: harmPackets,
     shim: true,
     packets: true,
@@ -235,47 +235,46 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'clients-from-leader',
-    proves: 'Lost answers of a healthy leader: retries are not appended again',
+    proves: 'Lost responses from a healthy leader: retries are not duplicated',
     act: isolateClients,
     clientLinks: true,
   },
   {
     name: 'power-loss',
-    proves:
-      'Power loss of one, some or all brokers: what was not flushed is gone or torn, what was acknowledged is there',
+    proves: 'Power loss on one, some or all brokers drops or tears unflushed writes, but no acknowledged record',
     act: losePower,
     ...power,
   },
   {
     name: 'power-loss-small-files',
-    proves: 'The same while WAL segments are reused and checkpoints are written all the time',
+    proves: 'Power loss during constant WAL segment reuse and checkpoints',
     act: losePower,
     ...smallFiles,
     ...power,
   },
   {
     name: 'die-at-syscall',
-    proves: 'Death right before or after a flush or within a write, with and without power loss, also during recovery',
+    proves: 'Crashes around a flush or during a write, with and without power loss, also during recovery',
     act: dieAtSyscall,
     ...power,
   },
   {
     name: 'named-points',
-    proves: 'Death right before or after each step of the life of its files, by name, with and without power loss',
+    proves: 'Crashes before and after specific file operations, with and without power loss',
     act: dieAtPoints,
     ...smallFiles,
     ...power,
   },
   {
     name: 'die-in-catch-up',
-    proves: 'Death in the middle of a catch-up, of the one that is filled and of the one that fills it',
+    proves: 'The receiver and the sender crash during a snapshot transfer',
     act: dieInCatchUp,
     ...smallFiles,
     ...power,
   },
   {
     name: 'die-in-election',
-    proves: 'Death of a candidate in the middle of an election',
+    proves: 'A candidate crashes during an election',
     act: dieInElection,
   },
   {
@@ -298,13 +297,13 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'full-disk',
-    proves: 'A disk that gets full, with and without warning, and space again',
+    proves: 'A broker recovers from a simulated full disk, with and without warning',
     act: fullDisk,
     shim: true,
   },
   {
     name: 'no-space',
-    proves: 'A file system that is really full, at once or after a warning, and space again',
+    proves: 'A broker recovers from a real full file system, with and without warning',
     act: fillDisk,
     namespaces: true,
     hasLargeRecords: true,
@@ -312,26 +311,26 @@ export const SCENARIOS: readonly Scenario[] = [
       ...smallFiles.properties,
       'disk.free.min.bytes': `${32 << 20}`,
       'disk.reserve.bytes': `${4 << 20}`,
-      // Rarely, so that writes find no space before it is seen.
+      // Check rarely, so that writes hit ENOSPC first.
       'disk.check.interval.ms': '3000',
     },
   },
   {
     name: 'bit-flips',
-    proves: 'Flipped bits in the WAL, partition files or anything of one broker: detected, repaired, never served',
+    proves: 'Flipped bits in any file of one broker are detected, repaired and never served',
     act: flipBits,
     ...smallFiles,
-    // What nobody reads has to be found and repaired before the replicas are compared.
+    // Corruption in unread data must be repaired before the replicas are compared.
     properties: { ...smallFiles.properties, 'scrub.interval.ms': '1000', 'scrub.bytes.per.second': `${64 * 2 ** 20}` },
   },
   {
     name: 'lost-directory',
-    proves: 'A broker that lost all its data comes back with a new identity and is filled from its peers',
+    proves: 'A wiped broker rejoins with a new identity and is re-replicated',
     act: loseDirectory,
   },
   {
     name: 'membership',
-    proves: 'Replicas replaced in the configurations of their groups while other brokers are killed, paused or cut off',
+    proves: 'Raft membership changes while other brokers are killed, paused or isolated',
     act: changeMembership,
     nodes: 5,
     ...links,
@@ -346,28 +345,27 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'topics',
-    proves: 'A topic deleted and made again under its name, with clients on it, while brokers are killed and paused',
+    proves: 'A topic in use is deleted and recreated while brokers are killed and paused',
     act: churnTopics,
     churn: true,
     ...smallFiles,
   },
   {
     name: 'delete-records',
-    proves:
-      'Records deleted from the beginning of partitions while brokers are killed and paused: they stay deleted, others do not go',
+    proves: 'DeleteRecords while brokers are killed and paused: exactly the deleted records stay gone',
     act: deleteRecords,
     shrinking: true,
     ...smallFiles,
   },
   {
     name: 'txn-steps',
-    proves: 'kill -9 of one or all brokers within each step of a transaction: all of it is read, once, or nothing',
+    proves: 'kill -9 of one or all brokers at each step of a transaction: it stays atomic and is not duplicated',
     act: killAtSteps,
     ...transactional,
   },
   {
     name: 'txn-pause',
-    proves: 'A coordinator or leader that wakes up deposed tears no transaction',
+    proves: 'Transactions stay atomic when a deposed coordinator or leader resumes',
     act: (context) => pauseByRole(context, ['transaction-coordinator', 'any']),
     ...transactional,
   },
@@ -380,27 +378,27 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'txn-power-loss',
-    proves: 'Power loss of one, some or all brokers: commits stay, with their offsets, and so do aborts',
+    proves: 'Power loss on one, some or all brokers: commits, their offsets and aborts are durable',
     act: losePower,
     ...transactional,
     ...power,
   },
   {
     name: 'compact-away',
-    proves: 'A broker that was away for longer than deletions are kept brings back no deleted key or aborted record',
+    proves: 'A broker that was offline beyond tombstone retention resurrects no deleted key or aborted record',
     act: stayAwayAndLead,
     ...transactional,
   },
   {
     name: 'compact-points',
-    proves: 'Death while compacted files are made, with and without power loss: every key keeps its last value',
+    proves: 'Crashes during compaction, with and without power loss: every key keeps its last value',
     act: (context) => dieAtPoints(context, COMPACTING),
     ...transactional,
     ...power,
   },
   {
     name: 'compact-lost-directory',
-    proves: 'A broker that lost all its data is filled from peers that go on compacting',
+    proves: 'A wiped broker is re-replicated while its peers keep compacting',
     act: loseDirectory,
     ...transactional,
   },
@@ -413,14 +411,14 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'lake-bucket',
-    proves: 'The same while the S3 server that keeps the tables is killed and frozen',
+    proves: 'Like lake-brokers, while the S3 server is killed and frozen',
     act: harmServerAndExporter,
     lake: 'bucket',
     ...links,
   },
   {
     name: 'lake-catalog',
-    proves: 'The same while the REST catalog that knows the tables is killed and frozen',
+    proves: 'Like lake-brokers, while the REST catalog is killed and frozen',
     act: harmServerAndExporter,
     lake: 'catalog',
     ...links,
@@ -428,7 +426,7 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'tiered',
     proves:
-      'Brokers killed and paused, and the S3 server that has the old records killed and frozen, while they are copied there and read back: each is there once',
+      'Brokers and the S3 server are killed and paused during tiered uploads and reads: no record is lost or duplicated',
     act: harmServerAndBrokers,
     isTiered: true,
     ...smallFiles,
@@ -441,7 +439,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'memory',
-    proves: 'Heaps of 96 MB: back-pressure instead of death',
+    proves: '96 MB heaps cause back-pressure, not crashes',
     act: async (context) => {
       await context.fault('small heap', context.cluster.ids, async () => {
         await context.sleep(context.remainingMs);
@@ -452,7 +450,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'memory-pressure',
-    proves: 'Pages taken away from a broker by the kernel, up to its death: slow or dead, never wrong',
+    proves: 'Memory pressure, up to an OOM kill, never causes wrong results',
     act: squeezeMemory,
     memoryLimits: true,
   },

@@ -1,4 +1,4 @@
-/** A bucket that goes away, changes its keys, or has no space left: its server, versitygw, keeps it on a small disk of its own. */
+/** A versitygw bucket on a small private disk. It can go down, change its credentials or fill up. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';

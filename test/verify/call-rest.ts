@@ -1,7 +1,7 @@
 import { vi } from 'vitest';
 import { PATIENTLY } from './killable-cluster.ts';
 
-/** Repeats a request until it succeeds. */
+/** Retries until the request succeeds. */
 export function callRest<Answer>(url: string, method = 'GET', body?: object): Promise<Answer> {
   const headers = { 'content-type': 'application/json' };
   return vi.waitFor(async () => {

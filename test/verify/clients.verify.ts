@@ -62,7 +62,7 @@ describe.each(LIBRARIES)('%s', (library) => {
   });
 });
 
-test('open transactions survive the death of all brokers', async () => {
+test('open transactions survive a crash of all brokers', async () => {
   const all = await Promise.all(LIBRARIES.map((library) => prepare(library, 'open')));
   for (const { id, client, open, write } of all) {
     await client.run(open('p'), `open q ${id}-q 120000`, ...write('q', 'aborted'), ...write('p', 'committed'));

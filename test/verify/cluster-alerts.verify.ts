@@ -1,6 +1,6 @@
 /**
- * Each cause of an alert for real: something breaks, Prometheus fires, `flotilla doctor` says it too, the remedy of the alert's page is
- * applied, the alert ends. Rules are those that are shipped, with seconds instead of minutes.
+ * Triggers each alert on a real cluster, checks `flotilla doctor`, applies the runbook and waits for the alert to
+ * resolve. Uses the shipped rules with shorter durations.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
@@ -111,7 +111,6 @@ function shippedRules(): string {
   return rules;
 }
 
-/** With a certificate that is valid for so long. */
 function writeCertificate(days: number): void {
   const validity = { validFromMs: Date.now() - DAY_MS, validToMs: Date.now() + days * DAY_MS };
   const subject = [['CN', 'broker']] as const;
@@ -194,7 +193,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 }, 120_000);
 
-test('shipped thresholds hold', async () => {
+test('the shipped rules pass their promtool tests', async () => {
   await run('promtool', ['test', 'rules', join(MONITORING, 'flotilla.test.yml')]);
 });
 
@@ -222,13 +221,13 @@ test('a broker is killed, and started again', async () => {
   for (const alert of ['BrokerDown', 'UnderReplicated', 'NextFailureStopsWrites']) await ends(`Flotilla${alert}`);
 });
 
-test('two of three brokers are killed: one of them is enough to go on', async () => {
+test('two of three brokers are killed, and restarting one restores the quorum', async () => {
   await cluster('kill', '2', '3');
   await fires('FlotillaQuorumLost');
   await doctorSays('no-controller');
   await fires('FlotillaNoLeader');
   await doctorSays('no-leader');
-  // The only one that is left waits for the others, and says less than before.
+  // After a restart the survivor waits for a quorum, and exports fewer metrics.
   await cluster('restart', '1');
   await fires('FlotillaQuorumLost');
   await cluster('restart', '2');
@@ -238,7 +237,7 @@ test('two of three brokers are killed: one of them is enough to go on', async ()
   await ends('FlotillaBrokerDown');
 });
 
-test('a broker starts again and again', async () => {
+test('a broker keeps restarting', async () => {
   await ends('FlotillaRestarts');
   for (let count = 0; count < 3; count++) await cluster('restart', '3');
   await fires('FlotillaRestarts', { instance: instanceOf(3) });
@@ -246,7 +245,7 @@ test('a broker starts again and again', async () => {
   await ends('FlotillaRestarts');
 });
 
-test('a consumer group stands still', async () => {
+test('a consumer group is stuck', async () => {
   await producer.send({ topic: 'read', messages: Array.from({ length: 30 }, () => ({ value: 'a' })) });
   const admin = kafka.admin();
   await admin.connect();
@@ -258,7 +257,7 @@ test('a consumer group stands still', async () => {
   await ends('FlotillaGroupBehind');
 });
 
-test('records are larger than their topic takes', async () => {
+test('records exceed max.message.bytes', async () => {
   await flotilla('topics', 'alter', 'read', 'max.message.bytes=1000');
   const value = Buffer.alloc(5_000, 1);
   const sending = setInterval(() => {
@@ -288,21 +287,21 @@ test('the clock of a broker is wrong', async () => {
   await ends('FlotillaClocksDisagree');
 });
 
-test('a disk changes bytes', async () => {
+test('a disk corrupts data', async () => {
   const partition = readdirSync(dataOf(2), { recursive: true, encoding: 'utf8' }).find((path) =>
     /orders.*\/0+\.log$/.test(path),
   )!;
   const file = openSync(join(dataOf(2), partition), 'r+');
   writeSync(file, 'damage', 100);
   closeSync(file);
-  // It finds the damage and repairs it; the exit code says that there was some.
+  // The scrub repairs the corruption, and reports it with its exit code.
   await expect(cluster('scrub')).rejects.toThrow();
   await fires('FlotillaDamageFound', { instance: instanceOf(2) });
   await cluster('scrub');
   await ends('FlotillaDamageFound');
 });
 
-test('a disk fills up, until a topic keeps less', async () => {
+test('a disk fills up until retention is lowered', async () => {
   await flotilla('topics', 'create', 'large', '--partitions', '1', '--config', `segment.bytes=${4 * MEGABYTE}`);
   await cluster('stop', '3');
   const disk = await PrivateDisk.mount(dataOf(3), DISK_BYTES);
@@ -314,7 +313,7 @@ test('a disk fills up, until a topic keeps less', async () => {
     const messages = [{ value: Buffer.alloc(900_000, 1) }];
     while (!(await isNearlyFull())) {
       await producer.send({ topic: 'large', messages });
-      // The metric is a second old: no more than the rest of the disk may arrive meanwhile.
+      // The metric lags by a second, so write slowly enough not to fill the disk meanwhile.
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
     await fires('FlotillaDiskFullSoon', { instance: instanceOf(3) });
@@ -330,14 +329,14 @@ test('a disk fills up, until a topic keeps less', async () => {
   await ends('FlotillaUnderReplicated');
 });
 
-test('a certificate is about to end, and a new one is put in its place', async () => {
+test('an expiring certificate is replaced', async () => {
   writeCertificate(3);
   await fires('FlotillaCertificateExpires', { job: 'flotilla-secure' });
   writeCertificate(365);
   await ends('FlotillaCertificateExpires');
 });
 
-test('the bucket of the backup is away', async () => {
+test('the backup bucket is unavailable', async () => {
   store.process.kill('SIGSTOP');
   await fires('FlotillaBackupOld');
   store.process.kill('SIGCONT');

@@ -35,7 +35,7 @@ process.once('exit', () => {
   rmSync(directory, { recursive: true, maxRetries: 5 });
 });
 
-/** A broker with a topic that has left its disk. */
+/** Starts a broker with a topic that is only in the bucket. */
 async function prepare(build: string, bucket: string) {
   server.makeBucket(bucket);
   const [port = 0, raft, http] = (await claimPorts(3)).ports;

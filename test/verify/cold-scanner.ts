@@ -1,4 +1,4 @@
-/** The process that reads for cold-scan.ts: all of a source, again and again for some time. Answers in MB/s. */
+/** The reader process of cold-scan.ts. Reads a source in a loop and reports MB/s. */
 import { readAll } from '../../scripts/bench/consume-throughput.ts';
 import type { TopicLeaders } from '../../scripts/bench/raw-client.ts';
 import { staticCredentials } from '../../src/node/s3/credentials.ts';

@@ -55,7 +55,7 @@ async function startConnect(group: string) {
   };
 }
 
-/** Resolves to what runs a statement. */
+/** Resolves to a function that runs SQL. */
 async function startPostgres(port: number): Promise<(sql: string) => Promise<unknown>> {
   const data = join(cluster.directory, 'postgres');
   mkdirSync(data);
@@ -98,7 +98,7 @@ test('a file gets into a topic exactly once, and from there into another file', 
   await annotate(`${lines.length} lines`);
 });
 
-test('Debezium brings each new row of PostgreSQL exactly once', async ({ annotate }) => {
+test('Debezium captures each new PostgreSQL row exactly once', async ({ annotate }) => {
   const [port] = await freePorts(1);
   const sql = await startPostgres(port!);
   await sql('create table orders (id serial primary key)');
@@ -120,7 +120,7 @@ test('Debezium brings each new row of PostgreSQL exactly once', async ({ annotat
     keys.push(`Struct{id=${keys.length + 1}}`);
     return sql('insert into orders default values');
   };
-  // Debezium's first snapshot is not a part of its promise.
+  // Debezium's initial snapshot is not exactly-once.
   await feed();
   await expect.poll(() => cluster.read(topic), PATIENTLY).toHaveLength(1);
   await repeatDuring(feed, () => connect.harm('shop', topic));

@@ -1,4 +1,4 @@
-/** The files in `deploy/`, as the programs understand them that they are for. */
+/** Checks the files in `deploy/` with the tools that consume them. */
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -51,7 +51,7 @@ test('systemd understands the unit', () => {
   expect(execFileSync('systemd-analyze', ['verify', path], { encoding: 'utf8', stdio: 'pipe' })).toBe('');
 });
 
-test('the steps of the Containerfile, done in folders, give a broker that runs', async () => {
+test("the Containerfile's steps, replayed in local folders, build a working broker", async () => {
   const path = join(DEPLOY, 'Containerfile');
   expect(execFileSync('dockerfile-utils', ['lint', path], { encoding: 'utf8' })).toBe('');
   const [, building, final] = readFileSync(path, 'utf8').split(/^FROM .*$/m);

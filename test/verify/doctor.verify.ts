@@ -1,4 +1,4 @@
-/** `flotilla doctor` on real brokers under load that are broken in one way after the other: it must name each cause. */
+/** Injects one fault at a time into brokers under load. `flotilla doctor` must name each cause. */
 import { appendFileSync, closeSync, openSync, readdirSync, rmSync, symlinkSync, writeSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ let cluster: ChaosCluster;
 
 const flotilla = (line: string) => flotillaProcess(cluster, line.split(' '));
 
-/** The doctor does not say it before `harm`, and says it after. Resolves with all that it said. */
+/** Expects the doctor's output to match after `harm` but not before. Returns the output. */
 async function expectNamed(words: RegExp, harm: () => unknown): Promise<string> {
   let last = { output: '', code: 0 as number | null };
   const doctor = async (): Promise<string> => {
@@ -49,7 +49,7 @@ test('a slow network', () =>
     }
   }));
 
-test('a network that changes bytes', () =>
+test('a network that corrupts data', () =>
   expectNamed(/links of broker 2 to other brokers keep breaking/, () => cluster.setLink(1, 2, { corruptChance: 0.1 })));
 
 test('connections that are reset', () =>
@@ -83,7 +83,7 @@ test('one link that is cut', () =>
 test('a topic whose only replica is offline', () =>
   expectNamed(/without a leader: single-0\n.*\n.*\n.*Start broker 1/, () => cluster.kill(1)));
 
-test('fewer replicas than a topic asks for', () =>
+test('fewer in-sync replicas than min.insync.replicas', () =>
   expectNamed(/rejects writes: strict-0\n.*replicas on broker 2 /, () => cluster.kill(2)));
 
 test('no quorum', () => expectNamed(/has no controller\n.*\n.*\n.*Start brokers 2, 3/, () => cluster.kill(2, 3)));
@@ -111,7 +111,7 @@ test('a process that stalls', () =>
 test('a slow disk', () =>
   expectNamed(/disk of broker 3 is slow/, () => cluster.control(3).set('syncDelayUs', 200_000)));
 
-test('a disk that stands still', () =>
+test('a stalled disk', () =>
   expectNamed(/disk of broker 2 has stalled/, () => cluster.control(2).set('syncStalled', 1)));
 
 test('a disk that is nearly full', () =>
@@ -122,7 +122,7 @@ test('a full disk', () =>
     cluster.control(3).set('freeBytes', 2 ** 20),
   ));
 
-test('a disk that changes bytes', () =>
+test('a disk that corrupts data', () =>
   expectNamed(/Broker 2 (found . corrupt range|has corrupt files)/, async () => {
     const segment = (): string | undefined =>
       readdirSync(cluster.dataDirectory(2), { recursive: true, encoding: 'utf8' }).find(
@@ -150,7 +150,7 @@ test('records that are too large', () =>
     await producer.disconnect();
   }));
 
-test('more connections than a broker takes', () =>
+test('too many connections', () =>
   expectNamed(/Broker 2 rejected \d+ connection/, async () => {
     const sockets = Array.from({ length: 250 }, () => connect(cluster.kafkaPort(2), '127.0.0.1').on('error', () => {}));
     await Promise.race(sockets.map((socket) => new Promise((resolve) => socket.resume().once('close', resolve))));
@@ -180,4 +180,4 @@ test('a log that cannot be written', async () => {
   appendFileSync(cluster.logFile(3), '');
 });
 
-test('clients lost nothing in all that', () => loaded.expectPromiseKept());
+test('no acknowledged record was lost', () => loaded.expectPromiseKept());

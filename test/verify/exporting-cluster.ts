@@ -1,4 +1,4 @@
-/** A real cluster that exports one topic in each mode, for engines of others that count what is in the tables. */
+/** A real cluster that exports one topic per mode, for third-party engines to read. */
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const MODES = { plain: 'raw', fields: 'json' } as const;
 const PARTITIONS = 3;
 const BATCH = 20;
 
-/** Topic → rows, distinct places, distinct keys, rows that are as they were sent. */
+/** Topic → rows, distinct (partition, offset) pairs, distinct keys, intact rows. */
 export type Counts = Readonly<Record<string, readonly number[]>>;
 
 interface Table {
@@ -31,12 +31,12 @@ export const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(r
 
 export class ExportingCluster {
   readonly topics = Object.keys(MODES);
-  /** What records have in a column that no engine here looks at. */
+  /** The value of the `amount` column, which the row counts ignore. */
   amountOf: (id: number) => number | string = (id) => id / 4;
   readonly #folder: string;
   #admin: Admin | undefined;
   #producer: Producer | undefined;
-  /** Keys are the numbers below. */
+  /** Record keys are the numbers below this. */
   #sent = 0;
 
   constructor(folder: string) {
@@ -46,7 +46,7 @@ export class ExportingCluster {
   async start(...properties: string[]): Promise<void> {
     await this.#manage('start', ...properties);
     for (const [topic, mode] of Object.entries(MODES)) {
-      // Engines that commit beside the export try a few times within a second or two.
+      // Leave room for other engines, which retry a commit for only a second or two.
       const configs = ['iceberg.enable=true', `iceberg.mode=${mode}`, 'iceberg.commit.interval.ms=3000'];
       const options = configs.flatMap((config) => ['--config', config]);
       await this.flotilla('topics', 'create', topic, '--partitions', `${PARTITIONS}`, ...options);
@@ -76,7 +76,7 @@ export class ExportingCluster {
     });
     ended.catch(() => {});
     while (!isOver) {
-      // To one partition at a time: kafkajs 2.2 forgets the records of one whose leader moves to a broker that has answered already.
+      // One partition per send: kafkajs 2.2 drops records whose leader moves to a broker that has already responded.
       const partition = (this.#sent / BATCH) % PARTITIONS;
       const messages = Array.from({ length: BATCH }, (_, i) => {
         const id = this.#sent + i;
@@ -96,7 +96,7 @@ export class ExportingCluster {
     await ended;
   }
 
-  /** SIGKILL for the broker that writes the table with columns, as soon as there is something in both and `moment` has come. */
+  /** Kills the exporter of the JSON table once both tables have data and `moment` resolves. */
   async killExporter(moment = async () => {}): Promise<void> {
     await this.untilTables(({ completeUntilMs }) => completeUntilMs !== undefined);
     const exporter = (await truePartitions(bootstrap, 'fields'))[0]!.leader;
@@ -107,7 +107,7 @@ export class ExportingCluster {
     await this.#manage('restart', `${exporter}`);
   }
 
-  /** Other engines do not create versions of a folder's table exclusively, so nobody else may commit then. */
+  /** Other engines do not commit to folder tables exclusively, so the export must pause for them. */
   async whilePaused<Result>(change: () => Promise<Result>): Promise<Result> {
     for (const topic of this.topics) await this.flotilla('lake', 'pause', topic);
     await this.untilTables(({ state }) => state === 'paused');
@@ -116,7 +116,6 @@ export class ExportingCluster {
     return result;
   }
 
-  /** Resolves when that is true of all tables. */
   async untilTables(condition: (table: Table) => boolean): Promise<void> {
     for (;;) {
       const tables: Table[] = JSON.parse(await this.flotilla('lake', 'status', '--json').catch(() => '[]'));
@@ -144,7 +143,7 @@ export class ExportingCluster {
   }
 }
 
-/** What an engine finds at the address of a warehouse, or the URI of a catalog. `python` is one that has this engine. */
+/** `place` is a warehouse location or a catalog URI. `python` must have the engine installed. */
 export async function countRows(
   python: 'iceberg-python' | 'duckdb-python',
   engine: string,

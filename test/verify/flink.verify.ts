@@ -1,4 +1,4 @@
-/** Flink's exactly-once sink, while a broker is killed, and Flink itself, which goes on from its last checkpoint. */
+/** Tests Flink's exactly-once sink while a broker and Flink are killed. Flink resumes from its last checkpoint. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { claimPorts } from '../compat/claim-ports.ts';
 
-/** They belong to the current test. */
+/** The ports are released when the test ends. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const { ports, release } = await claimPorts(count);
   onTestFinished(() => void release());

@@ -1,4 +1,4 @@
-/** A tiered topic whose bucket has no room for a while: nothing is lost, somebody is told, and it goes on by itself. */
+/** Tiered storage with a temporarily full bucket. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,14 +49,14 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Of this broker; 0 if there is none of that name. */
+/** Returns 0 if the metric is absent. */
 async function metric(name: string): Promise<number> {
   const text = await (await fetch(`http://127.0.0.1:${claimed.ports[2]}/metrics`)).text();
   const values = text.split('\n').filter((line) => line.startsWith(`flotilla_${name}`));
   return values.reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' '))), 0);
 }
 
-test('a full bucket is said, and filled on when there is room', async () => {
+test('a full bucket is reported, and uploads resume when space is freed', async () => {
   const leaders = await createTopic(
     { host: '127.0.0.1', port: claimed.ports[0]! },
     {

@@ -1,4 +1,4 @@
-/** Iceberg's reference catalog, and what engines do to its tables: the commands that `iceberg/install.sh` makes. */
+/** Wraps the reference catalog and the engine commands that `iceberg/install.sh` installs. */
 import { execFile, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -6,13 +6,13 @@ import { claimPorts } from '../compat/claim-ports.ts';
 
 export interface ReferenceCatalog {
   readonly uri: string;
-  /** Without a warning; {@link start} brings it back. */
+  /** Kills it abruptly; {@link start} restarts it. */
   kill(): Promise<void>;
   start(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** `warehouse`: a `file:` address, or with the `properties` for it that of a bucket. Its tables are in memory, unless these say otherwise. */
+/** `warehouse` is a `file:` URI, or a bucket that `properties` configure. The catalog is in memory by default. */
 export async function startReferenceCatalog(
   warehouse: string,
   options: { readonly properties?: readonly string[]; readonly env?: NodeJS.ProcessEnv } = {},

@@ -53,7 +53,7 @@ function open(catalog: Catalog, name = `events${++tables}`): Promise<CatalogTabl
   return openExportTable(catalog, { ...place, columns: initialColumns('raw'), partitioning, properties: {} }, machine);
 }
 
-/** The next records behind the watermark, over two days. */
+/** Appends the next records after the watermark, spread over two days. */
 async function exportNext(table: CatalogTable): Promise<string> {
   const from = Number(table.watermark?.get('next') ?? 0);
   const to = from + BATCH;
@@ -143,7 +143,7 @@ describe('tables of the reference catalog', () => {
     expect(await lineOf('iceberg-read', server.uri, 'kafka', 'shared')).toBe(seen(rows));
   });
 
-  it('are exported to whatever other engines do to them', async () => {
+  it('keep accepting exports after other engines change them', async () => {
     const table = await open(restCatalog(), 'busy');
     const engine = (...operations: string[]) => lineOf('iceberg-engine', server.uri, 'kafka', 'busy', ...operations);
     await exportNext(table);

@@ -1,4 +1,4 @@
-/** Three brokers as `cluster.sh` starts them, for programs of others to run against while they are killed. */
+/** A three-broker cluster for testing third-party programs under crashes. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 120_000;
 /** For `expect.poll` and `vi.waitFor`. */
 export const PATIENTLY = { timeout: TIMEOUT_MS, interval: 300 };
 
-/** Runs for the tests of the file that makes it. */
+/** Lives as long as the test file that creates it. */
 export class KillableCluster {
   /** Also for the files of the programs. */
   readonly directory = mkdtempSync(join(tmpdir(), 'flotilla-programs-'));
@@ -50,7 +50,7 @@ export class KillableCluster {
       await this.#brokers.destroy();
       rmSync(this.directory, { recursive: true, force: true });
       expect(diedUnasked).toEqual([]);
-      // That is how a broker answers a request that it does not serve, and clients hide it by trying again.
+      // A broker closes the connection on an unsupported request, and clients hide that by retrying.
       expect(log.filter((line) => line.includes('Closing a client connection'))).toEqual([]);
     });
   }

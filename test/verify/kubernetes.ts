@@ -1,4 +1,4 @@
-/** The control plane of a Kubernetes cluster without a machine: it takes manifests and makes pods, which stay what a test says that they are. */
+/** A Kubernetes control plane without nodes. It creates pods, and the test sets their status. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -75,7 +75,7 @@ export class Kubernetes {
     return new Map(items.map(({ metadata }) => [metadata.name, metadata.uid]));
   }
 
-  /** What a machine would say of a pod whose probe succeeds. */
+  /** Reports a successful readiness probe, as a kubelet would. */
   becomeReady(pod: string): void {
     const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: '2020-01-01T00:00:00Z' }];
     const patch = JSON.stringify({ status: { phase: 'Running', conditions } });

@@ -1,6 +1,6 @@
 /**
- * Each cause of an alert for real: something breaks, Prometheus fires, the remedy of the alert's page is applied, the alert ends. Rules
- * are those that are shipped, with seconds instead of minutes.
+ * Triggers each export alert on a real cluster, applies the runbook and waits for the alert to resolve. Uses the
+ * shipped rules with shorter durations.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -56,7 +56,7 @@ let prometheus: Prometheus;
 let producer: Producer;
 let releasePorts = () => {};
 let producing: NodeJS.Timeout | undefined;
-/** Those that get records: each commit costs space. */
+/** The topics being written. Each commit uses bucket space. */
 let active = TOPICS;
 
 const manage = (environment: NodeJS.ProcessEnv, ...args: string[]) => {
@@ -64,7 +64,7 @@ const manage = (environment: NodeJS.ProcessEnv, ...args: string[]) => {
   return run(process.execPath, [join(ROOT, 'dist/scripts/cluster.js'), ...args], { env });
 };
 const cluster = (...args: string[]) => {
-  // Brokers read their wall clock through it: "-2h" in the file, and it has jumped.
+  // libfaketime shifts the brokers' wall clock by the offset in the file, such as "-2h".
   const library = execFileSync('sh', ['-c', 'command -v libfaketime.so'], { encoding: 'utf8' }).trim();
   const environment = {
     FLOTILLA_DIR: join(folder, 'cluster'),
@@ -124,7 +124,7 @@ beforeAll(async () => {
   producer = new kafkajs.Kafka({ brokers: bootstrap, logLevel: kafkajs.logLevel.NOTHING }).producer();
   await producer.connect();
   producing = setInterval(() => {
-    // One whose broker was killed on purpose is missed by nobody.
+    // Sends may fail while a broker is killed.
     for (const topic of active) producer.send({ topic, messages: [{ value: 'a' }] }).catch(() => {});
   }, 1_000);
   await until(async () => (await prometheus.query('offload_rows_total > 5')).length >= TOPICS.length);
@@ -156,7 +156,7 @@ async function errorTypes(topic: string): Promise<(string | undefined)[]> {
   return [...new Set(found.map(({ metric }) => metric.error_type))];
 }
 
-/** What somebody else does to a table, however often the export commits meanwhile. Gives the table as it was. */
+/** Changes a table as another writer would, retrying on conflicts. Returns the previous metadata. */
 async function change(
   topic: string,
   updates: (metadata: TableMetadata) => readonly Update[],
@@ -180,14 +180,14 @@ async function drop(topic: string): Promise<ReadonlyMap<string, Uint8Array>> {
   }
 }
 
-/** Rows that are missing or there twice; undefined if nobody says it now. */
+/** Counts missing and duplicated rows; undefined if verification is unavailable. */
 async function wrongRows(topic: string): Promise<number | undefined> {
   const { stdout } = await flotilla('lake', 'verify', topic, '--json').catch((error: { stdout: string }) => error);
   const partitions: { duplicates: number; missing: number }[] = JSON.parse(stdout || '[]');
   return partitions[0] && partitions[0].duplicates + partitions[0].missing;
 }
 
-/** Verification finds what `damage` does, and nothing more once the table was set back as the alert's page says. */
+/** Expects verification to detect `damage`, and to pass after the runbook's rollback. */
 async function mismatch(topic: string, damage: () => Promise<unknown>): Promise<void> {
   const { metadata } = (await catalog.load({ namespace: ['kafka'], name: topic }))!;
   const sound = refIdOf(metadata, 'main')!;
@@ -206,7 +206,7 @@ async function mismatch(topic: string, damage: () => Promise<unknown>): Promise<
   await ends('IcebergOffloadMismatch', topic);
 }
 
-test('shipped thresholds hold', async () => {
+test('the shipped rules pass their promtool tests', async () => {
   await run('promtool', ['test', 'rules', join(MONITORING, 'iceberg-export.test.yml')]);
 });
 
@@ -236,7 +236,7 @@ describe.concurrent('a table that somebody changed', () => {
     await ends('IcebergOffloadConsecutiveFailures', 'dropped');
   });
 
-  test('dropped, and made anew', async () => {
+  test('dropped and recreated', async () => {
     await drop('remade');
     await fires('IcebergOffloadConsecutiveFailures', 'remade');
     await flotilla('lake', 'rewind', 'remade', '--to', 'earliest', '--yes');
@@ -244,7 +244,7 @@ describe.concurrent('a table that somebody changed', () => {
     expect(await wrongRows('remade')).toBe(0);
   });
 
-  test('with rows twice, because the export was set back', () =>
+  test('with duplicate rows after a rewind', () =>
     mismatch('doubled', () => flotilla('lake', 'rewind', 'doubled', '--to', 'earliest', '--yes')));
 
   test('without some of its rows', () =>
@@ -257,7 +257,7 @@ describe.concurrent('a table that somebody changed', () => {
       await new CatalogMaintenance(catalog, options, machine).replaceRows(file!.path, []);
     }));
 
-  test('set back to an older snapshot', async () => {
+  test('rolled back to an older snapshot', async () => {
     const before = await change('rolled', (metadata) => {
       const parent = snapshotById(metadata, refIdOf(metadata, 'main')!)!['parent-snapshot-id']!;
       return [{ action: 'set-snapshot-ref', 'ref-name': 'main', type: 'branch', 'snapshot-id': parent }];
@@ -340,7 +340,7 @@ test('the clock of the brokers jumps back', async () => {
   await ends('IcebergOffloadWatermarkStale', 'sound');
 });
 
-test('the bucket takes other credentials', async () => {
+test("the bucket's credentials change", async () => {
   await bucket.stopServer();
   await bucket.startServer({ secret: 'another-secret' });
   await fires('IcebergOffloadConsecutiveFailures', 'sound');

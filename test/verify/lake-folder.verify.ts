@@ -1,4 +1,4 @@
-/** Topics become tables in a folder while the broker that writes one is killed, and DuckDB finds every record in them. */
+/** Exports to a folder while the exporter is killed, and checks that DuckDB finds every record. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * Topics become tables while a broker, the bucket's server and the catalog are killed and started again; then engines of others read
- * the tables, one of them merges their files, and the export goes on.
- */
+/** Exports while a broker, the S3 server and the catalog crash. Third-party engines read and compact the tables. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,7 +40,7 @@ const bucketProperties = () => [
 ];
 const read = (engine: (typeof READERS)[number] | 'spark', place: string, env: NodeJS.ProcessEnv = {}) =>
   countRows('iceberg-python', engine, { place, env: place.startsWith('/') ? env : { ...awsVariables(), ...env } });
-/** Spark, which does that first. */
+/** Runs the statements in Spark, then counts the rows. */
 const spark = (place: string, ...statements: readonly string[]) =>
   read('spark', place, { SPARK_STATEMENTS: JSON.stringify(statements) });
 const compact = (place: string) => {
@@ -75,7 +72,7 @@ async function killBucket(): Promise<void> {
   await pause(2000);
 }
 
-/** What an exporter does when it has run for an hour. Gives the number of merged files that are new. */
+/** Runs the exporter's hourly file merge. Returns the number of new files. */
 async function mergeSmallFiles(place: string, topic: string): Promise<number> {
   const store = await FolderObjectStore.open(place);
   let nowMs = 0;
@@ -110,12 +107,12 @@ test('a folder', async () => {
   for (const engine of READERS) expect(await read(engine, place), engine).toEqual(after);
 });
 
-test('records that did not fit, once their column has another type', async () => {
+test("dead-letter records are replayed after their column's type changes", async () => {
   const place = join(folder, 'lake');
   await cluster.start(`iceberg.warehouse=${place}`);
   await cluster.sendDuring(() => pause(2000));
   await cluster.expected();
-  // Each commit makes a file of rejects, and each of these is a commit when they are replayed.
+  // Each commit writes a dead-letter file, and the replay commits once per file.
   await cluster.flotilla('topics', 'alter', 'fields', 'iceberg.commit.interval.ms=100');
   cluster.amountOf = (id) => (id % 3 === 0 ? `about ${id}` : id);
   await cluster.sendDuring(() => pause(10_000));
@@ -147,7 +144,7 @@ test('records that did not fit, once their column has another type', async () =>
   for (const engine of READERS) expect(await read(engine, place), engine).toEqual(all);
 });
 
-test('rows that Spark deletes, in each of its ways', async () => {
+test('rows that Spark deletes by merge-on-read and copy-on-write', async () => {
   const place = join(folder, 'lake');
   await cluster.start(`iceberg.warehouse=${place}`);
   await cluster.sendDuring(() => pause(10_000));
@@ -159,7 +156,6 @@ test('rows that Spark deletes, in each of its ways', async () => {
   };
   const found = async (topic: string) => ({ topic, ...(await verified(topic)) });
   const left = { duplicates: 0, missing: 0 };
-  // Marked in files of deletes, and written anew without them.
   const ways = Object.entries({ plain: ['merge-on-read', 'offset'], fields: ['copy-on-write', '_kafka_offset'] });
   const deletes = ways.flatMap(([topic, [mode, offset]]) => [
     `ALTER TABLE lake.kafka.${topic} SET TBLPROPERTIES ('write.delete.mode'='${mode}')`,
@@ -172,7 +168,7 @@ test('rows that Spark deletes, in each of its ways', async () => {
     expect(await found(topic)).toEqual({ topic, rows, deleted: 9, ...left });
   }
 
-  // New small files are merged as every hour, and the deleted rows stay away.
+  // The hourly merge must not bring deleted rows back.
   await cluster.sendDuring(() => pause(30_000));
   const later = await cluster.expected();
   expect(await cluster.whilePaused(() => mergeSmallFiles(place, 'plain'))).toBeGreaterThan(0);

@@ -1,4 +1,4 @@
-/** Real brokers that can be harmed, with the clients of the chaos runs on them and their checker at the end. */
+/** Real brokers with fault injection, the chaos workload and its checker. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { Workload } from '../chaos/workload/workload.ts';
 export interface LoadedCluster {
   readonly cluster: ChaosCluster;
   readonly folder: string;
-  /** Ends the load, reads everything and judges what clients were told. */
+  /** Stops the load, reads everything and checks the history. */
   expectPromiseKept(): Promise<void>;
   close(): Promise<void>;
 }

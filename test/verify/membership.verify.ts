@@ -37,7 +37,7 @@ const plan = (replicas: readonly number[]): string[] => [
   fileWith({ version: 1, partitions: [{ topic: TOPIC, partition: 0, replicas }] }),
 ];
 
-/** Undefined while partitions lack a replica. */
+/** Undefined while partitions are under-replicated. */
 async function replicasOn(broker: number): Promise<number | undefined> {
   const { output } = await flotillaProcess(loaded.cluster, ['cluster', 'status', '--json']);
   const status = JSON.parse(output) as { underReplicated: number; brokers: { id: number; replicas: number }[] };
@@ -70,7 +70,7 @@ test('it lists and cancels a move to a broker without space', async () => {
   expect(await reassign('--cancel', ...plan([1, 2, 3]))).toContain('Successfully cancelled');
 });
 
-test('it goes back with the plan that it printed for that, which names directories', async () => {
+test('it rolls back with the printed plan, which includes log directories', async () => {
   const file = ['--reassignment-json-file', fileWith(rollback)];
   expect(await reassign('--execute', ...file)).toContain('Successfully started');
   await expectVerified(file);
@@ -85,7 +85,7 @@ test('kafka-leader-election gives a restarted broker its partitions back', async
   await expect.poll(elect, PATIENTLY).toContain('Successfully completed leader election (PREFERRED)');
 });
 
-test('the replicas of a broker that stays away are rebuilt, and it gets its share when it is back', async () => {
+test("an offline broker's replicas are rebuilt, and it gets its share when it returns", async () => {
   const show = async () => console.log((await flotillaProcess(loaded.cluster, ['cluster', 'status'])).output);
   await expect.poll(() => replicasOn(2), PATIENTLY).toBeGreaterThan(3);
   await loaded.cluster.kill(2);
@@ -96,4 +96,4 @@ test('the replicas of a broker that stays away are rebuilt, and it gets its shar
   await show();
 }, 300_000);
 
-test('clients lost nothing in all that', () => loaded.expectPromiseKept());
+test('no acknowledged record was lost', () => loaded.expectPromiseKept());

@@ -1,4 +1,4 @@
-/** A small disk in memory at a folder, which only processes started in it see and which ends with it: no rights on the machine are needed for it. */
+/** A small tmpfs in a private mount namespace. Needs no root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 
 export class PrivateDisk {
@@ -22,7 +22,7 @@ export class PrivateDisk {
     });
   }
 
-  /** What to run so that a command sees the disk: a program and its arguments. */
+  /** Wraps a command so that it sees the disk. */
   inside(...command: readonly string[]): [program: string, args: string[]] {
     return ['nsenter', ['--target', `${this.#holder.pid}`, '--user', '--mount', '--preserve-credentials', ...command]];
   }

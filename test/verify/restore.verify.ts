@@ -1,4 +1,4 @@
-/** A drill with a real bucket: a cluster with some hundred megabytes is lost with all its disks, and the one that takes its backup over loses brokers meanwhile. */
+/** Restores a few hundred megabytes from a real bucket while brokers of the new cluster fail. */
 import { randomBytes } from 'node:crypto';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -52,7 +52,7 @@ async function checksums(): Promise<string[]> {
   return sums;
 }
 
-test('everything is there again, byte for byte, although brokers stop in the middle', async () => {
+test('restores every byte although brokers stop midway', async () => {
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });

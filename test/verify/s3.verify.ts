@@ -59,7 +59,7 @@ describe('S3ObjectStore with versitygw', () => {
     expect(await store.sizeOf('large')).toBe(6 * 2 ** 20);
   });
 
-  it('speaks TLS with a server whose authority the process was told, and with no other', async () => {
+  it('uses TLS only with a server whose CA is trusted', async () => {
     const secure = await startVersitygw({ tls: true });
     try {
       secure.makeBucket('lake');
@@ -68,7 +68,7 @@ describe('S3ObjectStore with versitygw', () => {
         promisify(execFile)(process.execPath, ['--import', 'tsx', program, secure.endpoint], {
           env: { ...process.env, ...environment },
         });
-      // Node reads its authorities once, at the start.
+      // Node reads its CAs only at startup.
       expect((await run({ NODE_EXTRA_CA_CERTS: secure.caFile })).stdout).toBe('created exists 20000000\n');
       expect((await run({})).stdout).toMatch(/^refused .*certificate/);
     } finally {

@@ -1,4 +1,4 @@
-/** Karapace 3 keeps its schemas in the compacted topic `_schemas`. It is not installed for us: it runs if it is on the PATH. */
+/** Karapace 3 stores schemas in the compacted topic `_schemas`. The test runs only if it is on the PATH. */
 import { spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ function schemaOf(version: number): object {
   return { type: 'record', name: 'Order', fields };
 }
 
-test.runIf(hasKarapace)('a new registry finds all schemas after compaction and the death of all brokers', async () => {
+test.runIf(hasKarapace)('a new registry finds all schemas after compaction and a crash of all brokers', async () => {
   const [port, statsdPort] = (await freePorts(2)) as [number, number];
   const statsd = createSocket('udp4').bind(statsdPort, '127.0.0.1');
   onTestFinished(() => void statsd.close());

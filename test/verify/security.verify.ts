@@ -1,4 +1,4 @@
-/** Clients in other languages log in over TLS: librdkafka (kcat), franz-go, sarama, Kafka's own tools, and kafka-python 2.0.2, which sends its tokens bare. */
+/** SASL over TLS with kcat, franz-go, sarama, Kafka's tools, and kafka-python 2.0.2, which sends unframed tokens. */
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

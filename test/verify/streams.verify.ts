@@ -7,7 +7,7 @@ import { repeatDuring } from './repeat-during.ts';
 import { pairsOf, RunningProgram } from './running-program.ts';
 
 const PARTITIONS = 2;
-/** A payment comes so many steps after its order, which meanwhile is only in the state of the join. */
+/** Steps between an order and its payment. Meanwhile the order is only in the join's state. */
 const PAYMENT_STEPS = 4;
 const cluster = new KillableCluster();
 
@@ -68,7 +68,7 @@ test.for(['at_least_once', 'exactly_once_v2'])('%s', async (app, { annotate }) =
     await instances[0]!.kill();
     await cluster.crash([2]);
   });
-  // At least once, what the dead instance had processed since its last commit is processed again.
+  // With at-least-once, the killed instance's uncommitted work is repeated.
   await vi.waitFor(() => expectResults(app === 'exactly_once_v2'), PATIENTLY);
   const changelog = await cluster.read(`${app}-KSTREAM-AGGREGATE-STATE-STORE-0000000003-changelog`, PARTITIONS);
   const updates = await cluster.read(`${app}-counts`, PARTITIONS);

@@ -1,4 +1,4 @@
-/** A topic whose records are only in a real bucket: read from the first to the last, also while that hangs. */
+/** Reads a tiered topic from a real bucket, also across an outage. */
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ beforeAll(async () => {
     's3.secret-access-key': VERSITYGW_KEYS.secretAccessKey,
     'remote.log.manager.task.interval.ms': 500,
     'log.retention.check.interval.ms': 500,
-    // Its rounds read, too.
+    // Backups also read from the bucket.
     'backup.interval.ms': 3_600_000,
   });
   await broker.serves();
@@ -81,7 +81,7 @@ test('every record is read from the bucket', async () => {
   expect((await readAll(leaders, TOPIC)).records).toBe(filled.get(0));
 });
 
-test('while the bucket hangs producers notice nothing, and consumers go on where they were', async () => {
+test('a hanging bucket does not affect producers, and consumers resume afterwards', async () => {
   const before = await readAll(leaders, TOPIC);
   server.process.kill('SIGSTOP');
   const filled = await fill({ ...leaders, topic: TOPIC }, 50e6);

@@ -1,9 +1,6 @@
 /**
- * Checks against programs of others that `npm test` does without, because they have to be fetched or built first:
- *
- *     npm run verify -- s3
- *
- * A program that is on the PATH is used as it is; others are installed once, into `~/.cache/flotilla-verify`.
+ * Tests against third-party programs, which `npm test` skips because they need installing: `npm run verify -- s3`.
+ * Programs that are not on the PATH are installed once into `~/.cache/flotilla-verify`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -14,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 interface Check {
   /** Test files in this folder. */
   readonly tests: readonly string[];
-  /** Program → the shell command that installs it; `$TOOLS/bin` is where it has to be then. */
+  /** Program → the shell command that installs it into `$TOOLS/bin`. */
   readonly programs: Readonly<Record<string, string>>;
   /** Its tests skip what needs a program that could not be installed. */
   readonly maySkip?: true;
@@ -22,11 +19,11 @@ interface Check {
 
 const CHROMIUM = 'apt-get install -y --no-install-recommends chromium fonts-dejavu-core';
 const VERSITYGW = 'GOBIN=$TOOLS/bin go install github.com/versity/versitygw/cmd/versitygw@v1.8.0';
-/** Without the service that a Debian package would start, and without a change to the machine. */
+/** Unpacks a Debian package without installing it or starting its service. */
 const unpack = (name: string): string =>
   `cd $TOOLS && apt-get download ${name} && dpkg-deb -x ${name}_*.deb . && rm ${name}_*.deb && mkdir -p bin`;
 const PROMETHEUS = `${unpack('prometheus')} && ln -sf ../usr/bin/prometheus ../usr/bin/promtool bin/`;
-/** The command can be run when all else is done: an installation that broke off begins again. */
+/** The command becomes executable last, so an interrupted installation is retried. */
 const DUCKDB = [
   'python3 -m venv $TOOLS/duckdb',
   '$TOOLS/duckdb/bin/pip install -q duckdb==1.5.5 duckdb-extension-avro==1.5.5 duckdb-extension-iceberg==1.5.5 pytz',
@@ -60,7 +57,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['tiered-storage.verify.ts', 'full-bucket.verify.ts'],
     programs: { versitygw: VERSITYGW },
   },
-  /** A minute. Wants Java 17, Maven, Go and Python 3. */
+  /** A minute. Needs Java 17, Maven, Go and Python 3. */
   security: {
     tests: ['security.verify.ts'],
     programs: {
@@ -69,7 +66,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'kafka-class': 'test/verify/security/install.sh',
     },
   },
-  /** Three minutes. Wants Java 17, Maven, Go and Python 3. */
+  /** Three minutes. Needs Java 17, Maven, Go and Python 3. */
   clients: {
     tests: ['clients.verify.ts'],
     programs: {
@@ -78,7 +75,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       'client-sarama': 'test/verify/clients/install.sh',
     },
   },
-  /** Four minutes. Wants Java 17 and Maven; the schema registry is skipped unless `karapace` is on the PATH. */
+  /** Four minutes. Needs Java 17 and Maven; the schema registry is skipped unless `karapace` is on the PATH. */
   programs: {
     tests: ['streams.verify.ts', 'connect.verify.ts', 'flink.verify.ts', 'schema-registry.verify.ts'],
     programs: {
@@ -103,7 +100,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['nestjs.verify.ts'],
     programs: { 'nestjs-modules': 'test/verify/nestjs/install.sh' },
   },
-  /** Two minutes. Wants micromamba, openssl and systemd's tools. */
+  /** Two minutes. Needs micromamba, openssl and systemd's tools. */
   deployment: {
     tests: ['deployment.verify.ts'],
     programs: {
@@ -115,7 +112,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       logrotate: 'apt-get install -y --no-install-recommends logrotate',
     },
   },
-  /** Three minutes. Wants micromamba and Debian's apt. */
+  /** Three minutes. Needs micromamba and Debian's apt. */
   proxies: {
     tests: ['proxies/proxies.verify.ts'],
     programs: {
@@ -131,7 +128,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['states', 'stories', 'cluster', 'lake', 'access'].map((name) => `console/${name}.verify.ts`),
     programs: { chromium: CHROMIUM },
   },
-  /** A minute. Wants what `security` wants. */
+  /** A minute. Needs what `security` needs. */
   'console-kafka': {
     tests: ['console/kafka.verify.ts'],
     programs: { chromium: CHROMIUM, 'kafka-class': 'test/verify/security/install.sh' },
@@ -146,7 +143,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     tests: ['restore.verify.ts'],
     programs: { versitygw: VERSITYGW },
   },
-  /** Twenty minutes: faults have to last. Wants Java 17 and Maven. */
+  /** Twenty minutes: faults have to last. Needs Java 17 and Maven. */
   'lake-alerts': {
     tests: ['lake-alerts.verify.ts'],
     programs: {
@@ -159,26 +156,26 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   /** A quarter of an hour. Linux only. */
   'largest-requests': { tests: ['largest-requests.verify.ts'], programs: {} },
-  /** Four minutes. Wants a C compiler. */
+  /** Four minutes. Needs a C compiler. */
   doctor: { tests: ['doctor.verify.ts'], programs: {} },
-  /** Three minutes. Wants a C compiler, and what `security` wants. */
+  /** Three minutes. Needs a C compiler, and what `security` needs. */
   membership: { tests: ['membership.verify.ts'], programs: { 'kafka-class': 'test/verify/security/install.sh' } },
-  /** Six minutes. Wants a C compiler. */
+  /** Six minutes. Needs a C compiler. */
   'cluster-alerts': {
     tests: ['cluster-alerts.verify.ts'],
     programs: { versitygw: VERSITYGW, prometheus: PROMETHEUS, promtool: PROMETHEUS },
   },
-  /** Twenty seconds, and as much to install; a part of CI. Wants Python 3. */
+  /** Twenty seconds, and as much to install; a part of CI. Needs Python 3. */
   'lake-folder': {
     tests: ['lake-folder.verify.ts'],
     programs: { 'duckdb-python': DUCKDB },
   },
-  /** Four minutes, and 1.5 GB to install; wants what `iceberg` wants. */
+  /** Four minutes, and 1.5 GB to install; needs what `iceberg` needs. */
   lake: {
     tests: ['lake.verify.ts'],
     programs: { versitygw: VERSITYGW, 'iceberg-python': 'test/verify/iceberg/install.sh' },
   },
-  /** Wants Java 17, Maven and Python 3. */
+  /** Needs Java 17, Maven and Python 3. */
   iceberg: {
     tests: ['iceberg.verify.ts'],
     programs: { 'iceberg-read': 'test/verify/iceberg/install.sh' },
@@ -196,7 +193,7 @@ function run(command: string, args: readonly string[]): boolean {
 function verify(name: string): boolean {
   const check = CHECKS[name];
   if (check === undefined) {
-    console.error(`Not a check: ${name}. Allowed: ${Object.keys(CHECKS).join(', ')}`);
+    console.error(`Unknown check: ${name}. Choose from: ${Object.keys(CHECKS).join(', ')}`);
     return false;
   }
   for (const [program, install] of Object.entries(check.programs)) {

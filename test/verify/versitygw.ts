@@ -11,10 +11,8 @@ export const VERSITYGW_KEYS = { accessKeyId: 'test', secretAccessKey: 'test-secr
 
 export interface Versitygw {
   readonly endpoint: string;
-  /** Who signed the server's certificate, as a file. */
   readonly caFile: string;
   readonly process: ChildProcess;
-  /** Buckets are made as folders. */
   makeBucket(name: string): void;
   stop(): Promise<void>;
 }

@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     include: ['test/verify/**/*.verify.ts'],
-    // No broker of a test asks the machine for its role.
+    // Keeps test brokers from querying the instance metadata service.
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
     pool: 'forks',
     maxWorkers: 1,

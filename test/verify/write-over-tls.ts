@@ -1,4 +1,4 @@
-/** A process of its own for `s3.verify.ts`: creates an object twice at the endpoint that it is given, and says what came of it. */
+/** A child process of `s3.verify.ts`. Creates an object twice at the given endpoint and prints the outcomes. */
 import { staticCredentials } from '../../src/node/s3/credentials.ts';
 import { S3ObjectStore } from '../../src/node/s3/s3-object-store.ts';
 import { assert } from '../../src/std/assert.ts';

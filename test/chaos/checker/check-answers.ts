@@ -1,17 +1,17 @@
-/** What must hold for what brokers tell beside records: high watermarks, ends of logs, error codes, and acknowledgements in times without a quorum. */
+/** Checks high watermarks, end offsets, error codes, and acknowledgements without a quorum. */
 import { type HistoryEvent, isClientEvent, Mark } from '../history/history.ts';
 import { type Operation, placed, polled } from '../history/operation.ts';
 import { KnownMaximum } from './check-order.ts';
 import type { Observations, TopicLives } from './observations.ts';
 import type { Findings } from './violation.ts';
 
-/** Error names that the checks below react to; whoever records errors uses them. */
+/** Clients must record these errors under these names. */
 export const CheckedError = {
   /** [name, key, offset] */
   offsetOutOfRange: 'offset-out-of-range',
   /** [name, key, base offset] */
   corruptBatch: 'corrupt-batch',
-  /** [name, key, code]: the batch refused was the oldest that this producer had open, and all before it were acknowledged. */
+  /** [name, key, code]: the producer's oldest in-flight batch was rejected, and all earlier ones were acknowledged. */
   outOfOrderAtHead: 'out-of-order-sequence-at-head',
 } as const;
 
@@ -22,7 +22,7 @@ export function checkAnswers(
   findings: Findings,
   { deletedAt }: TopicLives,
 ): void {
-  // Another topic of that name may have answered: a request to create it that a broker had not read yet when it was paused.
+  // A paused broker may process an old CreateTopics late, so the response may be from a recreated topic.
   const mayBeGone = (key: string | number | undefined, at: HistoryEvent): boolean =>
     at.index > (deletedAt.get(Number(key)) ?? Number.POSITIVE_INFINITY);
   checkHighWatermarks(operations, findings);
@@ -35,7 +35,7 @@ export function checkAnswers(
       findings.add(
         'sequence-broken',
         completion!,
-        `A producer of key ${error[1]} was refused its next batch with code ${error[2]}`,
+        `The next batch of a producer of key ${error[1]} was rejected with code ${error[2]}`,
       );
     }
     if (f === 'poll' && error?.[0] === CheckedError.corruptBatch) {
@@ -120,7 +120,7 @@ function checkKnownEnds(
   }
 }
 
-/** What is known to be deleted is not read any more. */
+/** Records are not served after their deletion was confirmed. */
 function checkDeleted(operations: readonly Operation[], findings: Findings): void {
   const starts = new Map<number, KnownMaximum>();
   for (const operation of operations) {
@@ -147,7 +147,7 @@ function checkDeleted(operations: readonly Operation[], findings: Findings): voi
   }
 }
 
-/** Sent after the quorum was lost and answered before it came back: no majority can have flushed it. */
+/** A send that starts and ends during a quorum outage cannot have been flushed by a majority. */
 function checkQuorum(events: readonly HistoryEvent[], operations: readonly Operation[], findings: Findings): void {
   const outages: { from: number; to: number }[] = [];
   for (const event of events) {

@@ -1,10 +1,10 @@
-/** What must hold for the contents of partitions, whoever read them: nothing acknowledged is missing, nothing is doubled or foreign, one value an offset, offsets dense. */
+/** Checks partitions for lost, duplicated and phantom records, and for offset conflicts and gaps. */
 import type { ClientEvent } from '../history/history.ts';
 import { mayDuplicate } from '../history/operation.ts';
 import type { KeyObservations, Observations, SentValue } from './observations.ts';
 import type { Findings } from './violation.ts';
 
-/** `readToEnd`: keys that were read completely after everything was healed; without that nothing can be said to be missing. */
+/** Missing records are reported only for `readToEnd`, the keys that were fully read after healing. */
 export function checkContents(observations: Observations, readToEnd: ReadonlySet<number>, findings: Findings): void {
   for (const known of observations.values()) {
     for (const { offset, value, at } of known.conflicts) {
@@ -21,7 +21,7 @@ export function checkContents(observations: Observations, readToEnd: ReadonlySet
       findings.add(
         'resurrected',
         at,
-        `Key ${known.key} has ${value} of the deleted topic before it at offset ${offset}`,
+        `Key ${known.key} has ${value} at offset ${offset}, from a deleted topic of the same name`,
       );
     }
     for (const sent of known.sent.values()) checkValue(known, sent, readToEnd.has(known.key), findings);

@@ -1,4 +1,6 @@
-/** What must hold for consumer groups: a committed offset is a register that only grows (all committers of the workloads commit growing positions), and no record is left out. */
+/**
+ * Checks that groups skip no record and that committed offsets never decrease. Workloads commit only rising offsets.
+ */
 import type { ClientEvent } from '../history/history.ts';
 import { type Operation, polled } from '../history/operation.ts';
 import { KnownMaximum } from './check-order.ts';
@@ -24,7 +26,7 @@ interface Register {
   readonly known: KnownMaximum;
   /** Offset → index of the first invocation that tried to commit it. */
   readonly tried: Map<number, number>;
-  /** Offsets of commits with an unknown outcome: each may take effect at any later time, and take the register back. */
+  /** Commits with an unknown outcome. Each may take effect at any later time and lower the offset. */
   readonly unknown: Set<number>;
 }
 
@@ -57,7 +59,7 @@ function checkRegisters(
   findings: Findings,
   { before: predecessor, deletedAt }: TopicLives,
 ): void {
-  /** A commit names a topic by its name: one with an unknown outcome may be done for the topic that was made anew. */
+  /** Commits identify topics by name, so one with an unknown outcome may apply to the recreated topic. */
   const isLeftOver = (group: string, key: number, offset: number): boolean => {
     for (let old = predecessor.get(key); old !== undefined; old = predecessor.get(old)) {
       if (registers.get(`${group}/${old}`)?.unknown.has(offset) === true) return true;
@@ -110,7 +112,7 @@ function checkRewinds(operations: readonly Operation[], registers: Map<string, R
         findings.add(
           'group-rewind',
           operation.completion!,
-          `Group ${operation.invoke.group} began key ${key} again at ${first[0]}, but ${committed} had been committed`,
+          `Group ${operation.invoke.group} resumed key ${key} at ${first[0]}, but ${committed} had been committed`,
         );
       }
     }

@@ -14,7 +14,7 @@ import {
 import { checkHistory } from './check-history.ts';
 import { VIOLATIONS, type ViolationKind } from './violation.ts';
 
-/** A tiny history, written as a story. */
+/** Builds a small history. */
 class Story {
   readonly events: HistoryEvent[] = [];
 
@@ -89,7 +89,7 @@ const FIRST: TextRecord = [0, 'key', 'first'];
 const SECOND: TextRecord = [2, 'key', 'second'];
 const DELETION: TextRecord = [4, 'key', null];
 
-/** One planted violation of each kind; what else must follow from it is named. */
+/** One planted violation of each kind. `also` lists the violations that it implies. */
 const PLANTED: Record<ViolationKind, { story: Story; also?: ViolationKind[] }> = {
   'lost-write': {
     story: story()
@@ -398,7 +398,7 @@ const PLANTED: Record<ViolationKind, { story: Story; also?: ViolationKind[] }> =
 
 describe('checkHistory()', () => {
   for (const kind of Object.keys(VIOLATIONS) as ViolationKind[]) {
-    it(`finds ${kind}, and says nothing that does not follow from it`, () => {
+    it(`finds ${kind}, and nothing unrelated`, () => {
       const planted = PLANTED[kind];
       expect(planted.story.kinds).toEqual([kind, ...(planted.also ?? [])].sort());
     });
@@ -408,18 +408,18 @@ describe('checkHistory()', () => {
     expect(story().readCommitted('a', [FIRST], 1).transacted('ok', { a: FIRST }).kinds).toEqual(['dirty-read']);
   });
 
-  it('finds a committed record that one reader passed over, or got twice', () => {
+  it('finds a committed record that one consumer skipped or read twice', () => {
     const committed = () => story().transacted('ok', { a: FIRST });
     expect(committed().readCommitted('a', [], 2).readCommitted('a', [FIRST]).kinds).toEqual(['torn-transaction']);
     expect(committed().readCommitted('a', [FIRST, FIRST]).kinds).toEqual(['int-nonmonotonic-poll']);
   });
 
-  it('finds a position that was committed without its records', () => {
+  it('finds an offset that was committed without its records', () => {
     const torn = story().transacted('info', { a: FIRST }).readCommitted('a', []);
     expect(torn.nemesis(Mark.finalPositions, { g: 1 }).kinds).toEqual(['not-once']);
   });
 
-  it('accepts either end of an unanswered commit, and a key that is compacted away after its deletion', () => {
+  it('accepts either outcome of an unanswered commit, and a deleted key that is compacted away', () => {
     const { events } = story()
       .transacted('info', { a: FIRST, compacted: FIRST })
       .transacted('info', { a: SECOND, compacted: SECOND }, { input: 1 })
@@ -478,7 +478,7 @@ describe('checkHistory()', () => {
     ).toEqual(['duplicate']);
   });
 
-  it('counts a duplicate of a producer without sequence numbers that sends again, and does not call it a violation', () => {
+  it('counts but allows a duplicate from a non-idempotent retry', () => {
     const { counts, statistics } = checkHistory(
       story()
         .sent(1, 10, 0, { mayDuplicate: true })
@@ -491,11 +491,11 @@ describe('checkHistory()', () => {
     expect(statistics.allowedDuplicates).toBe(1);
   });
 
-  it('does not call a record missing when nobody read to the end, and says that the reading is incomplete', () => {
+  it('reports an incomplete history, not a missing record, without a final read', () => {
     expect(checkHistory(story().sent(1, 10, 0).events)).toMatchObject({ counts: {}, complete: false });
   });
 
-  it('finds an acknowledged record lost whose offset the producer was not told', () => {
+  it('finds a lost record that was acknowledged without an offset', () => {
     expect(
       story()
         .sent(1, 10, null)
@@ -504,7 +504,7 @@ describe('checkHistory()', () => {
     ).toEqual(['unseen']);
   });
 
-  it('takes an acknowledgement that overlaps the loss of the quorum for possible', () => {
+  it('allows an acknowledgement that overlaps a quorum loss', () => {
     const overlapping = story()
       .invoke(1, 'send', [['send', 7, 10]])
       .nemesis(Mark.quorumLost)
@@ -543,7 +543,7 @@ describe('checkHistory()', () => {
     expect(jump.kinds).toEqual([]);
   });
 
-  it('tells an answer that a client asked for from behind from one that a broker gave from behind', () => {
+  it("distinguishes a client's refetch from a broker's rewind", () => {
     const told = (asked: number) => ({ asked: { 7: asked } });
     const records = [
       [0, 10],
@@ -576,7 +576,7 @@ describe('checkHistory()', () => {
     expect(above.kinds).toEqual([]);
   });
 
-  it('takes a commit with an unknown outcome for possible, and a failed one not', () => {
+  it('allows a commit with an unknown outcome to take effect, but not a failed one', () => {
     const possible = story()
       .invoke(1, 'commit', { group: 'g', offsets: { 7: 3 } })
       .complete(1, 'info', 'commit', { group: 'g', offsets: { 7: 3 } })
@@ -596,7 +596,7 @@ describe('checkHistory()', () => {
     expect(late.kinds).toEqual([]);
   });
 
-  it('does not miss what somebody asked to delete, known to be done or not', () => {
+  it('allows records to be missing after DeleteRecords, confirmed or not', () => {
     for (const type of ['ok', 'info'] as const) {
       const sent = story().sent(1, 10, 0).sent(1, 11, 1).sent(1, 12, 2).deleted(2, 2, type);
       sent
@@ -606,12 +606,12 @@ describe('checkHistory()', () => {
     }
   });
 
-  it('misses what is gone above what was deleted', () => {
+  it('finds a lost record above the deleted range', () => {
     const sent = story().sent(1, 10, 0).sent(1, 11, 1).sent(1, 12, 2).deleted(2, 1);
     expect(sent.finally([[2, 12]]).kinds).toEqual(['lost-write']);
   });
 
-  it('lets the committed offset of a deleted topic go, and not come back', () => {
+  it("allows a deleted topic's committed offset to vanish, but not to return", () => {
     expect(
       story().committed(1, 'commit', 3).nemesis(Mark.topicDeleted, [7]).committed(2, 'committed', -1).kinds,
     ).toEqual([]);
@@ -623,7 +623,7 @@ describe('checkHistory()', () => {
     expect(again.kinds).toEqual(['committed-offset-phantom']);
   });
 
-  it('takes a request with an unknown outcome to a deleted topic for possible in the one made anew', () => {
+  it('allows a request with an unknown outcome to land in the recreated topic', () => {
     const late = story()
       .invoke(1, 'send', [['send', 7, 10]])
       .complete(1, 'info', 'send', [['send', 7, 10]])
@@ -634,7 +634,7 @@ describe('checkHistory()', () => {
     expect(late.kinds).toEqual([]);
   });
 
-  it('lets a producer be refused its next batch once its topic may be another one', () => {
+  it('allows a sequence error once the topic may have been recreated', () => {
     const refused = ['out-of-order-sequence-at-head', 7, 45] as const;
     const sent = story().invoke(1, 'send', [['send', 7, 10]]);
     expect(
@@ -643,13 +643,13 @@ describe('checkHistory()', () => {
     ).toEqual([]);
   });
 
-  it('calls a committed offset that went back to none a step back', () => {
+  it('reports a vanished committed offset as a regression', () => {
     expect(story().committed(1, 'commit', 3).committed(2, 'committed', -1).kinds).toEqual(['committed-offset-back']);
   });
 });
 
 describe('pairOperations()', () => {
-  it('refuses a process that goes on after an unknown outcome', () => {
+  it('rejects a process that continues after an unknown outcome', () => {
     const { events } = story()
       .invoke(1, 'poll', [['poll']])
       .complete(1, 'info', 'poll', [['poll', {}]])
@@ -657,14 +657,14 @@ describe('pairOperations()', () => {
     expect(() => pairOperations(events)).toThrow('after an unknown outcome');
   });
 
-  it('refuses a process that does two things at once', () => {
+  it('rejects concurrent operations of one process', () => {
     const { events } = story()
       .invoke(1, 'poll', [['poll']])
       .invoke(1, 'poll', [['poll']]);
     expect(() => pairOperations(events)).toThrow('before it completed');
   });
 
-  it('takes what never completed for unknown, after a way through JSONL', () => {
+  it('treats an incomplete operation as unknown after a JSONL round trip', () => {
     const { events } = story().invoke(1, 'send', [['send', 7, 10]]);
     const jsonl = events.map((event) => `${JSON.stringify(event)}\n`).join('');
     expect(pairOperations(parseHistory(jsonl))).toMatchObject([{ type: 'info', completion: undefined }]);

@@ -1,7 +1,8 @@
 /**
- * Judges a history: pure, from events to findings. Semantics of Jepsen's Kafka workload, plus what a log with dense offsets and quorum acknowledgements promises beyond.
+ * Checks a history like Jepsen's Kafka workload, and also for dense offsets and quorum acknowledgements.
  *
- * Unknown outcomes are never guessed: a send without an answer may be there, once. Without the reading of everything at the end, missing records are not judged and `complete` is false.
+ * A send with an unknown outcome may be stored once or not at all. Without the final read, missing records are not
+ * reported and `complete` is false.
  */
 import { type HistoryEvent, isClientEvent, Mark, pairOperations } from '../history/history.ts';
 import { mayDuplicate, type Operation, placed } from '../history/operation.ts';
@@ -18,7 +19,6 @@ import { type Observations, observe, topicLives } from './observations.ts';
 import { Findings, type Violation, type ViolationKind } from './violation.ts';
 
 export interface Verdict {
-  /** How often each kind was found; empty if the promise was kept. */
   readonly counts: Readonly<Partial<Record<ViolationKind, number>>>;
   /** The first few of each kind, in the order of the history. */
   readonly examples: readonly Violation[];
@@ -33,7 +33,7 @@ export interface Statistics {
   readonly acknowledgedRecords: number;
   readonly failedRecords: number;
   readonly unknownRecords: number;
-  /** Of the unknown ones: found by a reader. */
+  /** Records with an unknown outcome that a consumer read. */
   readonly unknownPresentRecords: number;
   readonly acknowledgedReadRecords: number;
   /** Values at several offsets by producers that may duplicate. */
@@ -41,7 +41,7 @@ export interface Statistics {
   readonly polls: number;
   readonly commits: number;
   readonly endOffsetReads: number;
-  /** Polls with an answer that the client had kept back; they are judged by their contents only. */
+  /** Polls whose response the client had buffered. Only their contents are checked. */
   readonly lateAnswers: number;
 }
 
@@ -110,7 +110,7 @@ function countRecords(operations: readonly Operation[], observations: Observatio
   };
 }
 
-/** Times (ns) at which records were acknowledged, in order, with how many; what gaps and throughput are computed from. */
+/** Acknowledgements in time order (ns), for computing gaps and throughput. */
 export function acknowledgements(
   operations: readonly Operation[],
 ): { time: number; records: number; latencyNs: number }[] {

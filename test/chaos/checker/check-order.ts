@@ -1,10 +1,10 @@
-/** What must hold for the order in which one process sees or writes a partition, and for order in real time across processes. */
+/** Checks the order of each process's reads and writes, and real-time order across processes. */
 import type { ClientEvent } from '../history/history.ts';
 import { type Operation, placed, polled } from '../history/operation.ts';
 import type { Observations } from './observations.ts';
 import type { Findings } from './violation.ts';
 
-/** Returns how many answers had been asked for from behind what their client had given before; no broker can be blamed for their place. */
+/** Returns the number of polls in which the client refetched old offsets. These are not the broker's fault. */
 export function checkOrder(operations: readonly Operation[], observations: Observations, findings: Findings): number {
   const lateAnswers = checkPolls(operations, observations, findings);
   checkSends(operations, findings);
@@ -31,7 +31,7 @@ function checkPolls(operations: readonly Operation[], observations: Observations
     for (const { key, records } of polled(operation)) {
       const { rank, order, mayBeDeletedBelow } = observations.get(key)!;
       let previous = position.get(key);
-      // The client asked for what it had already, or earlier than that: two of its fetches began at one place, or one outlived a rebalance.
+      // The client refetched: two fetches started at the same offset, or one outlived a rebalance.
       if (previous !== undefined && at.asked !== undefined && at.asked[key]! <= previous) {
         lateAnswers++;
         continue;
@@ -96,7 +96,7 @@ function checkSends(operations: readonly Operation[], findings: Findings): void 
   }
 }
 
-/** A send lands above everything that anybody knew when it began; also one whose outcome is unknown and that was found by a reader. This is linearizability of append. */
+/** Appends are linearizable: a stored send, acknowledged or not, lands above every offset known when it began. */
 function checkRealtimeOrder(operations: readonly Operation[], observations: Observations, findings: Findings): void {
   const maxima = new Map([...observations.keys()].map((key) => [key, new KnownMaximum()]));
   for (const operation of operations) {
@@ -126,7 +126,7 @@ function checkRealtimeOrder(operations: readonly Operation[], observations: Obse
   }
 }
 
-/** The highest number known at each point of a history. Filled in any order, sealed, then asked. */
+/** The highest value known at each event. Add in any order, then seal, then query. */
 export class KnownMaximum {
   readonly #facts: { index: number; maximum: number }[] = [];
 

@@ -1,4 +1,4 @@
-/** What must hold for idempotent producers with several requests in flight: their batches are in the log in the order of their sequences, and without holes. */
+/** Checks that an idempotent producer's batches are stored in sequence order, without holes. */
 import { attempted, type Operation, type SendOperation } from '../history/operation.ts';
 import type { Observations } from './observations.ts';
 import type { Findings } from './violation.ts';
@@ -31,7 +31,7 @@ export function checkSequences(
         const { sent, mayBeDeletedBelow } = observations.get(key)!;
         const { offsets } = sent.get(value)!;
         for (const offset of offsets) {
-          // What was before it may be gone.
+          // Earlier batches may have been deleted.
           if (offset < mayBeDeletedBelow) absent = undefined;
           isPresent = true;
           if (offset < previousOffset) {

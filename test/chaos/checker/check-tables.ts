@@ -1,9 +1,9 @@
-/** What must hold for the table of an exported topic: it has each record that readers found in the topic, at its offset and once, and no other. */
+/** Checks that an exported table has exactly the topic's records, each once and at its offset. */
 import { type HistoryEvent, isClientEvent, Mark, type Polled } from '../history/history.ts';
 import { type Operation, polled } from '../history/operation.ts';
 import type { Findings } from './violation.ts';
 
-/** `readToEnd`: keys that were read completely; tables of others are not judged. */
+/** Checks only `readToEnd`, the keys that were fully read. */
 export function checkTables(
   events: readonly HistoryEvent[],
   operations: readonly Operation[],
@@ -38,7 +38,7 @@ export function checkTables(
   }
 }
 
-/** key → offset → value, as the readers of everything at the end found them. */
+/** key → offset → value, from the final read. */
 export function finalRecords(operations: readonly Operation[]): Map<number, Map<number, number>> {
   const found = new Map<number, Map<number, number>>();
   for (const operation of operations) {

@@ -17,10 +17,10 @@ interface Write {
 
 export interface TransactionStatistics {
   readonly committed: number;
-  /** Commits without a good answer, those of fenced producers excepted. */
+  /** Commits that were not acknowledged, except those of fenced producers. */
   readonly unknown: number;
   readonly fenced: number;
-  /** Committed records that compaction had removed in the end, and the last deletions of their keys among them. */
+  /** Committed records that compaction removed, and how many were their key's final tombstone. */
   readonly compactedRecords: number;
   readonly compactedDeletions: number;
 }
@@ -64,7 +64,7 @@ export function checkTransactions(
   };
 }
 
-/** The transactions of which something was read; reports records that should not have been. */
+/** Returns the transactions with a record that was read, and reports dirty reads. */
 function seenCommits(commits: readonly Commit[], reads: readonly Read[], findings: Findings): Set<Commit> {
   const writers = new Map<string, Commit>();
   for (const commit of commits) {
@@ -108,7 +108,7 @@ function checkWhole(read: Read, writes: readonly Write[], seen: ReadonlySet<Comm
   }
 }
 
-/** Gives the number of deleted keys of which nothing is left. */
+/** Returns the number of deleted keys that were compacted away. */
 function checkLastValues(read: Read, writes: readonly Write[], findings: Findings): number {
   const found = new Map(read.value.records.map(([, key, value]) => [key, value]));
   let gone = 0;

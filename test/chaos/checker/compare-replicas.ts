@@ -1,6 +1,6 @@
 /**
- * Reads the partition files of stopped brokers and compares them byte by byte: replicas apply the same entries, so that below the shortest one their logs are identical, leader epochs and
- * base offsets included. What a client can not see, such as a replica that would lead with other records, shows here.
+ * Compares the segment files of stopped brokers. Replicas must be byte-identical up to the end of the shortest log,
+ * including leader epochs and base offsets. This finds divergence that clients cannot see yet.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,13 +8,11 @@ import { join } from 'node:path';
 export interface ReplicaComparison {
   /** Bytes that were found equal on at least two replicas. */
   readonly comparedBytes: number;
-  /** Sentences; empty if nothing differs. */
   readonly differences: readonly string[];
 }
 
 export interface ReplicaDirectory {
   readonly broker: number;
-  /** The broker's data directory. */
   readonly dataDirectory: string;
 }
 

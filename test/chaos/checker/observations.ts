@@ -1,4 +1,4 @@
-/** What a history tells about the contents of each partition: which value is at which offset, who sent it, who read it. The ground on which all checks stand. */
+/** Indexes a history for the checks: which value is at which offset, who sent it, and whether it was read. */
 import { type ClientEvent, type HistoryEvent, isClientEvent, Mark, type TopicRecreated } from '../history/history.ts';
 import { attempted, type Operation, placed, polled, type SendOperation } from '../history/operation.ts';
 
@@ -9,7 +9,6 @@ export interface SentValue {
   readonly offsets: Set<number>;
   /** A poll returned it. */
   read: boolean;
-  /** Where its producer was told it is. */
   acknowledgedOffset: number | undefined;
 }
 
@@ -24,7 +23,7 @@ export interface KeyObservations {
   readonly neverSent: { readonly offset: number; readonly value: number; readonly at: ClientEvent }[];
   /** Values of a deleted topic of the same name that were read here although their sends had a known outcome. */
   readonly resurrected: { readonly offset: number; readonly value: number; readonly at: ClientEvent }[];
-  /** Somebody asked for the deletion of all records below this offset; 0: nobody did. What is missing there is not missed. */
+  /** The highest offset in a DeleteRecords request, or 0. */
   mayBeDeletedBelow: number;
   /** Highest offset that any poll returned; −1: none. */
   highestRead: number;
@@ -36,11 +35,11 @@ export interface KeyObservations {
 
 export type Observations = ReadonlyMap<number, KeyObservations>;
 
-/** What the history tells of topics that come and go. */
+/** Topic deletions and recreations. */
 export interface TopicLives {
   /** key → the key of the deleted partition of the same name that it replaced. */
   readonly before: ReadonlyMap<number, number>;
-  /** key → index of the event from which on its topic may be gone. */
+  /** key → index of the event after which its topic may be deleted. */
   readonly deletedAt: ReadonlyMap<number, number>;
 }
 
@@ -111,7 +110,7 @@ export function observe(
     else if (before !== value) known.conflicts.push({ offset, value, at });
     known.sent.get(value)?.offsets.add(offset);
   };
-  /** A request names a topic by its name: one with an unknown outcome may land in the topic that was made anew. */
+  /** Requests identify topics by name, so one with an unknown outcome may land in the recreated topic. */
   const sentBefore = (key: number, value: number): SentValue | undefined => {
     for (let old = before.get(key); old !== undefined; old = before.get(old)) {
       const sent = keys.get(old)?.sent.get(value);

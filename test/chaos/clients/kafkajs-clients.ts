@@ -18,8 +18,8 @@ const REBALANCE_TIMEOUT_MS = 10_000;
 const REJOIN_PAUSE_MS = 200;
 
 /**
- * A kafkajs consumer that is stopped while it makes fetchers for other brokers leaves these running: each asks whether the consumer runs, is told no, and asks again, without ever giving way to anything else in the process. All it does
- * in that circle is to say so, and whoever throws then ends it.
+ * A kafkajs consumer that stops while creating fetchers leaves them in a busy loop that starves the event loop. The
+ * loop only logs this message, so throwing from the logger is the way to end it.
  */
 const endIdleFetchers: logCreator = () => {
   return ({ level, log: { message } }) => {
@@ -29,7 +29,7 @@ const endIdleFetchers: logCreator = () => {
 
 const plainSockets: ISocketFactory = ({ host, port, onConnect }) => connect({ host, port }, onConnect);
 
-/** Only where proxies stand before the brokers does it need a socket factory, to reach them. */
+/** Uses a socket factory only if the brokers are behind proxies. */
 export function createKafka(network: ClientNetwork, config: Omit<KafkaConfig, 'brokers'>): Kafka {
   const hasProxies = network.bootstrap.some((endpoint) => network.route(endpoint).port !== endpoint.port);
   const { socketFactory = plainSockets } = config;
@@ -41,10 +41,10 @@ export function createKafka(network: ClientNetwork, config: Omit<KafkaConfig, 'b
   });
 }
 
-/** From where on kafkajs asked for a batch; it drops what a broker gave from before that. Not among its types. */
+/** The fetch offset, which is missing from kafkajs's types. kafkajs drops the records before it. */
 function fetchedOffset(batch: Batch): number {
   const { fetchedOffset: offset } = batch as Batch & { readonly fetchedOffset?: string };
-  assert(offset !== undefined, 'kafkajs says what it asked for');
+  assert(offset !== undefined, 'kafkajs must expose fetchedOffset');
   return Number(offset);
 }
 
@@ -112,7 +112,8 @@ export class GroupMember {
       await consumer.subscribe({ topics: [...this.#topics], fromBeginning: true });
       await consumer.run({
         autoCommit: false,
-        // Done below. kafkajs would do it once more when a batch ends, and send a consumer back whose batch took longer than a rebalance.
+        // Resolved below. kafkajs would resolve again after the batch, rewinding the consumer if it rebalanced
+        // meanwhile.
         eachBatchAutoResolve: false,
         eachBatch: async ({ batch, isStale, isRunning, resolveOffset }) => {
           if (isStale() || !isRunning()) return;
@@ -143,7 +144,7 @@ export class GroupMember {
     const process = recorder.newProcess();
     const value = { group: this.#group, offsets: { [key]: offset } };
     recorder.client(process, 'invoke', 'commit', value);
-    // A consumer that is being stopped resolves a commit without having made it; only the event says that a broker answered.
+    // A stopping consumer resolves a commit without sending it. Only this event proves that a broker responded.
     let isAnswered = false;
     const forget = consumer.on(consumer.events.COMMIT_OFFSETS, ({ payload }) => {
       isAnswered ||= payload.topics.some(

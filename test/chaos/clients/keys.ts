@@ -1,4 +1,4 @@
-/** Which topic-partition an integer key stands for, and how a record's value carries its number. */
+/** Maps integer keys to partitions, and numbers to record values. */
 
 export interface TopicPartition {
   readonly topic: string;
@@ -10,7 +10,7 @@ export class Keys {
   readonly #keys = new Map<string, number>();
   readonly #retired = new Set<number>();
 
-  /** Keys of all partitions of a topic. One that was deleted and is made again gets new ones. */
+  /** Returns a key per partition. A recreated topic gets new keys. */
   addTopic(topic: string, partitions: number): number[] {
     return Array.from({ length: partitions }, (_, partition) => {
       const key = this.#partitions.push({ topic, partition }) - 1;
@@ -24,7 +24,7 @@ export class Keys {
     for (const key of keys) this.#retired.add(key);
   }
 
-  /** Of topics that exist. */
+  /** Excludes deleted topics. */
   get all(): number[] {
     return this.#partitions.map((_, key) => key).filter((key) => !this.#retired.has(key));
   }
@@ -38,7 +38,7 @@ export class Keys {
   }
 }
 
-/** A record's bytes: its number, then filling up to `sizeBytes`. */
+/** The number, padded to `sizeBytes`. */
 export function encodeValue(value: number, sizeBytes: number): Buffer {
   const text = `${value}|`;
   return Buffer.from(text.padEnd(sizeBytes, 'x'));

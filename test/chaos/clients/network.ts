@@ -1,7 +1,4 @@
-/**
- * How clients find brokers: bootstrap addresses, who leads which partition, and one connection per use. Every address goes through `route`, so that proxies can stand between clients and
- * brokers. All waiting is limited.
- */
+/** Broker and leader discovery for the test clients. Addresses go through `route`, so that proxies can intercept. */
 
 import { type Endpoint, openConnection } from '../../../scripts/bench/raw-client.ts';
 import type { Connection } from '../../../src/client/connection.ts';
@@ -19,16 +16,15 @@ const CONNECT_TIMEOUT_MS = 1_000;
 const METADATA_TIMEOUT_MS = 1_500;
 /** After this time another broker is asked too. */
 export const HEDGE_MS = 250;
-/** Pause between two looks for a leader that is not there. */
+/** Backoff between leader lookups. */
 const LOOK_PAUSE_MS = 50;
 
-/** A broker's refusal, as an exception for the code that has nothing better to do with it. */
 export class RefusedError extends Error {
   override name = 'RefusedError';
   readonly code: number;
 
   constructor(what: string, code: number) {
-    super(`${what} was refused: ${nameOfCode(code)}`);
+    super(`${what} was rejected: ${nameOfCode(code)}`);
     this.code = code;
   }
 }
@@ -55,7 +51,7 @@ export class ClientNetwork {
     return openConnection(this.#route(endpoint), CONNECT_TIMEOUT_MS);
   }
 
-  /** Asks brokers until one answers: the next one when the one before failed or has not answered for a moment, because one that starts or is paused would hold up its clients, not the cluster. Undefined if none answers. */
+  /** Hedges across brokers, so that a starting or paused one does not delay clients. Undefined if none responds. */
   askAny<A extends AnyApi>(
     api: A,
     version: number,
@@ -106,7 +102,7 @@ export class ClientNetwork {
     }
   }
 
-  /** The leader as far as known; asks brokers if it is not, until the deadline (ms, of `performance.now`). Undefined if none was found. */
+  /** Cached. Undefined if no leader is found by `deadlineMs`, a `performance.now` time. */
   async leaderOf(topic: string, partition: number, deadlineMs: number): Promise<Endpoint | undefined> {
     const id = `${topic}/${partition}`;
     for (;;) {
@@ -119,7 +115,6 @@ export class ClientNetwork {
     }
   }
 
-  /** Says that `endpoint` does not lead it or can not be reached; another look follows. */
   forgetLeader(topic: string, partition: number): void {
     this.#leaders.delete(`${topic}/${partition}`);
   }
@@ -136,7 +131,7 @@ export class ClientNetwork {
     }
   }
 
-  /** Partition leaders by broker id as one broker tells them now; undefined if none answers. */
+  /** partition → leader id, uncached. Undefined if no broker responds. */
   async leaderIds(topic: string): Promise<Map<number, number> | undefined> {
     const answer = await this.askAny(metadataApi, METADATA_VERSION, {
       topics: [{ name: topic }],
@@ -146,13 +141,12 @@ export class ClientNetwork {
     return partitions && new Map(partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId]));
   }
 
-  /** Broker id of the metadata leader; undefined if nobody knows. */
   async controllerId(): Promise<number | undefined> {
     const answer = await this.askAny(metadataApi, METADATA_VERSION, { topics: [] });
     return answer === undefined || answer.controllerId < 0 ? undefined : answer.controllerId;
   }
 
-  /** Of a group, or with key type 1 of a transactional id. */
+  /** `keyType` is 0 for a group and 1 for a transactional id. */
   async coordinatorOf(key: string, keyType = 0): Promise<{ id: number; endpoint: Endpoint } | undefined> {
     const answer = await this.askAny(findCoordinatorApi, FIND_COORDINATOR_VERSION, { key, keyType });
     if (answer === undefined || answer.errorCode !== 0) return undefined;
@@ -186,7 +180,7 @@ export class ClientNetwork {
         validateOnly: false,
       };
       for (;;) {
-        // Kafka's controller is another broker than the one asked, Flotilla forwards: so each is asked in turn.
+        // Flotilla forwards to the controller but Kafka may not, so try each broker in turn.
         const answer = await this.askAny(createTopicsApi, CREATE_TOPICS_VERSION, request, 20_000);
         const code = answer?.topics[0]?.errorCode;
         if (code === 0 || code === 36) break;
@@ -204,7 +198,7 @@ export class ClientNetwork {
   }
 }
 
-/** A request that has to be answered within `timeoutMs`; else the connection is closed and the promise rejects. */
+/** On timeout, closes the connection and rejects. */
 export function requestWithin<A extends AnyApi>(
   connection: Connection,
   api: A,

@@ -1,4 +1,4 @@
-/** A consumer group without members on the bare protocol, used as a register: one writer that commits growing offsets, and readers. What it reads back has to be linearizable. */
+/** Uses a memberless group's committed offsets as a single-writer register, which must be linearizable. */
 
 import type { Connection } from '../../../src/client/connection.ts';
 import { offsetCommitApi } from '../../../src/kafka-protocol/messages/offset-commit.ts';
@@ -31,7 +31,7 @@ export class OffsetRegister {
     this.#process = options.recorder.newProcess();
   }
 
-  /** Commits one offset, once. */
+  /** Does not retry. */
   async commit(key: number, offset: number): Promise<void> {
     const { recorder, keys, group, requestTimeoutMs } = this.#options;
     const connection = await this.#coordinator();
@@ -70,7 +70,6 @@ export class OffsetRegister {
     }
   }
 
-  /** Reads the committed offset. */
   async read(key: number): Promise<void> {
     const { recorder, keys, group, requestTimeoutMs } = this.#options;
     const connection = await this.#coordinator();

@@ -1,11 +1,11 @@
 /**
- * What an error says about a request: certainly not done (`fail`), or unknown (`info`). Anything not known here is unknown. NOT_LEADER_OR_FOLLOWER is unknown (KAFKA-13574), NOT_COORDINATOR for the same
- * reason, and so is
- * OUT_OF_ORDER_SEQUENCE_NUMBER once an earlier attempt at the same batch may have succeeded; a client decides that by asking for every attempt.
+ * Classifies errors as definite (`fail`) or, by default, indeterminate (`info`). NOT_LEADER_OR_FOLLOWER and
+ * NOT_COORDINATOR are indeterminate (KAFKA-13574). So is OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier attempt may have
+ * succeeded, so clients must classify every attempt.
  */
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
 
-/** Codes by which a broker says that it refused before it appended anything. */
+/** The broker rejected the request before appending anything. */
 const CERTAINLY_NOT_DONE: ReadonlySet<number> = new Set([
   ErrorCode.CORRUPT_MESSAGE,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

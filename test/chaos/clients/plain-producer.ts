@@ -1,4 +1,4 @@
-/** A producer without sequence numbers on the bare protocol that sends each batch once: acks all, 1 or 0. What it sends can never be there twice. */
+/** A non-idempotent producer with acks all, 1 or 0. It never retries, so any duplicate is a violation. */
 
 import type { Connection } from '../../../src/client/connection.ts';
 import { produceApi } from '../../../src/kafka-protocol/messages/produce.ts';
@@ -31,7 +31,7 @@ export class PlainProducer {
     this.#process = options.recorder.newProcess();
   }
 
-  /** Sends one batch and records what came of it; never rejects. One at a time. */
+  /** Sends one batch and records the outcome. Never rejects. Calls must not overlap. */
   async send(values: readonly number[], recordBytes: number): Promise<void> {
     const { network, recorder, keys, key, acks, requestTimeoutMs } = this.#options;
     const { topic, partition } = keys.partitionOf(key);

@@ -1,4 +1,4 @@
-/** Readers on the bare protocol: a consumer that follows one partition from its beginning, a reader of ends, and the complete reading after everything was healed. */
+/** Protocol-level clients: a partition consumer, an end offset reader, and the final read after healing. */
 
 import type { Connection } from '../../../src/client/connection.ts';
 import { ErrorCode } from '../../../src/kafka-protocol/error-codes.ts';
@@ -27,7 +27,7 @@ export interface ReaderOptions {
   readonly requestTimeoutMs: number;
 }
 
-/** One connection to the leader of one partition, found again when it is lost. */
+/** A reconnecting connection to a partition's leader. */
 class LeaderConnection {
   readonly #options: ReaderOptions;
   readonly topic: string;
@@ -82,7 +82,7 @@ export class PartitionReader {
     options.recorder.client(this.#process, 'ok', 'assign', [key]);
   }
 
-  /** One fetch, recorded. False if it gave nothing because of an error. */
+  /** Records one fetch. Returns false on error. */
   async poll(maxWaitMs: number): Promise<boolean> {
     const { recorder, requestTimeoutMs } = this.#options;
     const connection = await this.#leader.get(500);
@@ -148,7 +148,7 @@ export class PartitionReader {
     this.#leader.close();
   }
 
-  /** Goes on where the log begins if that is behind the position: a consumer's `auto.offset.reset`. */
+  /** Skips ahead to the log start offset, like `auto.offset.reset`. */
   async #goToStart(): Promise<void> {
     const { recorder, requestTimeoutMs } = this.#options;
     const connection = await this.#leader.get(500);
@@ -161,7 +161,7 @@ export class PartitionReader {
       recorder.client(this.#process, 'invoke', 'assign', [this.#key]);
       recorder.client(this.#process, 'ok', 'assign', [this.#key]);
     } catch {
-      // The next poll fails again, and comes here again.
+      // The next poll fails and retries this.
       this.#leader.lose();
     }
   }
@@ -214,7 +214,6 @@ async function listOffset(
   return topics[0]!.partitions[0]!;
 }
 
-/** Asks leaders for the ends of partitions. */
 export class EndReader {
   readonly #options: ReaderOptions;
   readonly #leaders = new Map<number, LeaderConnection>();
@@ -225,7 +224,7 @@ export class EndReader {
     this.#process = options.recorder.newProcess();
   }
 
-  /** The end of a key's partition, recorded; undefined if it was not told. */
+  /** Fetches and records the end offset; undefined on error. */
   async read(key: number): Promise<number | undefined> {
     const { recorder, requestTimeoutMs } = this.#options;
     let leader = this.#leaders.get(key);
@@ -256,7 +255,7 @@ export class EndReader {
   }
 }
 
-/** Reads every key from its beginning to its end with a fresh client, and marks in the history which were read completely. Gives the keys that were not, within `timeoutMs`. */
+/** Reads every key in full and marks it in the history. Returns the keys that timed out. */
 export async function readEverything(options: ReaderOptions, timeoutMs: number): Promise<number[]> {
   const deadlineMs = performance.now() + timeoutMs;
   const unread: number[] = [];
@@ -270,7 +269,7 @@ export async function readEverything(options: ReaderOptions, timeoutMs: number):
     }
     const reader = new PartitionReader(options, key, { final: true });
     while (end !== undefined && reader.position < end && performance.now() < deadlineMs) await reader.poll(200);
-    // One more look: what the end did not tell must not be there.
+    // Poll once more, to catch records after the reported end offset.
     if (end !== undefined && reader.position >= end) await reader.poll(50);
     reader.close();
     if (end !== undefined && reader.position >= end) read.push(key);

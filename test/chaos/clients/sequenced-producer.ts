@@ -1,8 +1,8 @@
 /**
- * An idempotent producer of one partition on the bare protocol, with several requests in flight: the client that finds out whether sequence numbers survive changes of leader.
+ * A pipelining idempotent producer for one partition. It tests that sequence numbers survive leader changes.
  *
- * Its rules are those of Kafka's own clients: batches have consecutive sequences and stay in order; after any error everything unanswered is sent again in order on a new connection; the
- * window is at most the five batches that brokers remember. When a batch reaches its deadline all that is open ends as unknown and a new producer id is taken.
+ * Like Kafka's clients, it has at most five batches in flight, and after an error resends them in order on a new
+ * connection. When a batch times out, all open batches end as unknown and it gets a new producer id.
  */
 
 import type { Connection } from '../../../src/client/connection.ts';
@@ -41,7 +41,7 @@ interface Batch {
   readonly sequence: number;
   readonly deadlineMs: number;
   readonly settled: () => void;
-  /** An attempt had an outcome that leaves open whether it is in the log. */
+  /** An earlier attempt may have been stored. */
   isUnknown: boolean;
   attempts: number;
 }
@@ -76,7 +76,7 @@ export class SequencedProducer {
     return this.#open.length;
   }
 
-  /** Gets an identity if there is none; false if nobody gave one. Has to succeed before `submit`. */
+  /** Gets a producer id if needed. Must return true before `submit` is called. */
   async prepare(): Promise<boolean> {
     if (this.#identity !== undefined) return true;
     const answer = await this.#options.network.askAny(initProducerIdApi, INIT_PRODUCER_ID_VERSION, {
@@ -91,7 +91,7 @@ export class SequencedProducer {
     return true;
   }
 
-  /** Sends one batch; resolves when its outcome is recorded. At most `window` may be open, and `prepare` must have succeeded. */
+  /** Resolves when the batch's outcome is recorded. Needs `prepare`, and at most `window` batches may be open. */
   submit(values: readonly number[], recordBytes: number): Promise<void> {
     const { recorder, key, deadlineMs } = this.#options;
     const process = this.#idleProcesses.pop() ?? recorder.newProcess();
@@ -120,7 +120,7 @@ export class SequencedProducer {
     this.#disconnect();
   }
 
-  /** Keeps a connection to the leader while anything is open, and gives up what is too old. */
+  /** Stays connected to the leader while batches are open, and expires old ones. */
   async #run(): Promise<void> {
     this.#isRunning = true;
     const { network, requestTimeoutMs } = this.#options;
@@ -224,7 +224,7 @@ export class SequencedProducer {
       return;
     }
     if (outcomeOfCode(code) === 'info') batch.isUnknown = true;
-    // Batches behind one that was refused are refused too; what counts is the oldest.
+    // Batches after a rejected one are rejected too, so only the oldest matters.
     if (batch !== this.#open[0]) return;
     if (isWorthAnotherTry(code)) {
       this.#options.network.forgetLeader(this.#topic, this.#partition);
@@ -235,7 +235,7 @@ export class SequencedProducer {
     this.#giveUp(nameOfCode(code), isSequence ? [CheckedError.outOfOrderAtHead, this.#options.key, code] : undefined);
   }
 
-  /** Ends all that is open, and this producer id with it: what was never sent certainly failed, the rest is unknown. */
+  /** Abandons the producer id. Unsent batches fail, and sent ones end as unknown. */
   #giveUp(reason: string, headError?: readonly (string | number)[]): void {
     const open = this.#open;
     this.#open = [];

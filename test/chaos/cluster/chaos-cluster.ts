@@ -1,6 +1,6 @@
 /**
- * The brokers of a run: started, restarted and stopped by cluster.sh, as a user does it; killed and paused by signals to their processes, because a fault has to hit at its moment. Puts the
- * shim into them and proxies between them where a scenario asks for it.
+ * The brokers of a run, optionally with the shim and proxies. cluster.sh starts and stops them. Kills and pauses use
+ * signals directly, for exact timing.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
@@ -18,20 +18,20 @@ const COMMAND_TIMEOUT_MS = 180_000;
 const RAFT_PORT_OFFSET = 100;
 const HTTP_PORT_OFFSET = 200;
 const END_TIMEOUT_MS = 5_000;
-/** Of a process that must not start, on a machine that is busy. */
+/** How long a process that must refuse to start may take on a busy machine. */
 const REFUSAL_TIMEOUT_MS = 30_000;
 
 export interface ChaosClusterOptions {
   readonly directory: string;
-  /** Control pages and journals; on a memory file system, so that keeping the journal is fast. */
+  /** Control pages and journals. On tmpfs, for speed. */
   readonly chaosDirectory: string;
   readonly port: number;
   readonly nodes: number;
   readonly properties: Readonly<Record<string, string>>;
   readonly seed: number;
-  /** Library to preload; undefined: without. */
+  /** The library to preload, if any. */
   readonly shim: string | undefined;
-  /** Keep the journal from which a loss of power is made. */
+  /** Keeps the undo journal for simulating power loss. */
   readonly journal: boolean;
   /** Proxies on the links between brokers; needs the shim. */
   readonly brokerLinks: boolean;
@@ -40,7 +40,7 @@ export interface ChaosClusterOptions {
   readonly heapMegabytes?: number;
   /** cluster.sh. */
   readonly program: string;
-  /** Program that carries packets between brokers; needs the shim and a network of the run's own. */
+  /** The packet forwarder. Needs the shim and a network namespace. */
   readonly cable?: string;
 }
 
@@ -56,9 +56,9 @@ export interface ScrubbedReplica {
   readonly name: string;
   readonly broker: number;
   readonly state: string;
-  /** Damaged places. */
+  /** Corrupt ranges. */
   readonly found: number;
-  /** Ranges that replicas hold differently. */
+  /** Ranges that differ between replicas. */
   readonly mismatches: number;
   readonly repaired: number;
 }
@@ -72,9 +72,9 @@ export class ChaosCluster {
   readonly #closers: (() => void)[] = [];
   readonly #afterStop: (() => void)[] = [];
   #cable: Cable | undefined;
-  /** Processes that were ended on purpose; any other that is gone ended by itself. */
+  /** Brokers that were stopped on purpose. Any other exit is a crash. */
   readonly #expectedDead = new Set<number>();
-  /** How often each broker had killed itself by order of its shim when it was started last. */
+  /** Each broker's count of shim-injected crashes at its last start. */
   readonly #deathsAtStart = new Map<number, number>();
 
   private constructor(options: ChaosClusterOptions) {
@@ -126,14 +126,14 @@ export class ChaosCluster {
     return join(this.options.directory, `broker-${id}`, 'broker.log');
   }
 
-  /** Makes the cluster; returns when all brokers serve. */
+  /** Resolves when all brokers are serving. */
   async start(): Promise<void> {
     const { nodes, properties } = this.options;
     const pairs = Object.entries(properties).map(([key, value]) => `${key}=${value}`);
     await this.#command('start', '--no-console', '--nodes', `${nodes}`, ...pairs);
   }
 
-  /** Starts one broker again, in the control group of `processesFile` if given; returns when it serves, or where there is no quorum, when it accepts connections. */
+  /** Resolves when the broker is serving or, without a quorum, listening. `processesFile` selects a cgroup. */
   async restart(id: number, processesFile?: string): Promise<void> {
     this.#deathsAtStart.set(id, this.#deathsByOrder(id));
     this.#expectedDead.add(id);
@@ -141,7 +141,10 @@ export class ChaosCluster {
     this.#expectedDead.delete(id);
   }
 
-  /** Starts a broker that runs a second time, in a network of its own, as another container with the same volume does. Resolves to what it says when it ends; rejects if it does not. */
+  /**
+   * Starts a second process on a broker's data in a new network namespace, like a container that shares the volume.
+   * Resolves to its output, or rejects if it does not exit.
+   */
   startTwice(id: number): Promise<string> {
     const { directory, program } = this.options;
     const command = join(dirname(program), 'dist', 'src', 'flotilla-broker.cjs');
@@ -159,22 +162,21 @@ export class ChaosCluster {
     });
   }
 
-  /** From now on it may end by itself. */
+  /** Allows the broker to exit. */
   mayEnd(id: number): void {
     this.#expectedDead.add(id);
   }
 
-  /** It was expected to end and did not, or runs again: from now on it must not end. */
+  /** Undoes {@link mayEnd}. */
   revive(id: number): void {
     this.#expectedDead.delete(id);
   }
 
-  /** Runs `act` when all brokers have stopped at the end, before their files are looked at. */
+  /** Runs `act` after the final stop, before the replicas are compared. */
   onStop(act: () => void): void {
     this.#afterStop.push(act);
   }
 
-  /** Runs `close` when the cluster is deleted. */
   onDestroy(close: () => void): void {
     this.#closers.push(close);
   }
@@ -206,12 +208,12 @@ export class ChaosCluster {
     for (const id of ids) await this.awaitEnd(id);
   }
 
-  /** Waits for a broker that is going to end by itself. Throws if it does not. */
+  /** Waits for an expected exit. Throws on timeout. */
   async awaitEnd(id: number, timeoutMs = END_TIMEOUT_MS): Promise<void> {
     this.#expectedDead.add(id);
     const deadlineMs = performance.now() + timeoutMs;
     while (this.pid(id) !== undefined) {
-      if (performance.now() > deadlineMs) throw new Error(`Broker ${id} still runs`);
+      if (performance.now() > deadlineMs) throw new Error(`Broker ${id} is still running`);
       await pause(5);
     }
   }
@@ -243,18 +245,17 @@ export class ChaosCluster {
     }
   }
 
-  /** Brokers that run. */
   get alive(): number[] {
     return this.ids.filter((id) => this.pid(id) !== undefined);
   }
 
-  /** Brokers that ended although nobody ended them. */
+  /** Brokers that exited unexpectedly. */
   get diedUnasked(): number[] {
     return this.ids.filter(
       (id) =>
         this.pid(id) === undefined &&
         !this.#expectedDead.has(id) &&
-        // It may have reached the point at which it was to die after its start was reported.
+        // An injected crash may happen after the start was reported.
         this.#deathsByOrder(id) === (this.#deathsAtStart.get(id) ?? 0),
     );
   }
@@ -267,9 +268,9 @@ export class ChaosCluster {
     return JSON.parse(await this.#command('status', '--json')) as BrokerFacts[];
   }
 
-  /** Has all partition files read and compared; what was found is repaired. */
+  /** Verifies, compares and repairs all segment files. */
   async scrub(): Promise<ScrubbedReplica[]> {
-    // It ends with an error code if it found anything.
+    // The exit code is nonzero if it found corruption.
     return JSON.parse(await this.#run(['scrub', '--json'], { mayFail: true })) as ScrubbedReplica[];
   }
 
@@ -290,9 +291,9 @@ export class ChaosCluster {
     return (await this.http(id, '/readyz'))?.status === 200;
   }
 
-  /** Takes from a dead broker's disk what it had not flushed. */
+  /** Discards a dead broker's unflushed writes. */
   losePower(id: number, tear?: SeededRandom): PowerLossReport {
-    if (this.pid(id) !== undefined) throw new Error(`Broker ${id} runs and can not lose power`);
+    if (this.pid(id) !== undefined) throw new Error(`Broker ${id} must be killed before it can lose power`);
     return losePower({
       journal: join(this.options.chaosDirectory, `broker-${id}.journal`),
       directory: this.dataDirectory(id),
@@ -348,7 +349,7 @@ export class ChaosCluster {
     for (const link of [...this.#brokerLinks.values(), ...this.#clientLinks.values()]) link.heal();
   }
 
-  /** Ends every fault and starts what is dead; returns when all serve. */
+  /** Clears all faults and restarts dead brokers. Resolves when all are serving. */
   async heal(): Promise<void> {
     this.healLinks();
     for (const control of this.controls.values()) control.heal();
@@ -444,7 +445,7 @@ export function processState(pid: number): string | undefined {
     const text = readFileSync(path, 'utf8');
     return text.slice(text.lastIndexOf(')') + 2)[0];
   } catch {
-    // It ended between the two looks.
+    // The process has just exited.
     return undefined;
   }
 }

@@ -1,7 +1,7 @@
 /*
- * Carries the packets between brokers: a TUN device in the network namespace of the run. Broker F reaches broker T at 10.66.F.T; a packet to that address comes back into the machine with its two
- * addresses exchanged, so that it reaches T as if another machine had sent it, and T's answers go the same way. On the way packets are lost, doubled, delayed each by its own time (so that they
- * overtake each other) and changed, as the page that is shared with the harness says (layout in cable.ts); counters in it prove what took effect.
+ * Forwards packets between brokers through a TUN device in the run's network namespace. Broker F reaches broker T at
+ * 10.66.F.T. Each packet is reinjected with its addresses swapped, so it seems to come from another machine. A page
+ * shared with the harness (see cable.ts) configures and counts loss, duplication, corruption and per-packet delay.
  *
  * cable CONTROL DEVICE; prints "ready".
  */
@@ -25,7 +25,7 @@
 #define BROKERS_MAX 16
 #define WAITING_MAX 8192
 #define PACKET_BYTES_MAX 2048
-/* Listening ports are below what the kernel gives to connecting sockets. */
+/* Listening ports are below the ephemeral range. */
 #define EPHEMERAL_PORT_MIN 32768
 
 struct link {
@@ -86,7 +86,7 @@ static void take(uint8_t *bytes, int length) {
   if (hits(link->duplicate)) { link->duplicated++; enqueue(link, bytes, length); }
 }
 
-/* Writes what is due, in the order in which it is due; gives the time until the next. */
+/* Writes the due packets in order. Returns the time until the next. */
 static int flush(int device) {
   for (;;) {
     int first = -1;

@@ -1,4 +1,4 @@
-/** The program that carries packets between brokers (cable.c), and the page through which it is steered: links[from][to] of ten 64-bit words each. */
+/** Controls the packet forwarder (cable.c) through a shared page: links[from][to], ten 64-bit words each. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 
@@ -16,7 +16,7 @@ export interface PacketRule {
   readonly duplicate?: number;
   readonly corrupt?: number;
   readonly delayMs?: number;
-  /** Each packet gets its own share of it, so that packets overtake each other. */
+  /** Drawn per packet, which reorders packets. */
   readonly jitterMs?: number;
 }
 export type PacketCounters = Record<keyof typeof COUNTERS, number>;
@@ -30,7 +30,7 @@ export class Cable {
     this.#process = process;
   }
 
-  /** Throws if the device can not be made. */
+  /** Throws if the TUN device cannot be created. */
   static async open(program: string, controlPath: string): Promise<Cable> {
     const file = openSync(controlPath, 'w+');
     const bytes = BROKERS_MAX * BROKERS_MAX * WORDS_PER_LINK * WORD_BYTES;

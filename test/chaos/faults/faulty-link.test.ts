@@ -47,7 +47,7 @@ describe('FaultyLink', () => {
     await until(() => received === 'ping' && answered === 'pong');
   });
 
-  it('holds one direction while the other passes, and gives what it held when it heals', async () => {
+  it('holds one direction only, and delivers the held data after healing', async () => {
     link.setRules({ up: { held: true } });
     client.write('ping');
     accepted[0]!.write('pong');
@@ -75,7 +75,7 @@ describe('FaultyLink', () => {
     expect(link.counters.corruptedChunks).toBe(1);
   });
 
-  it('resets what is open and refuses what comes', async () => {
+  it('resets open connections and refuses new ones', async () => {
     let closed = false;
     client.on('close', () => {
       closed = true;

@@ -1,6 +1,6 @@
 /**
- * A TCP proxy for one link, one-way faults included: delays, holds, corrupts and resets what passes. What is held is passed on after healing, as TCP would after a partition; connections made
- * meanwhile are accepted and get nothing. Counts what took effect.
+ * A TCP proxy that delays, holds, corrupts and resets traffic per direction, and counts the effects. Held data is
+ * delivered after healing, as TCP would after a partition. New connections are accepted meanwhile, and held too.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -24,7 +24,7 @@ export interface LinkCounters {
 }
 
 const NO_RULE: LinkRule = {};
-/** Above this a direction is not read any more, as a full window would have it. */
+/** Reading pauses above this, like a full TCP window. */
 const QUEUE_BYTES_MAX = 1 << 20;
 
 class Direction {
@@ -43,7 +43,7 @@ class Direction {
     this.#to = to;
     from.on('data', (chunk) => this.#take(chunk as Buffer));
     from.on('end', () => {
-      // While held the end is not seen by the other side either; the sockets end with the link's healing or reset.
+      // A held link hides the FIN too. Healing or a reset closes the sockets.
       if (this.#link.rule(this.#side).held !== true) to.end();
     });
     to.on('drain', () => this.pump());
@@ -130,7 +130,7 @@ export class FaultyLink {
     return this.#connections.size;
   }
 
-  /** `up` is from whoever connects to the target, `down` the way back. */
+  /** `up` is toward the target. */
   rule(side: 'up' | 'down'): LinkRule {
     return this.#rules[side];
   }
@@ -140,7 +140,7 @@ export class FaultyLink {
     this.#pump();
   }
 
-  /** Ends all connections as if the peer's machine had said that it does not know them. */
+  /** Resets all connections with TCP RST. */
   reset(): void {
     for (const { near, far, directions } of this.#connections) {
       this.counters.resets += 1;

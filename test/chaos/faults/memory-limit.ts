@@ -1,4 +1,4 @@
-/** Limits the memory of a process by a control group, of the first or the second version; counts what the limit did to it. */
+/** Limits a process's memory with a cgroup (v1 or v2), and counts the effects. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -41,7 +41,7 @@ export function findMemoryLimits(): { version: Version } | { missing: string } {
     mkdirSync(directory);
     const canLimit = existsSync(join(directory, version.limit));
     rmdirSync(directory);
-    return canLimit ? { version } : { missing: 'The control group for memory is not given to this user' };
+    return canLimit ? { version } : { missing: 'The memory cgroup is not delegated to this user' };
   } catch (error) {
     return { missing: (error as Error).message };
   }
@@ -51,7 +51,7 @@ export class MemoryLimit {
   readonly #version: Version;
   readonly #directory: string;
 
-  /** Makes a group without a limit. `name` is unique on the machine. Throws if that can not be done. */
+  /** Creates an unlimited cgroup. `name` must be unique on the machine. */
   constructor(name: string) {
     const found = findMemoryLimits();
     if ('missing' in found) throw new Error(found.missing);
@@ -60,7 +60,7 @@ export class MemoryLimit {
     mkdirSync(this.#directory, { recursive: true });
   }
 
-  /** A process that writes its id here is in the group, with all that it starts. */
+  /** A process joins the cgroup, with its future children, by writing its pid here. */
   get processesFile(): string {
     return join(this.#directory, 'cgroup.procs');
   }
@@ -73,7 +73,7 @@ export class MemoryLimit {
     return this.#version.hits(this.#directory);
   }
 
-  /** Undefined: without a limit. False if the kernel refuses it because so much is in use and can not be taken away. */
+  /** Undefined removes the limit. Returns false if the kernel cannot reclaim enough memory. */
   set(bytes: number | undefined): boolean {
     try {
       writeFileSync(
@@ -82,7 +82,7 @@ export class MemoryLimit {
       );
       return true;
     } catch {
-      // EBUSY: nothing more can be taken from it.
+      // EBUSY: nothing more can be reclaimed.
       return false;
     }
   }
@@ -92,14 +92,14 @@ export class MemoryLimit {
     try {
       rmdirSync(this.#directory);
     } catch {
-      // A process that is still ending keeps it for a moment; an empty group costs nothing.
+      // An exiting process may still hold the cgroup. Leaking an empty one is harmless.
     }
   }
 }
 
 export interface MemoryFacts {
   readonly residentBytes: number;
-  /** Not backed by files, so it can not be taken away without swap. */
+  /** Cannot be reclaimed without swap. */
   readonly anonymousBytes: number;
   readonly majorFaults: number;
 }

@@ -8,7 +8,7 @@ import { compileShim, shimEnvironment } from './compile.ts';
 import { losePower } from './power-loss.ts';
 import { ShimControl } from './shim-control.ts';
 
-/** Commands of a pretended broker: what it does with its files, through the same calls of Node that the broker uses. */
+/** A fake broker that runs scripted file operations through the same Node calls as the real one. */
 const PRETENDER = `
 import fs from 'node:fs';
 const [data, script] = [process.argv[2], JSON.parse(process.argv[3])];
@@ -87,7 +87,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
     expect(content('a')).toBe('AAAA');
   });
 
-  it('takes a write to a file that is written through for a write and a flush, either of which can fail', () => {
+  it('treats an O_DSYNC write as a write and a flush, either of which can fail', () => {
     run(['openWrittenThrough', 'a'], ['write', 'a', 'AAAA', 0], ['syncDirectory', '']);
     expect([control.count('writes'), control.count('syncs')]).toEqual([1, 2]);
     expect(lose().writesLost).toBe(0);
@@ -104,7 +104,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
     expect(content('a')).toBeUndefined();
   });
 
-  it('takes back renamings and removals that were not flushed', () => {
+  it('undoes unflushed renames and removals', () => {
     run(
       ['write', 'a', 'A', 0],
       ['write', 'b', 'B', 0],
@@ -134,7 +134,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
     expect(content('a')).toBe('AAAABB');
   });
 
-  it('remembers over a restart of the process what is still unflushed', () => {
+  it('tracks unflushed writes across a restart', () => {
     run(['write', 'a', 'AAAA', 0], ['syncDirectory', ''], ['sync', 'a'], ['write', 'a', 'b', 0]);
     run(['write', 'a', 'c', 1]);
     expect(content('a')).toBe('bcAA');
@@ -142,7 +142,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
     expect(content('a')).toBe('AAAA');
   });
 
-  it('takes back nothing that a later life flushed over a write in whose middle the process died', () => {
+  it('keeps data that was flushed over an interrupted write after a restart', () => {
     run(['write', 'a', 'A'.repeat(8192), 0], ['syncDirectory', ''], ['sync', 'a']);
     control.set('dieInWrite', 1);
     run(['write', 'a', 'b'.repeat(8192), 0]);
@@ -152,7 +152,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('losePower()', () => {
     expect(content('a')).toBe('C'.repeat(8192));
   });
 
-  it('tears a write at the grain of sectors', () => {
+  it('tears a write at sector boundaries', () => {
     const flushed = 'A'.repeat(8192);
     const states = new Set<string>();
     for (let seed = 1; seed <= 4; seed++) {
@@ -179,7 +179,7 @@ describe.skipIf('missing' in compileShim(tmpdir()))('the shim', () => {
     ]);
   });
 
-  it('kills the process at a flush, before or behind it', () => {
+  it('kills the process before or after a flush', () => {
     control.set('dieBeforeSync', 2);
     run(['write', 'a', 'A', 0], ['syncDirectory', ''], ['write', 'a', 'B', 1], ['sync', 'a'], ['write', 'a', 'C', 2]);
     expect(content('a')).toBe('AB');

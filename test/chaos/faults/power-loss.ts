@@ -1,8 +1,8 @@
 /**
- * What a loss of power does to a directory, from the journal that the shim kept: takes back, in reverse order, every write that was not followed by a flush of its file and every change of
- * names that was not followed by a flush of its directory. The process has to be dead.
+ * Simulates power loss from the shim's journal. Undoes, newest first, every write whose file was not flushed and every
+ * name change whose directory was not. The process must be dead.
  *
- * `tear` keeps some of it: each 512-byte sector of an unflushed write survives or not, as a seed decides. That is what disks do.
+ * With `tear`, each 512-byte sector of an unflushed write survives at random, as on a real disk.
  */
 import {
   closeSync,
@@ -26,7 +26,7 @@ import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 const HEADER_BYTES = 48;
 const SECTOR_BYTES = 512;
-/** Names that the report tells. */
+/** Names listed in the report. */
 const NAMES_MAX = 5;
 const Type = {
   fileSeen: 1,
@@ -54,14 +54,14 @@ interface JournalRecord {
   readonly textBytes: number;
 }
 
-/** What was taken back: the proof that something was lost. */
+/** Evidence that data was lost. */
 export interface PowerLossReport {
   readonly writesLost: number;
   readonly bytesLost: number;
   readonly namesLost: number;
-  /** The names taken back, relative to the directory; the first few. */
+  /** The first few undone names, relative to the directory. */
   readonly names: readonly string[];
-  /** Of the writes lost: those of which some sectors were kept. */
+  /** Lost writes that kept some sectors. */
   readonly writesTorn: number;
 }
 
@@ -107,7 +107,7 @@ function readJournal(file: number): JournalRecord[] {
   for (let at = 0; at + HEADER_BYTES <= size; ) {
     readSync(file, header, 0, HEADER_BYTES, at);
     const textBytes = header.readUInt32LE(4);
-    // The process may have been killed while it wrote the last record; what that announces had not begun.
+    // A kill can truncate the last record. Its operation had not started.
     if (at + HEADER_BYTES + textBytes > size) break;
     const word = (i: number): number => Number(header.readBigUInt64LE(8 * i));
     records.push({
@@ -137,7 +137,7 @@ function unflushed(file: number, records: readonly JournalRecord[]): { data: Jou
     if (record.type === Type.write || record.type === Type.truncate) underWay.set(record.event, record.inode);
     else if (record.type === Type.done) underWay.delete(record.offset);
     else if (record.type === Type.fileSeen) {
-      // A write in whose middle a process died has ended when its next life opens the file: a flush of that life covers what is left of it.
+      // An interrupted write counts as done when the restarted process opens the file, so later flushes cover it.
       for (const [event, inode] of underWay) {
         if (inode !== record.inode) continue;
         done.set(event, record.event);

@@ -1,4 +1,4 @@
-/** The page through which the harness steers the shim in one broker, and reads what took effect. The layout is `struct control` in shim.c: 64-bit words. */
+/** Controls one broker's shim through a shared page of 64-bit words: `struct control` in shim.c. */
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 
 const PAGE_BYTES = 4096;
@@ -9,7 +9,7 @@ const HOSTS_AT = PORTS_AT + PORTS_MAX;
 const POINT_PATH_AT = HOSTS_AT + PORTS_MAX;
 const POINT_PATH_BYTES = 256;
 
-/** What can be set. Counts of failures go down as they happen; countdowns act when they reach zero. */
+/** Failure counts decrease with each failure. Countdowns fire at zero. */
 const SETTINGS = {
   syncFailures: 0,
   writeFailures: 1,
@@ -27,14 +27,14 @@ const SETTINGS = {
   pointOperation: 14,
   pointCountdown: 15,
 } as const;
-/** What stays when a broker is healed. */
+/** Settings that survive healing. */
 const LASTING: ReadonlySet<string> = new Set(['journal', 'bindAny']);
 
 /** `enum OP_...` of shim.c. */
 const OPERATIONS = { create: 1, rename: 2, unlink: 3, mkdir: 4, rmdir: 5, sync: 6, write: 7, truncate: 8 } as const;
 const AFTER = 100;
 
-/** A place in the broker's life at which it dies: right before or right after it does something to a file or directory whose path contains `path`. */
+/** A crash point: just before or after an operation on a path that contains `path`. */
 export interface NamedPoint {
   readonly name: string;
   readonly when: 'before' | 'after';
@@ -43,7 +43,7 @@ export interface NamedPoint {
 }
 export type ShimSetting = keyof typeof SETTINGS;
 
-/** What is counted, over all lives of the broker. */
+/** Counters survive broker restarts. */
 const COUNTERS = {
   syncs: 16,
   syncsFailed: 17,
@@ -62,7 +62,6 @@ export type ShimCounter = keyof typeof COUNTERS;
 export class ShimControl {
   readonly #file: number;
 
-  /** Makes the page, with nothing set. */
   constructor(path: string) {
     this.#file = openSync(path, 'w+');
     writeSync(this.#file, Buffer.alloc(PAGE_BYTES), 0, PAGE_BYTES, 0);

@@ -1,10 +1,11 @@
 /*
- * Preloaded into broker processes: makes the disk, the wall clock and the links between brokers fail on demand. Everything is steered through one shared page per broker
- * (CHAOS_DIR/broker-N.control, layout in shim-control.ts); counters in it prove what took effect. Processes other than brokers are left alone.
+ * Preloaded into brokers to inject disk, clock and link faults. Other processes are unaffected. Settings and counters
+ * are in one shared page per broker (CHAOS_DIR/broker-N.control, see shim-control.ts).
  *
- * Power loss: a journal (CHAOS_DIR/broker-N.journal) keeps what each write, truncation, creation, renaming and removal under the broker's data directory replaced, and what was flushed: data
- * by fsync or fdatasync of the file, names by fsync of the directory. After the process is killed the harness takes back everything that was not flushed (power-loss.ts). O_DIRECT makes no
- * difference: without a flush the device's own cache may lose it. A write to a file that was opened with O_DSYNC is done as the two that it stands for, so that each can fail.
+ * For power loss, an undo journal (CHAOS_DIR/broker-N.journal) records every change in the data directory, and every
+ * flush: fsync or fdatasync of a file for data, fsync of a directory for names. After a kill, power-loss.ts undoes the
+ * unflushed changes. That includes O_DIRECT writes, which the device's cache can lose. An O_DSYNC write is split into a
+ * write and a flush, so that either can fail.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -35,8 +36,8 @@
 #define PAGE_BYTES 4096
 
 struct control {
-  _Atomic int64_t sync_failures;   /* so many flushes fail with EIO */
-  _Atomic int64_t write_failures;  /* so many writes fail with EIO */
+  _Atomic int64_t sync_failures;   /* this many flushes fail with EIO */
+  _Atomic int64_t write_failures;  /* this many writes fail with EIO */
   _Atomic int64_t disk_full;       /* nonzero: writes fail with ENOSPC */
   _Atomic int64_t sync_delay_us;
   _Atomic int64_t write_delay_us;
@@ -46,16 +47,16 @@ struct control {
   _Atomic int64_t die_before_sync; /* countdown; at 1 the process kills itself */
   _Atomic int64_t die_after_sync;
   _Atomic int64_t die_in_write;    /* at 1: half of the sectors are written, then it kills itself */
-  _Atomic int64_t events;          /* order of everything in the journal, over all lives of the broker */
-  _Atomic int64_t free_bytes;      /* nonzero: what the file system says that it has left */
+  _Atomic int64_t events;          /* journal sequence number, kept across restarts */
+  _Atomic int64_t free_bytes;      /* nonzero: the free space to report */
   _Atomic int64_t bind_any;        /* the port that listens on all addresses, so that packets from the cable reach it */
-  _Atomic int64_t point_operation; /* nonzero: the named point at which it dies: what is done (OP_...), 100 more: after it */
-  _Atomic int64_t point_countdown; /* at how many of them it dies */
+  _Atomic int64_t point_operation; /* nonzero: crash before this OP_..., or after it if 100 is added */
+  _Atomic int64_t point_countdown; /* matching operations until the crash */
   _Atomic int64_t syncs, syncs_failed, writes, writes_failed, writes_full, delayed, stalled, clock_reads, connects, deaths;
   _Atomic int64_t looks_at_space;
   _Atomic int64_t reserved2[5];
-  _Atomic int64_t ports[PORTS_MAX]; /* port << 32 | where it goes */
-  _Atomic int64_t hosts[PORTS_MAX]; /* the address where it goes, as a number; 0: the same */
+  _Atomic int64_t ports[PORTS_MAX]; /* port << 32 | target port */
+  _Atomic int64_t hosts[PORTS_MAX]; /* target address; 0: unchanged */
   char point_path[256];             /* a part of the path of the named point */
 };
 
@@ -65,7 +66,7 @@ enum { FILE_SEEN = 1, WRITE = 2, DONE = 3, SYNC = 4, CREATE = 5, RENAME = 6, UNL
 
 struct record {
   uint32_t type;
-  uint32_t text_bytes; /* of what follows */
+  uint32_t text_bytes; /* payload length */
   uint64_t event;
   uint64_t inode;
   uint64_t offset;     /* WRITE, TRUNCATE: position; DONE: event of the write; SYNC, DIRSYNC: first event that is not covered */
@@ -121,7 +122,7 @@ static int is_ours(const char *path) {
   return control && !strncmp(path, root, root_length) && (path[root_length] == '/' || !path[root_length]);
 }
 
-/* The name of the data directory itself belongs to whoever set the broker up. */
+/* Excludes the data directory's own entry, which the operator creates. */
 static int is_below(const char *path) { return is_ours(path) && path[root_length] == '/' && path[root_length + 1]; }
 
 static void die(void) {
@@ -166,7 +167,7 @@ static void delay(int64_t us) {
   nanosleep(&span, NULL);
 }
 
-/* Appends to the journal; gives the event's number. `text` and `second` go behind each other, `second` with its zero. */
+/* Journals `text`, then `second` with its NUL. Returns the event number. */
 static uint64_t note(struct record r, const void *text, size_t text_bytes, const char *second) {
   size_t second_bytes = second ? strlen(second) + 1 : 0;
   r.text_bytes = text_bytes + second_bytes;
@@ -190,7 +191,7 @@ static void track(int fd, const char *path, int flags, int existed) {
   }
 }
 
-/* libuv closes by a system call of its own, so that a descriptor may be another file or a socket by now. */
+/* libuv closes with a raw system call, so the descriptor may have been reused. */
 static struct tracked *tracked_of(int fd) {
   if (!control || fd < 0 || fd >= FDS_MAX || !tracked[fd].inode) return NULL;
   struct stat info;
@@ -200,7 +201,7 @@ static struct tracked *tracked_of(int fd) {
   return NULL;
 }
 
-/* What `length` bytes at `offset` replace goes into the journal; gives the event, to be noted as done. */
+/* Journals the bytes about to be overwritten. Returns the event, which the caller marks as done. */
 static uint64_t note_old(uint32_t type, int fd, struct tracked *file, uint64_t offset, uint64_t length) {
   struct stat info;
   if (fstat(fd, &info)) abort();
@@ -245,7 +246,7 @@ static ssize_t tracked_write(int fd, struct tracked *file, const struct iovec *p
     size_t half = length / 2 / 512 * 512;
     for (int i = 0; i < count && half > 0; i++) {
       size_t part = parts[i].iov_len < half ? parts[i].iov_len : half;
-      /* An O_DIRECT file takes no half block; then nothing of it is written. */
+      /* O_DIRECT rejects a partial block, in which case nothing is written. */
       if (syscall(SYS_pwrite64, fd, parts[i].iov_base, part, offset) < 0) break;
       offset += part;
       half -= part;
@@ -350,7 +351,7 @@ int fdatasync(int fd) { return flush(fd, REAL(fdatasync)); }
 OPEN(open)
 OPEN(open64)
 
-/* Keeps what `path` names alive under another name; gives that name, or "" if there is nothing. */
+/* Preserves the file under another name and returns it, or "" if there is no file. */
 static void back_up(const char *path, char *name) {
   name[0] = 0;
   if (access(path, F_OK)) return;

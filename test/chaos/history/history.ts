@@ -1,9 +1,9 @@
 /**
- * The history of a run: what clients asked, what they were told, and what was done to the brokers; nothing is judged here.
+ * The history of a run: client requests, responses and faults, as JSONL.
  *
- * One event a line (JSONL). `time` is nanoseconds of the harness' one monotonic clock since the run began, `index` is dense. A process is logically single-threaded: each `invoke` is followed
- * by exactly one completion of the same process: `ok` (it happened), `fail` (it certainly did not), `info` (unknown). After `info` a process is never used again: its operation may take
- * effect at any later time.
+ * `time` is monotonic nanoseconds since the run began, and `index` is dense. A process is sequential: each `invoke` is
+ * followed by one `ok` (it happened), `fail` (it did not) or `info` (unknown). After `info` the process is retired,
+ * because its operation may take effect at any later time.
  */
 import type { TextRecord } from '../../../scripts/bench/committed-records.ts';
 import type { Operation } from './operation.ts';
@@ -18,7 +18,7 @@ export type SendMop = readonly ['send', key: number, value: number | Placed];
 export type PollMop = readonly ['poll'] | readonly ['poll', Polled];
 
 export interface Transaction {
-  /** It moves the position of this group from `input` to the next one. */
+  /** The transaction advances this group's committed offset from `input` by one. */
   readonly group: string;
   readonly input: number;
   /** All were acknowledged. */
@@ -44,11 +44,10 @@ export interface OperationValues {
   poll: readonly PollMop[];
   /** Takes over keys and forgets its positions. */
   assign: readonly number[];
-  /** Stores positions of a group. */
   commit: { readonly group: string; readonly offsets: OffsetsByKey };
-  /** Reads the stored positions of a group; −1: none. */
+  /** Reads a group's committed offsets; −1 if none. */
   committed: { readonly group: string; readonly offsets: OffsetsByKey };
-  /** Asks the leaders for the ends of keys. */
+  /** Reads end offsets. */
   'list-offsets': OffsetsByKey;
   /** Deletes all records below these offsets; completed with the new starts of the logs. */
   'delete-records': OffsetsByKey;
@@ -73,15 +72,14 @@ export interface Attributes {
   /** Partitions are unknown, so records have the first key of their topic. This maps it to the partition count. */
   readonly keyless?: Readonly<Record<number, number>>;
   readonly acks?: number;
-  /** Producer identity and number of the batch in it: a later number is appended only if all before it were, and behind them. */
+  /** A batch may be appended only after all of its producer's lower-numbered batches. */
   readonly sequence?: readonly [producer: string, number: number];
   /** High watermarks that came with a poll. */
   readonly highWatermarks?: OffsetsByKey;
-  /** From where on a client asked for what it polled that does not only go forward: kafkajs may fetch the same records twice at a time, and keeps answers over a rebalance. */
+  /** Fetch offsets, for clients that can go back: kafkajs may fetch twice, and buffers across rebalances. */
   readonly asked?: OffsetsByKey;
-  /** Group in whose name is assigned or polled. */
   readonly group?: string;
-  /** Part of the reading of everything at the end. */
+  /** Part of the final read. */
   readonly final?: true;
   /** Keys whose positions changed by a rebalance during the operation. */
   readonly rebalanced?: readonly number[];
@@ -110,7 +108,7 @@ export type HistoryEvent = ClientEvent | NemesisEvent;
 
 /** Names that the checker understands in nemesis events. */
 export const Mark = {
-  /** No majority of the brokers can take part from here on: what is sent after this and answered before `quorumBack` can not have been replicated. */
+  /** A send that starts after this and ends before `quorumBack` cannot have been replicated. */
   quorumLost: 'quorum-lost',
   /** From here on a majority may take part again. */
   quorumBack: 'quorum-back',
@@ -119,15 +117,15 @@ export const Mark = {
   faultEnds: 'fault-ends',
   /** Value: keys that were read from their beginning to their end after everything was healed. */
   finalReads: 'final-reads',
-  /** Value: by group, the position that transactions had committed after everything was healed. */
+  /** Value: each group's transactionally committed offset after healing. */
   finalPositions: 'final-positions',
   /** Value: by partition, the values of kafkajs's transactions that a read_committed consumer got in the end. */
   committedValues: 'committed-values',
-  /** What the table of an exported topic has after everything was healed; value: its rows by key, as those of a poll. */
+  /** Value: the exported table's rows after healing, by key, as in a poll. */
   tableRead: 'table-read',
   /** From here on a topic may be gone; value: its keys. */
   topicDeleted: 'topic-deleted',
-  /** A topic was created again under the name of one that was deleted; value {keys, replaces}: keys of the new partitions and of the old ones. */
+  /** Value: {keys, replaces}, the keys of the new and the old partitions. */
   topicRecreated: 'topic-recreated',
 } as const;
 
@@ -147,7 +145,7 @@ export function parseHistory(jsonl: string): HistoryEvent[] {
     .map((line) => JSON.parse(line) as HistoryEvent);
 }
 
-/** Pairs invocations with completions, in the order of invocation. One that never completed counts as `info`. Throws if the history breaks its own rules. */
+/** Pairs invocations with completions, in invocation order. Incomplete ones are `info`. Throws if malformed. */
 export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
   const operations: Operation[] = [];
   const open = new Map<number, { invoke: ClientEvent; position: number }>();
@@ -159,7 +157,7 @@ export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
     const pending = open.get(process);
     if (type === 'invoke') {
       if (pending !== undefined) throw new Error(`Process ${process} invokes at ${index} before it completed`);
-      if (retired.has(process)) throw new Error(`Process ${process} goes on at ${index} after an unknown outcome`);
+      if (retired.has(process)) throw new Error(`Process ${process} continues at ${index} after an unknown outcome`);
       open.set(process, { invoke: event, position: operations.length });
       operations.push({ f: event.f, process, type: 'info', invoke: event, completion: undefined } as Operation);
       return;

@@ -25,7 +25,7 @@ export function* attempted(operation: SendOperation): Generator<{ key: number; v
   }
 }
 
-/** Key, offset and value of each record of a send as its completion tells; the offset is null where it does not. */
+/** The records of a completed send. The offset is null if it was not reported. */
 export function* placed(
   operation: SendOperation,
 ): Generator<{ key: number; offset: number | null; value: number }, void, undefined> {

@@ -1,7 +1,4 @@
-/**
- * Writes the history of a run while it happens: one line an event, in the order in which they happened, with times of one monotonic clock; fsynced at the end. Hands out process numbers, so
- * that one with an unknown outcome is never used again.
- */
+/** Writes the history during a run and fsyncs it at the end. Also allocates process numbers. */
 import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import type { Attributes, EventType, HistoryEvent, OperationName, OperationValues } from './history.ts';
 

@@ -1,10 +1,10 @@
-/** An S3 server that keeps one bucket as a folder, and what brokers have to know to use it. */
+/** An S3 server with one bucket, and the broker properties for it. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LakeServer } from './lake-server.ts';
 
 export interface BucketPlace {
-  /** Of the server; the bucket is a folder in there. */
+  /** The server's root. The bucket is a subfolder. */
   readonly folder: string;
   readonly port: number;
   readonly versitygw: string;

@@ -1,4 +1,4 @@
-/** Where the brokers of a run export its topic to, and what a reader of the table finds there. */
+/** The Iceberg export target of a run, and a reader for its table. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
@@ -26,9 +26,9 @@ export type TableRows = ReadonlyMap<number, readonly (readonly [offset: number, 
 export type LakeKind = 'folder' | 'bucket' | 'catalog';
 
 export interface LakePlace {
-  /** Gets a folder `lake`, which stays. */
+  /** A `lake` folder is created here and kept after the run. */
   readonly directory: string;
-  /** Of the server, if it has one. */
+  /** Unused for a folder. */
   readonly port: number;
   readonly capabilities: Pick<Capabilities, 'versitygw' | 'icebergCatalog'>;
 }
@@ -36,7 +36,7 @@ export interface LakePlace {
 export const EXPORTED = { 'iceberg.enable': 'true', 'iceberg.commit.interval.ms': '1000' } as const;
 const WATERMARK = { prefix: WATERMARK_PREFIX, tag: 'flotilla' };
 const LOOK_MS = 500;
-/** Whom we may ask for credentials besides the properties: nobody. */
+/** Credentials come only from the properties. */
 const SURROUNDINGS = { environment: {} };
 
 export class ChaosLake {
@@ -61,7 +61,7 @@ export class ChaosLake {
     this.#catalog = catalog;
   }
 
-  /** Waits until the table says that it has everything below `ends`, and reads it; what it has then if that takes too long. */
+  /** Reads the table once its watermark reaches `ends`, or on timeout. */
   async read(topic: string, ends: ReadonlyMap<number, number>, timeoutMs: number): Promise<TableRows> {
     const deadlineMs = performance.now() + timeoutMs;
     for (;;) {

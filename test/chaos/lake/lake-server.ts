@@ -1,11 +1,10 @@
-/** A server that the export needs: killed, frozen and started again. It ends with the harness. */
+/** An S3 or catalog server that can be killed, frozen and restarted. It exits with the harness. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { accepts } from '../../support/accepts.ts';
 import { pause } from '../clients/network.ts';
 import { processState } from '../cluster/chaos-cluster.ts';
 
 export interface LakeServerOptions {
-  /** For people. */
   readonly name: string;
   readonly program: string;
   readonly args: readonly string[];

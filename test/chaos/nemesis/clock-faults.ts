@@ -1,4 +1,4 @@
-/** Faults of wall clocks, by the shim: jumps forward and back, different ones on each broker, and strobing. */
+/** Wall clock faults: per-broker jumps in both directions, and strobing. */
 import type { NemesisContext } from './nemesis.ts';
 
 const HOUR_NS = 3_600e9;

@@ -3,7 +3,7 @@ import type { NemesisContext } from './nemesis.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 
-/** Keeps a broker away for much longer than deletions are kept, and then has it take over from each of the others. */
+/** Keeps a broker offline far beyond tombstone retention, then has it take over from each of the others. */
 export async function stayAwayAndLead(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {

@@ -1,4 +1,4 @@
-/** Faults of disks and of power, by the shim, and damage done to the files of one broker: always a minority, so nothing acknowledged may be missing. */
+/** Disk faults, power loss and file corruption. Only a minority is corrupted, so no acknowledged record may be lost. */
 import { closeSync, fsyncSync, openSync, readdirSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
@@ -7,7 +7,7 @@ import type { NemesisContext } from './nemesis.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 
-/** Kills brokers and drops what they had not flushed: one, some or all at once, whole or torn at the grain of sectors. */
+/** Kills one, some or all brokers, and drops or tears their unflushed writes. */
 export async function losePower(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -81,7 +81,7 @@ export async function dieAtSyscall(context: NemesisContext): Promise<void> {
   }
 }
 
-/** A flush or a write of one broker fails once: it has to stop, and nothing may be lost, even if the power goes with it. */
+/** Fails one flush or write. The broker must stop and lose nothing, even if it also loses power. */
 export async function failDisk(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -100,7 +100,7 @@ export async function failDisk(context: NemesisContext): Promise<void> {
       const failed = control.count(counter) - before;
       control.heal();
       if (!stopped) {
-        context.notes.push(`Broker ${broker} went on after ${failed} failed ${isFlush ? 'flushes' : 'writes'}`);
+        context.notes.push(`Broker ${broker} kept running after ${failed} failed ${isFlush ? 'flushes' : 'writes'}`);
         await cluster.kill(broker);
       }
       if (losesPower) cluster.losePower(broker);
@@ -139,8 +139,8 @@ export async function slowDisk(context: NemesisContext): Promise<void> {
 }
 
 /**
- * Flips bits in files of one broker: in its WAL or anything while it is down, in its partition files also while it runs. Damage is detected, repaired from the peers, and never served; a search
- * for damage afterwards leaves nothing.
+ * Flips bits in any file of a stopped broker, or in the segments of a running one. Corruption must be detected,
+ * repaired from peers, and never served.
  */
 export async function flipBits(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
@@ -154,10 +154,12 @@ export async function flipBits(context: NemesisContext): Promise<void> {
       if (!isRunning) await restartDamaged(context, broker, flipped);
       return flipped.length > 0 ? `flipped in ${flipped.join(', ')}` : undefined;
     });
-    // The next one to be damaged is another; the cluster has to be whole again before.
+    // The cluster must recover before another broker is corrupted.
     if (!(await context.awaitReady(READY_TIMEOUT_MS))) {
       const reasons = await context.reasonsNotReady();
-      context.failures.push(`Broker ${broker} was not ready ${READY_TIMEOUT_MS / 1000} s after its damage: ${reasons}`);
+      context.failures.push(
+        `Broker ${broker} was not ready ${READY_TIMEOUT_MS / 1000} s after its files were corrupted: ${reasons}`,
+      );
       return;
     }
     await searchForDamage(context);
@@ -173,25 +175,25 @@ async function restartDamaged(context: NemesisContext, broker: number, flipped: 
     context.notes.push(
       `Broker ${broker} refused to start with damage in ${flipped.join(', ')}: ${(error as Error).message}`,
     );
-    // What an operator does: the disk is replaced, and the broker comes back with nothing.
+    // Replace the disk, as an operator would.
     await cluster.kill(broker);
     rmSync(cluster.dataDirectory(broker), { recursive: true, force: true });
     await cluster.restart(broker);
   }
 }
 
-/** Two searches: what the first finds it repairs, the second finds nothing. */
+/** Scrubs twice. The first scrub repairs, and the second must find nothing. */
 async function searchForDamage({ cluster, notes, failures }: NemesisContext): Promise<void> {
   const first = await cluster.scrub();
   const bad = first.filter(({ found, mismatches }) => found + mismatches > 0);
   if (bad.length === 0) return;
   notes.push(
-    `A search found ${bad.map(({ name, broker, found, mismatches, repaired }) => `${found} damaged and ${mismatches} different places of ${name} on broker ${broker}, and repaired ${repaired}`).join('; ')}`,
+    `A scrub found ${bad.map(({ name, broker, found, mismatches, repaired }) => `${found} corrupt and ${mismatches} divergent ranges of ${name} on broker ${broker}, and repaired ${repaired}`).join('; ')}`,
   );
   for (const { name, broker, found, mismatches, state } of await cluster.scrub()) {
     if (state === 'whole' && found + mismatches === 0) continue;
     failures.push(
-      `Partition ${name} on broker ${broker} was not repaired: ${state}, ${found} damaged, ${mismatches} different`,
+      `Partition ${name} on broker ${broker} was not repaired: ${state}, ${found} corrupt, ${mismatches} divergent`,
     );
   }
 }
@@ -230,7 +232,7 @@ function filesBelow(directory: string): string[] {
   });
 }
 
-/** Deletes all data of one broker: it has to come back with a new identity, take part as a learner first, and be filled from its peers. */
+/** Wipes a broker. It must rejoin as a learner with a new identity, and be re-replicated. */
 export async function loseDirectory(context: NemesisContext): Promise<void> {
   const { cluster } = context;
   while (context.hasTime) {
@@ -255,7 +257,7 @@ export async function loseDirectory(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Directed amnesia: with one broker paused another one acknowledges and then loses power; then the paused one and the forgetful one are a majority without the third. */
+/** While broker A is paused, B acknowledges writes and loses power. Then A and B form a majority without C. */
 export async function directedAmnesia(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {

@@ -1,4 +1,4 @@
-/** Disks that get full: by the shim, which says so, and by a file system that really is. */
+/** Full disks, simulated by the shim or real on a small tmpfs. */
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,12 +7,11 @@ import type { NemesisContext } from './nemesis.ts';
 const READY_TIMEOUT_MS = 60_000;
 const MEGABYTE = 2 ** 20;
 const SETTLE_MS = 2_000;
-/** Of the file system of one broker's own. */
 const DISK_MEGABYTES = 160;
 
 /**
- * One broker's disk gets full. With warning (the file system says that little is left): others lead, and it takes no records. Without (a write finds no space): what has to be written waits. It goes on when
- * there is space again.
+ * With warning (low free space), the broker hands over its leaderships and accepts no records. Without (ENOSPC), its
+ * writes wait. Either way it resumes when space is freed.
  */
 export async function fullDisk(context: NemesisContext): Promise<void> {
   const { random } = context;
@@ -52,8 +51,8 @@ async function runOut(context: NemesisContext, broker: number): Promise<void> {
 }
 
 /**
- * The data directory of one broker is on a file system of its own, which is filled to the last block while the broker runs: whatever it writes next finds no space. When there is space again it
- * has to go on, or be started again, with all that it had acknowledged.
+ * Fills a running broker's file system to the last block. Once space is freed, the broker must resume or restart with
+ * every acknowledged record.
  */
 export async function fillDisk(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
@@ -75,7 +74,7 @@ export async function fillDisk(context: NemesisContext): Promise<void> {
         return bavail * bsize;
       };
       const until = performance.now() + random.between(4_000, 9_000);
-      // What it gives up or takes back of its own, its reserve for example, is taken too.
+      // Also take any space that the broker frees, such as its reserve.
       for (let i = 2; performance.now() < until; i++) {
         await context.sleep(400);
         if (cluster.pid(broker) === undefined) break;
@@ -99,7 +98,7 @@ export async function fillDisk(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Moves the data of a broker to a file system of its own; the mount is seen by this run only and ends with it. */
+/** Moves a broker's data to a tmpfs in the run's mount namespace. */
 async function mountOwn({ cluster }: NemesisContext, broker: number): Promise<void> {
   const directory = cluster.dataDirectory(broker);
   const kept = `${directory}-before`;
@@ -108,7 +107,7 @@ async function mountOwn({ cluster }: NemesisContext, broker: number): Promise<vo
     'mv "$1" "$2" && mkdir "$1" && mount -t tmpfs -o size="$3"m tmpfs "$1" && cp -a "$2"/. "$1" && rm -rf "$2"';
   execFileSync('sh', ['-c', script, 'sh', directory, kept, `${DISK_MEGABYTES}`]);
   cluster.onStop(() => {
-    // Replicas are compared after the brokers have stopped, and what is mounted can not be deleted.
+    // Keep the data for the replica comparison, and unmount so that it can be deleted.
     execFileSync('sh', ['-c', 'cp -a "$1" "$2" && umount "$1" && rmdir "$1" && mv "$2" "$1"', 'sh', directory, kept]);
   });
   await cluster.restart(broker);
@@ -126,7 +125,7 @@ function fill(path: string, leaveBytes: number): number {
       written += count;
       left -= count;
     } catch {
-      // No space for so much; smaller pieces until not a block is left.
+      // Retry with smaller writes until no block is left.
       piece = piece.subarray(0, Math.floor(piece.length / 2));
     }
   }

@@ -1,4 +1,4 @@
-/** An operator takes five brokers down to three and up again, with `flotilla`, while brokers are harmed. */
+/** Shrinks a cluster from five brokers to three and grows it again with `flotilla`, under faults. */
 import { rmSync } from 'node:fs';
 import { flotillaProcess } from '../../support/flotilla-process.ts';
 import type { NemesisContext } from './nemesis.ts';
@@ -12,7 +12,7 @@ export async function growAndShrink(context: NemesisContext): Promise<void> {
     for (const id of absent) await context.cluster.restart(id);
     await whileHarmed(context, context.cluster.ids, async () => {
       const output = await operate(context, ['rebalance']);
-      if (/holds 0 replicas$/m.test(output)) context.failures.push(`A new broker got nothing: ${output}`);
+      if (/holds 0 replicas$/m.test(output)) context.failures.push(`A new broker got no replicas: ${output}`);
     });
     if (!(await context.awaitWhole(WHOLE_TIMEOUT_MS))) throw new Error(await context.reasonsNotReady());
     absent = await shrink(context);

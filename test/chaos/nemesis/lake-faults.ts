@@ -1,4 +1,4 @@
-/** Faults of the export into tables, and of the servers that it needs. */
+/** Faults for the Iceberg export and its servers. */
 import type { NemesisContext } from './nemesis.ts';
 import { isolateByRole } from './network-faults.ts';
 import { killByRole, pauseByRole } from './process-faults.ts';
@@ -12,7 +12,7 @@ export async function harmServerAndExporter(context: NemesisContext): Promise<vo
   await Promise.all([harmServer(context.within(time)), harmExporter(context.within(time))]);
 }
 
-/** The same to a server that has records of topics, and to any broker. */
+/** Kills and freezes the tiered storage server and any broker. */
 export async function harmServerAndBrokers(context: NemesisContext): Promise<void> {
   const time = context.remainingMs;
   await Promise.all([harmServer(context.within(time)), harmBrokers(context.within(time))]);
@@ -48,7 +48,7 @@ async function harmServer(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Kills, freezes and cuts off the broker that exports, in turns: the next one begins while the one before may still write. */
+/** Kills, freezes and isolates the exporter, so that its successor starts while it may still be writing. */
 export async function harmExporter(context: NemesisContext): Promise<void> {
   while (context.hasTime) {
     for (const harm of context.random.shuffle([killByRole, pauseByRole, isolateByRole])) {

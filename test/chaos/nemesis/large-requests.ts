@@ -4,7 +4,7 @@ import type { NemesisContext } from './nemesis.ts';
 
 const TOPIC = 'large-requests';
 const PARTITIONS = 30;
-/** Just below what a batch may have by default. */
+/** Just below the default batch size limit. */
 const VALUE = Buffer.alloc(900_000, 'x');
 const TIMEOUT_MS = 20_000;
 

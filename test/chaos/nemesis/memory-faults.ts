@@ -1,4 +1,4 @@
-/** Too little memory from outside: a control group takes pages away from one broker, and in the end the kernel may kill it. */
+/** Memory pressure from a cgroup limit, up to an OOM kill. */
 import { MemoryLimit, memoryFacts } from '../faults/memory-limit.ts';
 import type { NemesisContext } from './nemesis.ts';
 
@@ -7,14 +7,14 @@ const MEGABYTE = 2 ** 20;
 const SQUEEZES = 6;
 const STEP_BYTES = 2 * MEGABYTE;
 
-/** Squeezes one broker after the other down to what can not be taken from it, and a little less. */
+/** Lowers one broker's limit at a time to about its unreclaimable memory. */
 export async function squeezeMemory(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
     const broker = await context.who(random.pick(['leader', 'follower', 'any']));
     const isHard = random.chance(0.5);
     await context.fault(isHard ? 'memory taken away' : 'memory squeezed', [broker], async () => {
-      // Memory is counted where it is first used: the process has to begin in its group.
+      // Memory is charged on first use, so the process must start in its cgroup.
       await cluster.kill(broker);
       const limit = new MemoryLimit(`flotilla-chaos-${cluster.kafkaPort(broker)}`);
       try {
@@ -25,7 +25,7 @@ export async function squeezeMemory(context: NemesisContext): Promise<void> {
           cluster.mayEnd(broker);
           let bytes = limit.usageBytes;
           limit.set(bytes);
-          // Less and less, until nothing more can be taken from it: the next allocation is its death.
+          // Lower the limit until nothing can be reclaimed. The next allocation triggers the OOM killer.
           while (isHard && cluster.pid(broker) !== undefined && limit.set(bytes - STEP_BYTES)) bytes -= STEP_BYTES;
           lowest = Math.min(lowest, bytes);
           await context.sleepBetween(300, 1_500);

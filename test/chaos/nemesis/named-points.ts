@@ -1,11 +1,11 @@
-/** Deaths at named points of a broker's life: at what it does to its files, in the middle of a catch-up, in the middle of an election. */
+/** Crashes at specific file operations, during snapshot transfers, and during elections. */
 import { rmSync } from 'node:fs';
 import type { NamedPoint } from '../faults/shim-control.ts';
 import { COMPACTED_TOPIC } from '../workload/transactional-topics.ts';
 import type { NemesisContext } from './nemesis.ts';
 
 const READY_TIMEOUT_MS = 60_000;
-/** A point that is not reached in this time is given up; small files bring each of them often. */
+/** A point that is not reached in this time is skipped. Small segments make each one frequent. */
 const REACH_TIMEOUT_MS = 8_000;
 const ELECTION_TIMEOUT_MS = 3_000;
 
@@ -66,7 +66,7 @@ export async function dieAtPoints(context: NemesisContext, moments = LIFE): Prom
       if (when === 'starting') {
         await cluster.kill(broker);
         control.dieAt(point, 1);
-        // cluster.sh says that the broker ended while starting: that is what was wanted.
+        // cluster.sh reports the intended crash as a failed start.
         await cluster.restart(broker).catch(() => undefined);
       } else {
         control.dieAt(
@@ -94,21 +94,21 @@ export async function dieAtPoints(context: NemesisContext, moments = LIFE): Prom
   }
 }
 
-/** Starts another broker anew, so that `broker` meets a new session of it. */
+/** Restarts another broker, so that `broker` sees a new peer session. */
 async function meetAgain({ cluster, random }: NemesisContext, broker: number): Promise<void> {
   const other = random.pick(cluster.ids.filter((id) => id !== broker));
   await cluster.kill(other);
   await cluster.restart(other);
 }
 
-/** What a broker without data does first: it forms its store, and then it is filled. */
+/** Reached while an empty broker is formatted and re-replicated. */
 const FILLING: readonly NamedPoint[] = [
   ...both('it flushes what it is given', 'sync', '.wal'),
   ...both('it writes a file that it is given', 'write', '/topics/'),
   ...both('it makes a file that it is given', 'create', '/topics/'),
 ];
 
-/** A broker without data is filled by its peers; it dies in the middle, and again in the next attempt, with or without the leader that fills it. */
+/** Repeatedly crashes an empty broker during re-replication, sometimes together with a leader. */
 export async function dieInCatchUp(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -145,7 +145,7 @@ export async function dieInCatchUp(context: NemesisContext): Promise<void> {
     });
     if (!isWhole) {
       context.failures.push(
-        `Broker ${broker} was not filled within ${READY_TIMEOUT_MS / 1000} s: ${await context.reasonsNotReady()}`,
+        `Broker ${broker} was not re-replicated within ${READY_TIMEOUT_MS / 1000} s: ${await context.reasonsNotReady()}`,
       );
       return;
     }
@@ -153,7 +153,7 @@ export async function dieInCatchUp(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Kills a leader and then whoever begins to stand for election, and brings both back while the third holds its own. */
+/** Kills a leader and then the first candidate, and restarts both. */
 export async function dieInElection(context: NemesisContext): Promise<void> {
   const { cluster } = context;
   while (context.hasTime) {

@@ -1,6 +1,6 @@
 /**
- * What every nemesis works with: the cluster, who plays which role now, a seed, the time it has, and `fault`, which writes begin and end of a fault into the history together with the evidence
- * that it took effect. A run in which no fault took effect proves nothing and counts as not run.
+ * The context of a nemesis (fault injector). `fault` records each fault in the history, with evidence that it took
+ * effect. A run without such evidence is inconclusive.
  */
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { type ClientNetwork, pause } from '../clients/network.ts';
@@ -14,7 +14,7 @@ import type { TopicChurn } from '../workload/topic-churn.ts';
 import { TRANSACTIONAL_IDS, type TransactionalTopics } from '../workload/transactional-topics.ts';
 import { GROUP, TOPIC } from '../workload/workload.ts';
 
-/** Leaders learn of a lost replica after a moment: all have to say it several times in a row. */
+/** Leaders notice a lost replica with a delay, so require several healthy checks in a row. */
 const WHOLE_LOOKS = 8;
 
 export type Role =
@@ -33,11 +33,11 @@ export interface FaultRecord {
   /** Nanoseconds since the run began. */
   readonly from: number;
   to: number;
-  /** What shows that it took effect; undefined: nothing does. */
+  /** Undefined if the fault had no effect. */
   evidence: string | undefined;
-  /** From where recovery is measured: a fault that takes the quorum away can be recovered from only when that may come back, at the latest after the fault. */
+  /** Where recovery time starts. Use `end` for faults that take the quorum away. */
   recoverFrom: 'begin' | 'end';
-  /** When the quorum that it took away may have come back, because the first broker was started again: from then on recovery is measured. */
+  /** When the first broker was restarted after a quorum loss. Recovery time starts here. */
   quorumBackAt?: number;
 }
 
@@ -49,16 +49,13 @@ export interface NemesisOptions {
   readonly random: SeededRandom;
   readonly durationMs: number;
   readonly kafkajs?: KafkajsLoad;
-  /** What makes and deletes a topic, if the scenario has it. */
   readonly churn?: TopicChurn;
-  /** What deletes records, if the scenario has it. */
   readonly shrinking?: ShrinkingTopic;
   readonly transactional?: TransactionalTopics | undefined;
-  /** What the export needs, if the scenario has it. */
   readonly lakeServer?: LakeServer | undefined;
 }
 
-/** Who must not be chosen. */
+/** A broker to exclude. */
 export interface Exception {
   readonly but?: number;
 }
@@ -67,9 +64,9 @@ export class NemesisContext {
   readonly cluster: ChaosCluster;
   readonly random: SeededRandom;
   readonly faults: FaultRecord[];
-  /** Facts that the report shall show. */
+  /** Shown in the report. */
   readonly notes: string[];
-  /** What must not be: each makes the run fail. */
+  /** Any entry fails the run. */
   readonly failures: string[];
   readonly #options: NemesisOptions;
   readonly #network: ClientNetwork;
@@ -95,7 +92,7 @@ export class NemesisContext {
   }
 
   get churn(): TopicChurn {
-    if (this.#options.churn === undefined) throw new Error('This scenario has no topic that comes and goes');
+    if (this.#options.churn === undefined) throw new Error('This scenario has no topic churn');
     return this.#options.churn;
   }
 
@@ -133,12 +130,11 @@ export class NemesisContext {
     return pause(ms);
   }
 
-  /** Between `low` and `high` ms. */
   sleepBetween(low: number, high: number): Promise<void> {
     return pause(this.random.between(low, high));
   }
 
-  /** Runs `act` as a fault of `brokers`; what it returns is the evidence that it took effect, undefined if it did not. */
+  /** Records `act` as a fault. It returns evidence that the fault took effect, or undefined. */
   async fault(
     kind: string,
     brokers: readonly number[],
@@ -164,7 +160,7 @@ export class NemesisContext {
     }
   }
 
-  /** From now on no majority can take part; what is acknowledged until `quorumBack` is a violation. Call when the fault has taken effect. */
+  /** Call once the quorum is gone. A send that starts and succeeds before `quorumBack` is a violation. */
   quorumLost(): void {
     this.#recorder.nemesis(Mark.quorumLost, null);
   }
@@ -176,7 +172,7 @@ export class NemesisContext {
     this.#recorder.nemesis(Mark.quorumBack, null);
   }
 
-  /** A running broker that plays the role now; any running one if nobody is known to. */
+  /** A running broker in this role, or any running broker if none is known. */
   async who(role: Role, { but }: Exception = {}): Promise<number> {
     const running = this.cluster.alive.filter((id) => id !== but && !this.cluster.isPaused(id));
     const chosen = await this.#find(role, running);
@@ -214,7 +210,7 @@ export class NemesisContext {
     }
   }
 
-  /** Waits until every partition has all of its replicas again, so that the next one may be lost; false if that takes too long. */
+  /** Waits until no partition is under-replicated. Returns false on timeout. */
   async awaitWhole(timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
     for (let times = 0; times < WHOLE_LOOKS; ) {
@@ -237,7 +233,7 @@ export class NemesisContext {
     return sum;
   }
 
-  /** A number of a broker's metrics, by the end of its name; the sum if it has several; undefined if the broker does not answer. */
+  /** Sums the series whose names end in `name`. Undefined if the broker does not respond. */
   async metric(id: number, name: string): Promise<number | undefined> {
     const metrics = (await this.cluster.http(id, '/metrics'))?.body;
     if (metrics === undefined) return undefined;
@@ -247,7 +243,6 @@ export class NemesisContext {
     return sum;
   }
 
-  /** What brokers that are not ready say. */
   async reasonsNotReady(): Promise<string> {
     const reasons = await Promise.all(
       this.cluster.ids.map(async (id) => {

@@ -1,4 +1,4 @@
-/** Faults of the network, by the proxies between brokers and between clients and brokers. */
+/** Network faults between brokers, and between clients and brokers. */
 import type { LinkRule } from '../faults/faulty-link.ts';
 import type { Exception, NemesisContext, Role } from './nemesis.ts';
 
@@ -82,7 +82,7 @@ export async function splitMajority(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Delays everything between brokers, more and less, in each direction differently. */
+/** Adds a different delay and jitter to each direction of the links. */
 export async function delayLinks(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -139,7 +139,7 @@ export async function resetLinks(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Takes the clients' way to a leader away while the leader is well, and now and then kills it too: the acknowledgement is lost, the record is not. */
+/** Cuts clients off from a healthy leader, and sometimes kills it. Acknowledgements are lost, but records are not. */
 export async function isolateClients(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -149,7 +149,7 @@ export async function isolateClients(context: NemesisContext): Promise<void> {
       const link = cluster.clientLink(broker);
       const before = { ...link.counters };
       const isOneWay = random.chance(0.5);
-      // Without the way back requests arrive and are done, and nobody learns of it.
+      // With a one-way cut, requests are processed but their responses are lost.
       link.setRules(isOneWay ? { down: { held: true } } : { up: { held: true }, down: { held: true } });
       await context.sleepBetween(1_000, 4_000);
       if (alsoKill) {
@@ -166,7 +166,7 @@ export async function isolateClients(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Packets between brokers are lost, doubled, changed and overtake each other; TCP has to make good for it, and what it can not is a slow link. */
+/** Drops, duplicates, corrupts and reorders packets. TCP should turn this into a slow link. */
 export async function harmPackets(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   const rules = {

@@ -1,9 +1,9 @@
-/** Faults of processes: killed, paused, restarted gracefully, short of memory. */
+/** Process faults: kills, pauses and restarts. */
 import type { Exception, NemesisContext, Role } from './nemesis.ts';
 
 const READY_TIMEOUT_MS = 30_000;
 
-/** Kills whoever plays the role, again and again, and brings it back. */
+/** Repeatedly kills and restarts the broker in one of the roles. */
 export async function killByRole(
   context: NemesisContext,
   roles: readonly Role[],
@@ -52,7 +52,7 @@ export async function killAll(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Kills brokers until no majority is left, looks that nothing is acknowledged, and brings all back. */
+/** Kills a majority, so that nothing may be acknowledged, and restarts it. */
 export async function loseQuorum(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   const victims = Math.floor(cluster.ids.length / 2) + 1;
@@ -76,7 +76,7 @@ export async function loseQuorum(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Freezes whoever plays the role for longer than leases and sessions last, and lets it go on. */
+/** Pauses the broker in one of the roles, often beyond leases and sessions. */
 export async function pauseByRole(
   context: NemesisContext,
   roles: readonly Role[],
@@ -123,7 +123,10 @@ export async function restartGracefully(context: NemesisContext, name: string, b
   await context.sleepBetween(500, 1_500);
 }
 
-/** Starts a second process on the data of one that runs, where neither sees the other's ports and sockets; now and then after kill -9, when the first one's lock must be gone. */
+/**
+ * Starts a second process on a running broker's data. Sometimes kills and restarts the broker first, which must release
+ * its lock.
+ */
 export async function startTwice(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -150,7 +153,7 @@ export async function crashLoop(context: NemesisContext): Promise<void> {
       await cluster.kill(broker);
       let during = 0;
       for (let i = 0; i < 4; i++) {
-        // cluster.sh says that the broker ended while starting: that is what was wanted.
+        // cluster.sh reports the intended crash as a failed start.
         const restarted = cluster.restart(broker).catch(() => undefined);
         while (cluster.pid(broker) === undefined) await context.sleep(5);
         await context.sleep(random.between(100, 900));
@@ -167,7 +170,7 @@ export async function crashLoop(context: NemesisContext): Promise<void> {
   }
 }
 
-/** Freezes a broker for moments, one after the other: what a long turn of the event loop or of the collector of garbage looks like from outside. */
+/** Freezes a broker briefly and repeatedly, like event loop stalls or GC pauses. */
 export async function stallOften(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {

@@ -1,4 +1,4 @@
-/** Topics and replicas that come and go while brokers fail. */
+/** Deletes topics, records and replicas while brokers fail. */
 import { readFileSync, rmSync } from 'node:fs';
 import type { TopicChurn } from '../workload/topic-churn.ts';
 import type { NemesisContext } from './nemesis.ts';
@@ -6,10 +6,10 @@ import { isolateByRole } from './network-faults.ts';
 import { killByRole, pauseByRole } from './process-faults.ts';
 
 const READY_TIMEOUT_MS = 60_000;
-/** Time that the last life of the topic gets at the end. */
+/** Time for the topic's last incarnation. */
 const LAST_LIFE_MS = 8_000;
 
-/** A topic is deleted and made again while brokers are killed and paused: clients use it, and nothing of an earlier life may come back. */
+/** Recreates a topic in use while brokers are killed and paused. No old data may reappear. */
 export async function churnTopics(context: NemesisContext): Promise<void> {
   const { churn } = context;
   const faults = killAndPause(context);
@@ -27,7 +27,7 @@ async function killAndPause(context: NemesisContext): Promise<void> {
   while (context.hasTime) await random.pick(nemeses)(context.within(random.between(3_000, 8_000)));
 }
 
-/** Records are deleted from the beginning of their partitions while brokers are killed and paused: what was deleted stays deleted, and nothing else is gone. */
+/** Runs DeleteRecords while brokers are killed and paused. Exactly the deleted records must stay gone. */
 export async function deleteRecords(context: NemesisContext): Promise<void> {
   const { shrinking } = context;
   await shrinking.start();
@@ -48,7 +48,7 @@ async function live(context: NemesisContext, churn: TopicChurn): Promise<void> {
   }
 }
 
-/** One of five brokers loses its disk, so that its replicas are replaced one by one in the configurations of all their groups, while others are killed, paused or cut off. Only one disk is lost at a time. */
+/** Wipes one broker at a time, forcing Raft membership changes while others are killed, paused or isolated. */
 export async function changeMembership(context: NemesisContext): Promise<void> {
   const { cluster, random } = context;
   while (context.hasTime) {
@@ -79,7 +79,7 @@ export async function changeMembership(context: NemesisContext): Promise<void> {
     });
     if (!isWhole) {
       const reasons = await context.reasonsNotReady();
-      context.failures.push(`Broker ${broker} was not filled again within ${READY_TIMEOUT_MS / 1000} s: ${reasons}`);
+      context.failures.push(`Broker ${broker} was not re-replicated within ${READY_TIMEOUT_MS / 1000} s: ${reasons}`);
       return;
     }
     await context.sleepBetween(500, 1_500);

@@ -1,4 +1,4 @@
-/** Deaths aimed at the steps of a transaction. */
+/** Kills brokers at each step of a transaction. */
 import { once } from 'node:events';
 import type { NemesisContext } from './nemesis.ts';
 

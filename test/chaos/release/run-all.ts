@@ -1,7 +1,4 @@
-/**
- * Runs scenarios, each in a process of its own, some side by side: every slot has its own ports and directories. A run that needs a network or mounts of its own gets namespaces, which end
- * with its last process.
- */
+/** Runs scenarios in parallel child processes, each with its own ports, directories and, if needed, namespaces. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +12,7 @@ const CHILD = fileURLToPath(new URL('./run-child.ts', import.meta.url));
 const MEMORY_DIRECTORY = '/dev/shm';
 /** Kafka, Raft and HTTP ports of a slot: 100 each. */
 export const PORTS_PER_SLOT = 300;
-/** Over the time for faults: start, final reads, checks, and whatever hangs. */
+/** Allowance for startup, final reads and checks. */
 const OVERTIME_MS = 240_000;
 const KILL_AFTER_MS = 15_000;
 
@@ -33,7 +30,7 @@ export interface RunAllOptions {
   readonly program: string;
   readonly capabilities: Capabilities;
   readonly say: (line: string) => void;
-  /** After each run; the order is that in which they end. */
+  /** Called as each run ends. */
   readonly done: (task: Task, outcome: Outcome, tookSeconds: number) => void;
 }
 

@@ -1,4 +1,4 @@
-/** One run in a process of its own; the order comes as JSON in the only argument, the result goes to result.json. */
+/** Runs one scenario. The only argument is a ChildOrder as JSON, and the result goes to result.json. */
 import { runScenario } from '../run-scenario.ts';
 import { SCENARIOS } from '../scenarios.ts';
 import type { ChildOrder } from './run-all.ts';

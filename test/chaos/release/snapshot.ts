@@ -1,17 +1,17 @@
-/** What a run executes: cluster.sh and a built copy of the brokers, taken once, so that all runs test the same code however long they take and whatever happens to the sources meanwhile. */
+/** Copies cluster.sh and the build once, so that all runs test the same code even if the sources change. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
-/** What decides what a run does. */
+/** The paths that affect a run. */
 const TESTED = ['src', 'scripts', 'test/chaos', 'cluster.sh', 'package-lock.json'];
 
 export interface Snapshot {
   /** cluster.sh of the copy. */
   readonly program: string;
-  /** Of the repository; with "+" if files differ from it. */
+  /** Ends in "+" if the work tree is dirty. */
   readonly commit: string;
 }
 

@@ -1,8 +1,7 @@
-/** Runs add up in a file, one line each, so that a long test can go on where it ended; the table for people is made from it. */
+/** Accumulates one line per run in a file, so that a long test can resume, and renders the summary table. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import type { RunResult } from '../run-scenario.ts';
 
-/** What is kept of a run. */
 export interface RunTotal {
   readonly commit: string;
   readonly scenario: string;
@@ -11,12 +10,12 @@ export interface RunTotal {
   readonly acknowledged: number;
   readonly faults: number;
   readonly faultsEffective: number;
-  /** Kinds of violations with counts, and sentences of what else broke. */
+  /** Violation counts by kind, and other failures. */
   readonly failures: readonly string[];
   readonly invalid: readonly string[];
   readonly longestGapMs: number;
   readonly recoveriesMs: readonly number[];
-  /** The longest time for which the machine kept the harness itself from running. */
+  /** The longest stall of the harness itself. */
   readonly harnessStallMs: number;
   /** Why it was not run on this machine. */
   readonly skipped?: string;
@@ -88,7 +87,7 @@ export function totalsTable(totals: readonly RunTotal[], names: readonly string[
   const named = (runs: readonly string[]): string => runs.join('; ');
   if (stalled.length > 0) {
     const runs = stalled.map(({ scenario, seed, harnessStallMs }) => `${scenario} ${seed}: ${harnessStallMs} ms`);
-    lines.push('', `The machine kept the harness itself from running: ${named(runs)}.`);
+    lines.push('', `The harness itself stalled: ${named(runs)}.`);
   }
   if (proofless.length > 0) {
     const runs = proofless.map(({ scenario, seed, invalid }) => `${scenario} ${seed}: ${invalid.join(', ')}`);

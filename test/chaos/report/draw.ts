@@ -1,4 +1,4 @@
-/** One picture of a run: the verdict, which broker was hurt when, what clients got meanwhile, and how long recovering took. */
+/** Draws a run as SVG: verdict, faults per broker, throughput, latency and recovery times. */
 import type { Violation } from '../checker/violation.ts';
 import type { FaultRecord } from '../nemesis/nemesis.ts';
 import { type Measurement, quantile, type Stall } from './measure.ts';
@@ -12,7 +12,6 @@ export interface Picture {
   readonly faults: readonly FaultRecord[];
   readonly violations: readonly Violation[];
   readonly measurement: Measurement;
-  /** When the machine kept the harness itself from running. */
   readonly stalls: readonly Stall[];
   /** When faults stopped and everything was healed, seconds. */
   readonly healedAtSeconds: number | undefined;
@@ -24,7 +23,7 @@ const RIGHT = 24;
 const PLOT_WIDTH = WIDTH - LEFT - RIGHT;
 const LANE_HEIGHT = 22;
 const STRIP_HEIGHT = 14;
-/** Fewer stand in line with the rest of the picture. */
+/** Shorter stalls are not drawn. */
 const STALL_SHOWN_NS = 200e6;
 const PANEL_HEIGHT = 150;
 const GAP = 40;
@@ -47,14 +46,14 @@ const COLOR = {
 export function draw(picture: Picture): string {
   const { measurement, brokers, faults, violations } = picture;
   const endSeconds = Math.max(1, (measurement.bins.at(-1)?.atSeconds ?? 0) + 0.25);
-  // Starting the brokers is no part of the picture.
+  // Leave out broker startup.
   const firstAcknowledged = measurement.bins.find((bin) => bin.acknowledgedPerSecond > 0)?.atSeconds ?? 0;
   const startSeconds = Math.max(0, firstAcknowledged - 0.5);
   const spanSeconds = endSeconds - startSeconds;
   const x = (seconds: number): number =>
     LEFT + (Math.max(0, Math.min(seconds, endSeconds) - startSeconds) / spanSeconds) * PLOT_WIDTH;
   const lanesTop = 112;
-  // Faults that are no broker's: topics that come and go, servers of tables.
+  // Faults that target no broker, such as topic churn or an S3 outage.
   const hasOthers = faults.some(({ brokers: hurt }) => hurt.length === 0);
   const lanes = [
     ...brokers.map((broker) => ({

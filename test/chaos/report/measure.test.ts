@@ -33,7 +33,7 @@ function fault(fromMs: number, toMs: number, more: Partial<FaultRecord> = {}): F
 describe('measure()', () => {
   const twoPartitions = history(acknowledgedAt(1, 100, 200, 900, 1000, 2000), acknowledgedAt(2, 150, 300, 600, 1950));
 
-  it('takes the longest silence of a partition in a fault, from its begin on, for its recovery', () => {
+  it('measures recovery as the longest partition outage after the fault starts', () => {
     expect(measure(twoPartitions, [fault(250, 700)]).recoveriesMs).toEqual([1350]);
     expect(measure(twoPartitions, [fault(250, 500)]).recoveriesMs).toEqual([650]);
   });

@@ -1,4 +1,4 @@
-/** Numbers of a run, from its history: throughput and latency over time, gaps, and how long each fault kept partitions from acknowledging. */
+/** Computes throughput, latency, gaps and recovery times from a history. */
 import { acknowledgements } from '../checker/check-history.ts';
 import { type HistoryEvent, isClientEvent, Mark, pairOperations, type TopicRecreated } from '../history/history.ts';
 import { attempted } from '../history/operation.ts';
@@ -23,9 +23,9 @@ export interface Measurement {
   readonly longestGapMs: number;
   /** Seconds since the run began. */
   readonly longestGapAtSeconds: number;
-  /** Partition by partition, when it acknowledged; what lies between two spans is a gap. */
+  /** The periods in which each partition acknowledged writes. */
   readonly partitions: readonly { readonly key: number; readonly spans: readonly Span[] }[];
-  /** Of each fault that took effect, in order: see {@link recoveries}. */
+  /** One per effective fault: see {@link recoveries}. */
   readonly recoveriesMs: readonly number[];
   readonly latencyP50Ms: number;
   readonly latencyP99Ms: number;
@@ -37,13 +37,13 @@ export interface Span {
   readonly to: number;
 }
 
-/** A time (ns) in which the machine kept the harness itself from running: what happened then says nothing about brokers. */
+/** A period (ns) in which the harness itself did not run, so it says nothing about the brokers. */
 export interface Stall {
   readonly from: number;
   readonly to: number;
 }
 
-/** Gaps and recoveries do not count the time of `stalls`, nor partitions of topics that come and go. */
+/** Gaps and recovery times exclude `stalls` and churned topics. */
 export function measure(
   events: readonly HistoryEvent[],
   faults: readonly FaultRecord[],
@@ -139,7 +139,10 @@ function spansOf(sends: readonly [number, number][]): Span[] {
   return spans;
 }
 
-/** Of each fault that took effect: the longest silence of a partition that it touches, from its begin on; if it took the quorum away, what is left of the silence when the first broker is started again. */
+/**
+ * For each effective fault, the longest overlapping partition outage. It counts from the start of the fault or, after a
+ * quorum loss, from the first restart.
+ */
 function recoveries(
   faults: readonly FaultRecord[],
   byKey: ReadonlyMap<number, [number, number][]>,

@@ -1,4 +1,4 @@
-/** Decides what clients do next, from a seed and nothing else: sizes of batches and records, and pauses. Values are unique over the whole run. */
+/** Generates batch sizes, record sizes and pauses from a seed. Values are unique within a run. */
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 
 export interface SendStep {

@@ -27,7 +27,7 @@ export interface KafkajsLoadOptions {
   /** It exists, is in `keys`, and other clients write to it too. */
   readonly topic: Topic;
   readonly replicationFactor: number;
-  /** Of each producer. */
+  /** Per producer. */
   readonly sendsPerSecond: number;
 }
 
@@ -63,7 +63,7 @@ const TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 45_000;
 
 export class KafkajsLoad {
-  /** Topics of its own: the second one of sendBatch(), and one whose markers would leave gaps for other readers. */
+  /** Extra topics: one for sendBatch(), and one for transactions, whose markers would look like offset gaps. */
   readonly secondTopic: Topic;
   readonly transactionTopic: Topic;
   readonly #options: KafkajsLoadOptions;
@@ -147,7 +147,7 @@ export class KafkajsLoad {
   async #run(producer: ApplicationProducer, random: SeededRandom): Promise<void> {
     const { recorder, sendsPerSecond } = this.#options;
     const { style } = producer;
-    // A process stands for one order of sends, and ends with an unknown outcome. The producer goes on.
+    // An unknown outcome retires the history's process, but the producer continues.
     let process = recorder.newProcess();
     const lane = { name: style.name };
     for (let turn = random.below(3); this.#state === 'running'; turn++) {

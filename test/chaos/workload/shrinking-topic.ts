@@ -1,4 +1,4 @@
-/** A topic whose records are deleted from its beginning on (DeleteRecords) while it is written and read: by readers that follow it, and by ones that begin again where it begins. */
+/** A topic that DeleteRecords truncates while it is written, tailed and reread from the start. */
 import { deleteRecordsApi } from '../../../src/kafka-protocol/messages/delete-records.ts';
 import type { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { pause, requestWithin } from '../clients/network.ts';
@@ -21,7 +21,7 @@ const STEPS_PER_SECOND = 20;
 const DEADLINE_MS = 8_000;
 const PAUSE_MS = 100;
 const CREATE_TIMEOUT_MS = 20_000;
-/** How much a reader that begins again reads before it does so once more. */
+/** Polls before a consumer starts over. */
 const READS_FROM_START = 20;
 
 export class ShrinkingTopic {
@@ -82,7 +82,6 @@ export class ShrinkingTopic {
     }
   }
 
-  /** Deletes a part of what there is, again and again. */
   async #shrink(key: number): Promise<void> {
     const { random, recorder } = this.#options;
     const ends = new EndReader(this.#options);

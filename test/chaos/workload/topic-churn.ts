@@ -1,6 +1,6 @@
 /**
- * A topic that is made, used, deleted and made again under the same name, again and again: each life has keys of its own, so that nothing of an earlier one may be seen in it. It is deleted by
- * its id while clients use it; they end before it is made again, because what a client sends names the topic by its name.
+ * Repeatedly creates, uses and deletes a topic. Each incarnation has its own keys, so old data is detected. The topic
+ * is deleted by id while in use. Clients stop before it is recreated, because they address it by name.
  */
 import { createTopicsApi } from '../../../src/kafka-protocol/messages/create-topics.ts';
 import { deleteTopicsApi } from '../../../src/kafka-protocol/messages/delete-topics.ts';
@@ -29,17 +29,17 @@ export const CHURN_TOPIC = 'chaos-churn';
 const CHURN_GROUP = 'chaos-churn-register';
 const PARTITIONS = 2;
 const CREATE_VERSION = 4;
-/** The first that deletes by id. */
+/** The first version that deletes by id. */
 const DELETE_VERSION = 6;
-/** The first that tells ids. */
+/** The first version with topic ids. */
 const METADATA_VERSION = 10;
 const STEPS_PER_SECOND = 20;
 const WINDOW = 5;
-/** What the deletion leaves open is given up after it. */
+/** Expires the sends that a deletion leaves in flight. */
 const SEND_DEADLINE_MS = 1_500;
 const RETRY_PAUSE_MS = 100;
 const LIFE_MS = { min: 600, max: 2_500 } as const;
-/** How long the topic is used while its deletion is asked for. */
+/** How long clients continue after the deletion is requested. */
 const OVERLAP_MS = 300;
 const CODE = { none: 0, unknownTopic: 3, exists: 36, unknownId: 100 } as const;
 /** Sixteen zero bytes. */
@@ -51,14 +51,16 @@ export class TopicChurn {
   /** A paused broker may still carry out a CreateTopics that it did not answer, as soon as the name is free. */
   #hasUnansweredCreation = false;
   #isDeleting = false;
-  /** Lives that ended. */
   deletions = 0;
 
   constructor(options: TopicChurnOptions) {
     this.#options = options;
   }
 
-  /** One life: made, used, deleted. With `isLast` it stays, so that all of it is read at the end. False if the deadline (ms, of `performance.now`) came first. */
+  /**
+   * Runs one incarnation. With `isLast` the topic is kept for the final read. Returns false if `deadlineMs`, a
+   * `performance.now` time, passes first.
+   */
   async live(deadlineMs: number, isLast: boolean): Promise<boolean> {
     const { keys, recorder, random, network } = this.#options;
     const id = await this.#create(deadlineMs);
@@ -66,7 +68,7 @@ export class TopicChurn {
     const replaces = this.#keys;
     this.#keys = keys.addTopic(CHURN_TOPIC, PARTITIONS);
     recorder.nemesis(Mark.topicRecreated, { keys: this.#keys, replaces } satisfies TopicRecreated);
-    // A network of its own: what is known of leaders is known by the name.
+    // Use a new network, because leaders are cached by topic name.
     const own = new ClientNetwork(network.bootstrap, (endpoint) => network.route(endpoint));
     const life = this.#use(own);
     await pause(random.between(LIFE_MS.min, LIFE_MS.max));
@@ -132,7 +134,7 @@ export class TopicChurn {
     };
   }
 
-  /** What was committed for an earlier life must not be there in this one. */
+  /** Committed offsets must not carry over from an earlier incarnation. */
   async #useRegister(
     options: ConstructorParameters<typeof OffsetRegister>[0],
     isStopped: () => boolean,
@@ -141,7 +143,7 @@ export class TopicChurn {
     const [key] = this.#keys as [number];
     await register.read(key);
     for (let offset = 1; !isStopped(); offset++) {
-      // Other numbers in each life, so that one of an earlier life is known as such.
+      // Each incarnation has its own range, so stale offsets are recognizable.
       await register.commit(key, key * 1_000_000 + offset);
       await register.read(key);
       await pause(RETRY_PAUSE_MS);
@@ -149,7 +151,7 @@ export class TopicChurn {
     register.close();
   }
 
-  /** The id of a topic that was made now. */
+  /** Returns the new topic's id. */
   async #create(deadlineMs: number): Promise<string | undefined> {
     const { network, replicationFactor } = this.#options;
     while (performance.now() < deadlineMs) {
@@ -169,7 +171,7 @@ export class TopicChurn {
       const code = answer?.topics[0]?.errorCode;
       const id = code === CODE.none || code === CODE.exists ? await this.#id() : undefined;
       if (id !== undefined && code === CODE.none) return id;
-      // Made by an attempt that was not answered, perhaps while clients of the one before were still there: nobody knows what is in it.
+      // An unanswered attempt created it, and old clients may have written to it.
       if (id !== undefined) await this.#delete(id);
       await pause(RETRY_PAUSE_MS);
     }

@@ -1,7 +1,6 @@
 /**
- * Transactions beside the load. Each processes the next input of its producer's group: it writes to a few partitions
- * of a plain topic and of a compacted one, and moves the group's position. Producers use both protocols; they commit,
- * abort, are replaced with a transaction open, or vanish.
+ * The transactional workload. Each transaction writes to a plain and a compacted topic and advances its group's offset.
+ * Producers use both protocol versions, and commit, abort, are fenced or vanish.
  */
 import { EventEmitter } from 'node:events';
 import { readCommitted } from '../../../scripts/bench/committed-records.ts';
@@ -38,13 +37,13 @@ const COMPACTED = {
   'min.cleanable.dirty.ratio': '0.05',
   'delete.retention.ms': `${DELETE_RETENTION_MS}`,
 };
-/** Keys come from a window that moves on, so that each is left alone in the end, many of them deleted. */
+/** Keys come from a sliding window, so each reaches a final value, often a tombstone. */
 const KEYS_IN_USE = 10;
 const WRITES_PER_KEY = 30;
 const TRANSACTION_TIMEOUT_MS = 10_000;
 const VANISHED_TIMEOUT_MS = 500;
 const END_TIMEOUT_MS = 60_000;
-/** What a producer is told whose transaction timed out during a fault. */
+/** Errors for a transaction that timed out during a fault. */
 const TIMED_OUT: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.PRODUCER_FENCED,
@@ -87,7 +86,7 @@ export class TransactionalTopics {
     for (const place of placesOf(COMPACTED_TOPIC)) this.#repeat(700, (router) => this.#read(router, place, 0));
   }
 
-  /** After healing: stops the clients and reads everything. Gives what went wrong that no history shows. */
+  /** Stops the clients and reads everything, after healing. Returns failures that the history does not show. */
   async finish(): Promise<string[]> {
     this.#isStopped = true;
     await Promise.all(this.#threads);
@@ -122,7 +121,7 @@ export class TransactionalTopics {
       }
       router.close();
     };
-    // Every other client repeats nothing, and leaves the outcome of a commit to its successor.
+    // Half of the clients never retry, and leave a commit's outcome to their successor.
     this.#threads.push(run(this.#newRouter(this.#threads.length % 2 === 0 ? 8_000 : 0)));
   }
 
@@ -142,7 +141,7 @@ export class TransactionalTopics {
     return producer;
   }
 
-  /** The life of one producer. */
+  /** Runs one producer instance. */
   async #process(router: Router, group: string): Promise<void> {
     const { random } = this.#options;
     const producer = await this.#newProducer(router, group);
@@ -162,7 +161,7 @@ export class TransactionalTopics {
     await this.#write(await this.#newProducer(router, `chaos-gone-${this.#values}`, VANISHED_TIMEOUT_MS));
   }
 
-  /** The first write is to the plain topic, which shows for good how the transaction ended. */
+  /** Writes to the plain topic first, which keeps permanent evidence of the outcome. */
   async #write(producer: TransactionalProducer): Promise<Transaction['writes']> {
     const { random } = this.#options;
     const writes: Transaction['writes'][number][] = [];
@@ -189,7 +188,7 @@ export class TransactionalTopics {
       await producer.end('commit');
       recorder.client(process, 'ok', 'commit-transaction', transaction);
     } catch (error) {
-      // Even after a refusal an earlier attempt may have been taken.
+      // Even after a rejection, an earlier attempt may have succeeded.
       recorder.client(process, 'info', 'commit-transaction', transaction, { error: [(error as Error).message] });
       throw error;
     }
@@ -204,7 +203,7 @@ export class TransactionalTopics {
     recorder.client(process, 'invoke', 'read-committed', asked);
     const maxBytes = attributes.final ? 1 << 20 : random.pick([2_000, 1 << 20]);
     const { to, records } = await readCommitted(router, place, { from, maxBytes });
-    // A slower reader is not promised the deletions.
+    // A slower consumer may miss tombstones.
     if (isCompacted && !attributes.final && performance.now() - startMs >= DELETE_RETENTION_MS) return asked;
     const read = { ...asked, to, records };
     recorder.client(process, 'ok', 'read-committed', read, attributes);

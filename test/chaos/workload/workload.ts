@@ -1,6 +1,4 @@
-/**
- * The load of a run: every kind of client at once, on topics of its own, until it is told to stop. Producers of different kinds share partitions, so that each kind can disturb the others.
- */
+/** Runs all client kinds at once. Producers of different kinds share partitions, so that they can interfere. */
 import { SeededRandom } from '../../../src/std/seeded-random.ts';
 import { GroupMember } from '../clients/kafkajs-clients.ts';
 import { Keys } from '../clients/keys.ts';
@@ -29,7 +27,7 @@ export interface WorkloadOptions {
   readonly hasLargeRecords: boolean;
   /** Topic configs, e.g. min.insync.replicas. */
   readonly topicConfigs?: Record<string, string>;
-  /** Others read everything from the beginning, again and again. */
+  /** Adds consumers that repeatedly read from the beginning. */
   readonly readsAgain: boolean;
 }
 
@@ -49,7 +47,7 @@ export class Workload {
   readonly #options: WorkloadOptions;
   readonly keys = new Keys();
   readonly kafkajs: KafkajsLoad;
-  /** Of the topic that stays. */
+  /** The keys of the main topic. */
   readonly #standing: readonly number[];
   readonly #values = new Values();
   readonly #running = new Map<number, string>();
@@ -129,12 +127,12 @@ export class Workload {
     }
   }
 
-  /** A topic that comes and goes beside the load; the nemesis moves it. */
+  /** Driven by the nemesis. */
   churn(random: SeededRandom): TopicChurn {
     return new TopicChurn(this.#special(random));
   }
 
-  /** A topic whose records are deleted beside the load; the nemesis begins and ends it. */
+  /** Started and stopped by the nemesis. */
   shrinking(random: SeededRandom): ShrinkingTopic {
     return new ShrinkingTopic(this.#special(random));
   }
@@ -145,7 +143,7 @@ export class Workload {
     return { network, recorder, keys, values: this.#values, random, replicationFactor, requestTimeoutMs };
   }
 
-  /** Ends all clients; what they have open is completed or becomes unknown first. Gives the names of those that did not end in time. */
+  /** Stops all clients once their operations settle. Returns the names of those that timed out. */
   async stop(): Promise<string[]> {
     this.#isStopped = true;
     this.#members.forEach((member, i) => {

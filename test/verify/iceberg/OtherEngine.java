@@ -13,8 +13,8 @@ import org.apache.iceberg.io.CloseableIterable;
 import org.apache.iceberg.rest.RESTCatalog;
 
 /**
- * What query engines do to a table, by the library that they share: URI NAMESPACE TABLE OPERATION… Prints how many files and rows the
- * table has then.
+ * Changes a table through Iceberg's Java library, as query engines do, and prints its file and row counts. Arguments:
+ * URI NAMESPACE TABLE OPERATION…
  */
 public class OtherEngine {
   public static void main(String[] args) throws Exception {

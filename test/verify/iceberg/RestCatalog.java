@@ -14,7 +14,7 @@ public class RestCatalog {
     Map<String, String> properties = new HashMap<>();
     properties.put("uri", "jdbc:sqlite::memory:");
     properties.put("jdbc.schema-version", "V1");
-    // each connection to such a database has one of its own
+    // Each connection to an in-memory database gets a separate database.
     properties.put("clients", "1");
     properties.put("io-impl", LocalFileIO.class.getName());
     for (int i = 1; i < args.length; i++) {

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs what install-java.sh does, and readers for Python as the command iceberg-read; iceberg-python has Spark and ClickHouse, too.
+# Runs install-java.sh, and installs iceberg-read (Python readers) and iceberg-python (also Spark and ClickHouse).
 set -e
 here=$(cd "$(dirname "$0")" && pwd)
 there=$TOOLS/iceberg

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs Kafka's own tools as the command kafka-class, which takes the name of a class, and a client that is from before SaslAuthenticate as kafka-python.
+# Installs kafka-class, which runs a Kafka tool by class name, and kafka-python, which predates SaslAuthenticate.
 set -e
 here=$(cd "$(dirname "$0")" && pwd)
 there=$TOOLS/kafka

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// With a mechanism the clients log in over TLS.
+// If a mechanism is set, the clients authenticate over TLS.
 var mechanism, user, password = os.Getenv("LOGIN_MECHANISM"), os.Getenv("LOGIN_USER"), os.Getenv("LOGIN_PASSWORD")
 
 func tlsConfig() *tls.Config {
@@ -52,7 +52,7 @@ func saramaLogin(config *sarama.Config) {
 	config.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramClient{} }
 }
 
-// sarama carries the messages of SCRAM, and leaves their content to its user.
+// sarama transports SCRAM messages, but the application must compute them.
 type scramClient struct {
 	session sasl.Session
 	done    bool
