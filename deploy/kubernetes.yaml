@@ -1,5 +1,6 @@
 # Three brokers for Kubernetes 1.28 and newer: kubectl apply -f deploy/kubernetes.yaml
-# Set the image (of deploy/Containerfile), the size of the disks, and storageClassName if the default is not a local or block device.
+# Set the image (built from deploy/Containerfile) and the volume size. Set storageClassName if the default class is not
+# a local or block device.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -8,7 +9,7 @@ metadata:
 data:
   broker.properties: |
     node.id=${env:POD_INDEX}
-    # Not the volume itself, which belongs to root.
+    # A subdirectory, because root owns the volume.
     log.dirs=/var/lib/flotilla/data
     controller.quorum.voters=0@flotilla-0.flotilla:9192,1@flotilla-1.flotilla:9192,2@flotilla-2.flotilla:9192
     raft.listener=0.0.0.0:9192
@@ -16,12 +17,12 @@ data:
     listeners=PLAINTEXT://0.0.0.0:9092
     advertised.listeners=PLAINTEXT://${env:POD_NAME}.flotilla.${env:POD_NAMESPACE}.svc:9092
     http.listener=0.0.0.0:9292
-    # The NetworkPolicy below is all that protects these ports. Where the cluster's network ignores such policies, or not everybody in this
-    # namespace may read and write everything: docs/security.md
+    # Only the NetworkPolicy below protects these ports. See docs/security.md if your network plugin ignores policies,
+    # or if some pods in this namespace must not have full access.
     network.trusted=true
     raft.network.trusted=true
 ---
-# Gives each broker a name. Clients begin at flotilla:9092, too.
+# Gives each broker a DNS name. Clients bootstrap from flotilla:9092.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,7 +30,7 @@ metadata:
   labels: { app.kubernetes.io/name: flotilla }
 spec:
   clusterIP: None
-  # A broker is ready when the others have answered, and they find each other by these names.
+  # Brokers must resolve each other before they can become ready.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: flotilla }
   ports:
@@ -45,7 +46,7 @@ metadata:
 spec:
   serviceName: flotilla
   replicas: 3
-  # All start at once, first and after an outage of all: none becomes ready without a majority. Updates still go one by one.
+  # Start all pods at once, because none becomes ready without a majority. Updates still roll one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app.kubernetes.io/name: flotilla }
@@ -53,7 +54,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: flotilla }
     spec:
-      # The broker takes 30 seconds at most to give its leaderships away and stop.
+      # The broker hands over its leaderships and exits within 30 seconds.
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       securityContext:
@@ -64,7 +65,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       affinity:
-        # A machine that fails takes one broker with it. Remove this to try it on a single one.
+        # One broker per node. Remove this for a single-node trial.
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -84,20 +85,20 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: raft, containerPort: 9192 }
             - { name: http, containerPort: 9292 }
-          # Decides when an update goes on to the next broker, and what a PodDisruptionBudget counts.
+          # Gates rolling updates and the PodDisruptionBudget.
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
-          # Answers from the first second on, also while a broker waits for others or reads its log.
+          # Responds from the start, even while the broker waits for a quorum or replays its WAL.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
           resources:
-            # No limit for the CPU: a broker that is held back is late with its heartbeats.
+            # No CPU limit, because throttling delays heartbeats.
             requests: { cpu: "1", memory: 1Gi }
             limits: { memory: 2Gi }
           securityContext:
@@ -117,7 +118,7 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 100Gi } }
 ---
-# Machines are emptied one at a time, each when the broker before is ready again.
+# Node drains evict one broker at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -128,7 +129,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: flotilla }
 ---
-# Pods of this namespace are clients, those of "monitoring" read metrics, and only brokers reach the Raft port.
+# Admits clients from this namespace, scrapes from "monitoring", and only brokers to the Raft port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

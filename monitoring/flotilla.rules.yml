@@ -1,11 +1,11 @@
 # Alerts for the cluster itself. Prometheus loads them with `rule_files`; each has a page in docs/alerts.
 #
-# A cluster is a job whose name begins with "flotilla". Where a rule reads flotilla_problems, `flotilla doctor` has a line with that code.
+# A cluster is a job whose name starts with "flotilla". The codes of flotilla_problems are those of `flotilla doctor`.
 groups:
   - name: flotilla
     rules:
-      # Brokers that wait for a quorum, and those that are down, do not say that there is none.
-      # With service discovery a broker that is gone is no target, so a cluster counts for a day after its last one.
+      # Brokers that are down or waiting for a quorum cannot report its loss. Service discovery also drops dead targets,
+      # so a cluster is remembered for a day after its last one.
       - alert: FlotillaQuorumLost
         expr: >-
           (count by (job) (last_over_time(up{job=~"flotilla.*"}[1d])) unless on (job) (flotilla_cluster_is_controller == 1))
@@ -16,8 +16,8 @@ groups:
         annotations:
           summary: The cluster has no controller
           description: >-
-            More than half of the brokers that vote on the metadata of {{ $labels.job }} have to be there. Until then topics can not be
-            created or changed, and nothing that fails is replaced.
+            A majority of the metadata voters of {{ $labels.job }} must be online. Until then, topics cannot be created
+            or changed, and failed replicas are not replaced.
           runbook_url: docs/alerts/FlotillaQuorumLost.md
 
       - alert: FlotillaNoLeader
@@ -26,10 +26,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Partitions are without a leader
+          summary: Partitions have no leader
           description: >-
-            Nothing is written to {{ $value }} partitions of {{ $labels.job }} or read from them. `flotilla doctor` names them, and the
-            brokers that have to start.
+            {{ $value }} partitions of {{ $labels.job }} cannot be written or read. `flotilla doctor` lists them and the
+            brokers to start.
           runbook_url: docs/alerts/FlotillaNoLeader.md
 
       - alert: FlotillaTooFewReplicas
@@ -38,10 +38,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Partitions take no records
+          summary: Partitions are rejecting writes
           description: >-
-            Fewer replicas are in sync than min.insync.replicas asks for, so producers of {{ $labels.job }} get NOT_ENOUGH_REPLICAS.
-            `flotilla doctor` names the partitions and the brokers that are missing.
+            The ISR is smaller than min.insync.replicas, so producers of {{ $labels.job }} get NOT_ENOUGH_REPLICAS.
+            `flotilla doctor` lists the partitions and the missing brokers.
           runbook_url: docs/alerts/FlotillaTooFewReplicas.md
 
       - alert: FlotillaBrokerDown
@@ -51,7 +51,7 @@ groups:
           severity: warning
         annotations:
           summary: A broker is down
-          description: '{{ $labels.instance }} does not answer Prometheus.'
+          description: 'Prometheus cannot scrape {{ $labels.instance }}.'
           runbook_url: docs/alerts/FlotillaBrokerDown.md
 
       # For a broker that service discovery no longer lists, such as a pod that stays Pending.
@@ -61,21 +61,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The cluster misses a broker
-          description: 'A broker of {{ $labels.job }} is away. `flotilla doctor` names it.'
+          summary: A registered broker is offline
+          description: 'A broker of {{ $labels.job }} is offline. `flotilla doctor` names it.'
           runbook_url: docs/alerts/FlotillaBrokerAway.md
 
-      # A rolling restart is over sooner. Topics with a single replica do not count.
+      # 10 minutes outlasts a rolling restart. Single-replica topics are excluded.
       - alert: FlotillaNextFailureStopsWrites
         expr: max by (job) (flotilla_problems{code="next-failure-stops-writes"}) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The next broker that fails stops producers
+          summary: One more broker failure will stop writes
           description: >-
-            Partitions of {{ $labels.job }} take no records if one more replica falls behind. Restart no broker now; `flotilla doctor` says
-            what is missing.
+            Partitions of {{ $labels.job }} will reject writes if one more replica falls behind. Do not restart a broker
+            now. `flotilla doctor` lists the missing replicas.
           runbook_url: docs/alerts/FlotillaNextFailureStopsWrites.md
 
       - alert: FlotillaUnderReplicated
@@ -84,11 +84,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Partitions have lacked a replica for long
-          description: '{{ $value }} partitions of {{ $labels.job }} have a replica that is away or does not keep up.'
+          summary: Partitions are under-replicated
+          description: '{{ $value }} partitions of {{ $labels.job }} have an offline or lagging replica.'
           runbook_url: docs/alerts/FlotillaUnderReplicated.md
 
-      # Far from full, a short steep rise is mostly work that ends.
+      # Ignore the trend on a mostly empty disk, where a steep rise is usually temporary.
       - alert: FlotillaDiskFullSoon
         expr: |
           flotilla_disk_free_bytes / flotilla_disk_total_bytes
@@ -105,11 +105,11 @@ groups:
         annotations:
           summary: The disk of a broker is full, or will be soon
           description: >-
-            {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} are free. A broker whose disk is full leads nothing and
-            gets no records; when a second one is, producers are refused.
+            The disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free. A broker with a full disk
+            stops leading and receiving records. If a second disk fills up, writes are rejected.
           runbook_url: docs/alerts/FlotillaDiskFullSoon.md
 
-      # Where a partition ended 10 minutes ago, the group is not yet. Leaders tell the end, each for as long as it leads.
+      # Compares committed offsets with the high watermark of 10 minutes ago, which only the leader at the time exports.
       - alert: FlotillaGroupBehind
         expr: |
           count by (job, group, topic) (
@@ -123,18 +123,18 @@ groups:
         annotations:
           summary: A consumer group is more than 10 minutes behind
           description: >-
-            Group {{ $labels.group }} has not committed records of {{ $labels.topic }} that are older than 10 minutes, in {{ $value }}
-            partitions.
+            Group {{ $labels.group }} has not committed records of {{ $labels.topic }} that are older than 10 minutes,
+            in {{ $value }} partitions.
           runbook_url: docs/alerts/FlotillaGroupBehind.md
 
-      # While leaders move, clients get errors for a moment and try again.
+      # Brief errors during leader changes are normal, and clients retry.
       - alert: FlotillaProduceErrors
         expr: sum by (job, error) (rate(flotilla_responses_total{api="Produce", error!="NONE"}[2m])) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Producers are refused
+          summary: Produce requests are failing
           description: 'Producers of {{ $labels.job }} have been getting {{ $labels.error }} for minutes.'
           runbook_url: docs/alerts/FlotillaProduceErrors.md
 
@@ -147,7 +147,8 @@ groups:
         annotations:
           summary: The disk of a broker is slow
           description: >-
-            One of 100 flushes of {{ $labels.instance }} takes {{ $value | humanizeDuration }} or more. Acknowledgements wait for them.
+            The p99 flush latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}, which delays
+            acknowledgements.
           runbook_url: docs/alerts/FlotillaSlowFlushes.md
 
       - alert: FlotillaClocksDisagree
@@ -158,11 +159,11 @@ groups:
         annotations:
           summary: The clocks of the brokers disagree
           description: >-
-            The clock of {{ $labels.instance }} is wrong, or no majority agrees on a time and nothing is deleted for its age. `flotilla
-            doctor` says which.
+            Either the clock of {{ $labels.instance }} is wrong, or no majority agrees on the time and time-based
+            retention is paused. `flotilla doctor` says which.
           runbook_url: docs/alerts/FlotillaClocksDisagree.md
 
-      # What was repaired at once counts, too: the disk that did it is still there.
+      # Repaired corruption counts too, because the faulty disk is still in use.
       - alert: FlotillaDamageFound
         expr: |
           max by (job, instance) (flotilla_problems{code=~"damaged-files|barred-replicas"}) > 0
@@ -174,10 +175,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A broker found damaged data
+          summary: A broker found corrupt data
           description: >-
-            {{ $labels.instance }} read other bytes than were written. They are repaired from other replicas; the log names the places. Ends
-            an hour after the last damage.
+            {{ $labels.instance }} found corrupt data, which is repaired from other replicas. Its log has the locations.
+            The alert resolves an hour after the last detection.
           runbook_url: docs/alerts/FlotillaDamageFound.md
 
       - alert: FlotillaRestarts
@@ -185,8 +186,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A broker starts again and again
-          description: '{{ $labels.instance }} started {{ $value }} times in 15 minutes. The end of its log before each start says why.'
+          summary: A broker keeps restarting
+          description: >-
+            {{ $labels.instance }} started {{ $value }} times in 15 minutes. Check its last log lines before each start.
           runbook_url: docs/alerts/FlotillaRestarts.md
 
       - alert: FlotillaCertificateExpires
@@ -195,10 +197,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The certificate of a broker expires
+          summary: A broker certificate is about to expire
           description: >-
-            That of listener {{ $labels.listener }} of {{ $labels.instance }} is valid for {{ $value | humanizeDuration }}. Clients refuse to
-            connect then.
+            The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in
+            {{ $value | humanizeDuration }}. Clients will then refuse to connect.
           runbook_url: docs/alerts/FlotillaCertificateExpires.md
 
       - alert: FlotillaBackupOld
@@ -207,10 +209,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The backup of the cluster does not go on
+          summary: The backup is out of date
           description: >-
-            The loss of all brokers of {{ $labels.job }} would cost the records of the last {{ $value | humanizeDuration }}. `flotilla backup
-            status` says why.
+            Losing all brokers of {{ $labels.job }} would lose the last {{ $value | humanizeDuration }} of records. Run
+            `flotilla backup status` for the cause.
           runbook_url: docs/alerts/FlotillaBackupOld.md
 
       - alert: FlotillaVersionsMixed
@@ -220,5 +222,5 @@ groups:
           severity: warning
         annotations:
           summary: Brokers have run different versions for a day
-          description: '{{ $labels.job }} has brokers of {{ $value }} versions: an upgrade was begun and not finished.'
+          description: 'The brokers of {{ $labels.job }} run {{ $value }} different versions. Finish the upgrade.'
           runbook_url: docs/alerts/FlotillaVersionsMixed.md

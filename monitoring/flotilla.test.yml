@@ -3,8 +3,8 @@ rule_files: [flotilla.rules.yml]
 evaluation_interval: 1m
 
 tests:
-  # The second broker restarts alone in minute 10: until it takes part in the cluster it has only metrics of its process.
-  - name: The quorum is lost, and in the end all brokers are
+  # Broker 2 restarts alone in minute 10, and exports only process metrics until it rejoins.
+  - name: The quorum is lost, and then all brokers go down
     interval: 1m
     input_series:
       - { series: 'up{job="flotilla", instance="1"}', values: '1x5 0x30' }
@@ -23,8 +23,8 @@ tests:
             exp_annotations:
               summary: The cluster has no controller
               description: >-
-                More than half of the brokers that vote on the metadata of flotilla have to be there. Until then topics can not be created
-                or changed, and nothing that fails is replaced.
+                A majority of the metadata voters of flotilla must be online. Until then, topics cannot be created or
+                changed, and failed replicas are not replaced.
               runbook_url: docs/alerts/FlotillaQuorumLost.md
       - { alertname: FlotillaQuorumLost, eval_time: 15m, exp_alerts: *quorumLost }
       - { alertname: FlotillaQuorumLost, eval_time: 30m, exp_alerts: *quorumLost }
@@ -35,7 +35,7 @@ tests:
           - exp_labels: { job: flotilla, instance: 1, severity: warning }
             exp_annotations:
               summary: A broker is down
-              description: 1 does not answer Prometheus.
+              description: 'Prometheus cannot scrape 1.'
               runbook_url: docs/alerts/FlotillaBrokerDown.md
 
   - name: Service discovery drops one broker, and then all
@@ -56,8 +56,8 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, severity: warning }
             exp_annotations:
-              summary: The cluster misses a broker
-              description: A broker of flotilla is away. `flotilla doctor` names it.
+              summary: A registered broker is offline
+              description: 'A broker of flotilla is offline. `flotilla doctor` names it.'
               runbook_url: docs/alerts/FlotillaBrokerAway.md
       - { alertname: FlotillaQuorumLost, eval_time: 20m, exp_alerts: [] }
       - { alertname: FlotillaQuorumLost, eval_time: 25m, exp_alerts: *quorumLost }
@@ -73,14 +73,14 @@ tests:
             exp_annotations:
               summary: The cluster has no controller
               description: >-
-                More than half of the brokers that vote on the metadata of  have to be there. Until then topics can not be created
-                or changed, and nothing that fails is replaced.
+                A majority of the metadata voters of  must be online. Until then, topics cannot be created or changed,
+                and failed replicas are not replaced.
               runbook_url: docs/alerts/FlotillaQuorumLost.md
 
   - name: Partitions have no leader, or too few replicas
     interval: 1m
     input_series:
-      # An election is no reason.
+      # A brief election must not fire.
       - { series: 'flotilla_partitions_leaderless{job="flotilla", instance="1"}', values: '0 7 0 0 0 7x10 0' }
       - { series: 'flotilla_partitions_leaderless{job="flotilla", instance="2"}', values: '0 5 0 0 0 5x10 0' }
       - series: 'flotilla_problems{job="flotilla", instance="1", code="too-few-replicas", severity="critical"}'
@@ -96,10 +96,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, severity: critical }
             exp_annotations:
-              summary: Partitions are without a leader
+              summary: Partitions have no leader
               description: >-
-                Nothing is written to 7 partitions of flotilla or read from them. `flotilla doctor` names them, and the brokers that have
-                to start.
+                7 partitions of flotilla cannot be written or read. `flotilla doctor` lists them and the brokers to
+                start.
               runbook_url: docs/alerts/FlotillaNoLeader.md
       - { alertname: FlotillaNoLeader, eval_time: 17m, exp_alerts: [] }
       - alertname: FlotillaTooFewReplicas
@@ -107,10 +107,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, severity: critical }
             exp_annotations:
-              summary: Partitions take no records
+              summary: Partitions are rejecting writes
               description: >-
-                Fewer replicas are in sync than min.insync.replicas asks for, so producers of flotilla get NOT_ENOUGH_REPLICAS. `flotilla
-                doctor` names the partitions and the brokers that are missing.
+                The ISR is smaller than min.insync.replicas, so producers of flotilla get NOT_ENOUGH_REPLICAS. `flotilla
+                doctor` lists the partitions and the missing brokers.
               runbook_url: docs/alerts/FlotillaTooFewReplicas.md
       - { alertname: FlotillaTooFewReplicas, eval_time: 18m, exp_alerts: [] }
       - { alertname: FlotillaNextFailureStopsWrites, eval_time: 14m, exp_alerts: [] }
@@ -119,10 +119,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, severity: warning }
             exp_annotations:
-              summary: The next broker that fails stops producers
+              summary: One more broker failure will stop writes
               description: >-
-                Partitions of flotilla take no records if one more replica falls behind. Restart no broker now; `flotilla doctor` says what
-                is missing.
+                Partitions of flotilla will reject writes if one more replica falls behind. Do not restart a broker now.
+                `flotilla doctor` lists the missing replicas.
               runbook_url: docs/alerts/FlotillaNextFailureStopsWrites.md
       - { alertname: FlotillaNextFailureStopsWrites, eval_time: 24m, exp_alerts: [] }
       - { alertname: FlotillaUnderReplicated, eval_time: 40m, exp_alerts: [] }
@@ -131,11 +131,11 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, severity: warning }
             exp_annotations:
-              summary: Partitions have lacked a replica for long
-              description: 5 partitions of flotilla have a replica that is away or does not keep up.
+              summary: Partitions are under-replicated
+              description: '5 partitions of flotilla have an offline or lagging replica.'
               runbook_url: docs/alerts/FlotillaUnderReplicated.md
 
-  # Of 1000 bytes. Retention deletes as much as comes in on the second disk, and the third one is far from full.
+  # Disks have 1000 bytes. Retention keeps the second one steady, and the third is far from full.
   - name: Disks fill up
     interval: 1m
     input_series:
@@ -157,8 +157,8 @@ tests:
             exp_annotations:
               summary: The disk of a broker is full, or will be soon
               description: >-
-                5% of the disk of 4 are free. A broker whose disk is full leads nothing and gets no records; when a second one is, producers
-                are refused.
+                The disk of 4 has 5% free. A broker with a full disk stops leading and receiving records. If a second
+                disk fills up, writes are rejected.
               runbook_url: docs/alerts/FlotillaDiskFullSoon.md
       - { alertname: FlotillaDiskFullSoon, eval_time: 50m, exp_alerts: [] }
       - alertname: FlotillaDiskFullSoon
@@ -168,11 +168,11 @@ tests:
             exp_annotations:
               summary: The disk of a broker is full, or will be soon
               description: >-
-                28% of the disk of 1 are free. A broker whose disk is full leads nothing and gets no records; when a second one is, producers
-                are refused.
+                The disk of 1 has 28% free. A broker with a full disk stops leading and receiving records. If a second
+                disk fills up, writes are rejected.
               runbook_url: docs/alerts/FlotillaDiskFullSoon.md
 
-  # 100 records a minute. `late` commits what is 12 minutes old, `soon` what is 5 minutes old; `done` wants nothing more.
+  # 100 records a minute. `late` lags by 12 minutes, `soon` by 5, and `done` has nothing left to read.
   - name: Groups are behind, also when the leader moves
     interval: 1m
     input_series:
@@ -193,7 +193,8 @@ tests:
           - exp_labels: { job: flotilla, group: late, topic: orders, severity: warning }
             exp_annotations:
               summary: A consumer group is more than 10 minutes behind
-              description: Group late has not committed records of orders that are older than 10 minutes, in 1 partitions.
+              description: >-
+                Group late has not committed records of orders that are older than 10 minutes, in 1 partitions.
               runbook_url: docs/alerts/FlotillaGroupBehind.md
       - { alertname: FlotillaGroupBehind, eval_time: 36m, exp_alerts: *behind }
       - { alertname: FlotillaGroupBehind, eval_time: 60m, exp_alerts: *behind }
@@ -215,8 +216,8 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, error: MESSAGE_TOO_LARGE, severity: warning }
             exp_annotations:
-              summary: Producers are refused
-              description: Producers of flotilla have been getting MESSAGE_TOO_LARGE for minutes.
+              summary: Produce requests are failing
+              description: 'Producers of flotilla have been getting MESSAGE_TOO_LARGE for minutes.'
               runbook_url: docs/alerts/FlotillaProduceErrors.md
       - { alertname: FlotillaProduceErrors, eval_time: 20m, exp_alerts: [] }
 
@@ -237,7 +238,7 @@ tests:
           - exp_labels: { job: flotilla, instance: 1, severity: warning }
             exp_annotations:
               summary: The disk of a broker is slow
-              description: One of 100 flushes of 1 takes 350ms or more. Acknowledgements wait for them.
+              description: 'The p99 flush latency of 1 is 350ms, which delays acknowledgements.'
               runbook_url: docs/alerts/FlotillaSlowFlushes.md
 
   - name: The clock of a broker is wrong
@@ -254,12 +255,13 @@ tests:
             exp_annotations:
               summary: The clocks of the brokers disagree
               description: >-
-                The clock of 3 is wrong, or no majority agrees on a time and nothing is deleted for its age. `flotilla doctor` says which.
+                Either the clock of 3 is wrong, or no majority agrees on the time and time-based retention is paused.
+                `flotilla doctor` says which.
               runbook_url: docs/alerts/FlotillaClocksDisagree.md
       - { alertname: FlotillaClocksDisagree, eval_time: 15m, exp_alerts: [] }
 
-  # Broker 1 repairs a place between two scrapes; replicas of broker 2 are barred until minute 5.
-  - name: Damage is found
+  # Broker 1 repairs a range between two scrapes. Broker 2 has quarantined replicas until minute 5.
+  - name: Corruption is found
     interval: 1m
     input_series:
       - { series: 'flotilla_scrub_damage_found_total{job="flotilla", instance="1"}', values: '0x9 1x100' }
@@ -273,24 +275,24 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, instance: 2, severity: warning }
             exp_annotations:
-              summary: A broker found damaged data
+              summary: A broker found corrupt data
               description: >-
-                2 read other bytes than were written. They are repaired from other replicas; the log names the places. Ends an hour after
-                the last damage.
+                2 found corrupt data, which is repaired from other replicas. Its log has the locations. The alert
+                resolves an hour after the last detection.
               runbook_url: docs/alerts/FlotillaDamageFound.md
       - alertname: FlotillaDamageFound
         eval_time: 60m
         exp_alerts:
           - exp_labels: { job: flotilla, instance: 1, severity: warning }
             exp_annotations:
-              summary: A broker found damaged data
+              summary: A broker found corrupt data
               description: >-
-                1 read other bytes than were written. They are repaired from other replicas; the log names the places. Ends an hour after
-                the last damage.
+                1 found corrupt data, which is repaired from other replicas. Its log has the locations. The alert
+                resolves an hour after the last detection.
               runbook_url: docs/alerts/FlotillaDamageFound.md
       - { alertname: FlotillaDamageFound, eval_time: 75m, exp_alerts: [] }
 
-  - name: A broker restarts once, another one again and again
+  - name: A broker restarts once, another repeatedly
     interval: 1m
     input_series:
       - { series: 'process_start_time_seconds{job="flotilla", instance="1"}', values: '10x4 _ 300x40' }
@@ -301,12 +303,12 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, instance: 2, severity: warning }
             exp_annotations:
-              summary: A broker starts again and again
-              description: 2 started 3 times in 15 minutes. The end of its log before each start says why.
+              summary: A broker keeps restarting
+              description: '2 started 3 times in 15 minutes. Check its last log lines before each start.'
               runbook_url: docs/alerts/FlotillaRestarts.md
       - { alertname: FlotillaRestarts, eval_time: 20m, exp_alerts: [] }
 
-  - name: A certificate expires, and a new one comes
+  - name: A certificate nears expiry and is renewed
     interval: 5m
     input_series:
       - series: 'flotilla_certificate_expiry_seconds{job="flotilla", instance="1", listener="SASL_SSL"}'
@@ -318,13 +320,13 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, instance: 1, listener: SASL_SSL, severity: warning }
             exp_annotations:
-              summary: The certificate of a broker expires
+              summary: A broker certificate is about to expire
               description: >-
-                That of listener SASL_SSL of 1 is valid for 13d 12h 0m 0s. Clients refuse to connect then.
+                The certificate of listener SASL_SSL on 1 expires in 13d 12h 0m 0s. Clients will then refuse to connect.
               runbook_url: docs/alerts/FlotillaCertificateExpires.md
       - { alertname: FlotillaCertificateExpires, eval_time: 22h, exp_alerts: [] }
 
-  - name: The backup does not go on
+  - name: The backup stalls
     interval: 1m
     input_series:
       - { series: 'flotilla_recovery_point_age_seconds{job="flotilla", instance="1"}', values: '20x5 60+60x20 30x5' }
@@ -335,9 +337,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: flotilla, severity: warning }
             exp_annotations:
-              summary: The backup of the cluster does not go on
+              summary: The backup is out of date
               description: >-
-                The loss of all brokers of flotilla would cost the records of the last 15m 0s. `flotilla backup status` says why.
+                Losing all brokers of flotilla would lose the last 15m 0s of records. Run `flotilla backup status` for
+                the cause.
               runbook_url: docs/alerts/FlotillaBackupOld.md
       - { alertname: FlotillaBackupOld, eval_time: 29m, exp_alerts: [] }
 
@@ -356,6 +359,6 @@ tests:
           - exp_labels: { job: flotilla, severity: warning }
             exp_annotations:
               summary: Brokers have run different versions for a day
-              description: 'flotilla has brokers of 2 versions: an upgrade was begun and not finished.'
+              description: 'The brokers of flotilla run 2 different versions. Finish the upgrade.'
               runbook_url: docs/alerts/FlotillaVersionsMixed.md
       - { alertname: FlotillaVersionsMixed, eval_time: 45h, exp_alerts: [] }

@@ -1,12 +1,11 @@
-# Alerts for topics that are exported into Iceberg tables. Prometheus loads them with `rule_files`; each has a page in docs/alerts.
+# Alerts for the Iceberg export. Load them with `rule_files`. Each has a runbook in docs/alerts.
 #
-# A table's series belong to the broker that exports it: they end there and begin elsewhere when leaders move, and counters begin at
-# 0 again. So counters are summed over brokers after `increase`, and of two brokers that both think they export, the one that knows
-# more counts: the lower lag, the later watermark.
+# A table's series come from its exporter, so they move with leadership and counters restart at 0. Counters are
+# therefore summed after `increase`. If two brokers both report a table, the lower lag and the later watermark win.
 groups:
   - name: iceberg-export
     rules:
-      # The last 5 minutes need an error, too: with a long commit interval a success may be older than that.
+      # Also require a recent error, because with a long commit interval the last success may be over 5 minutes old.
       - alert: IcebergOffloadConsecutiveFailures
         expr: |
           sum by (table) (increase(offload_errors_total[15m])) >= 3
@@ -15,10 +14,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Exports into an Iceberg table fail
+          summary: An Iceberg export is failing
           description: >-
-            {{ $value | printf "%.0f" }} attempts to export into {{ $labels.table }} failed in 15 minutes, and none succeeded in the last 5.
-            `flotilla lake status` says why.
+            {{ $value | printf "%.0f" }} attempts to export into {{ $labels.table }} failed in 15 minutes, and none
+            succeeded in the last 5. `flotilla lake status` says why.
           runbook_url: docs/alerts/IcebergOffloadConsecutiveFailures.md
 
       - alert: IcebergOffloadLagCritical
@@ -28,11 +27,11 @@ groups:
           severity: critical
         annotations:
           summary: An Iceberg table is more than 30 minutes behind its topic
-          description: '{{ $labels.table }} misses records of the last {{ $value | printf "%.0f" }} minutes.'
+          description: '{{ $labels.table }} is missing the last {{ $value | printf "%.0f" }} minutes of records.'
           runbook_url: docs/alerts/IcebergOffloadLagCritical.md
 
-      # A broker that can not read the table does not know its watermark; the last one that was seen counts then. Where a clock is behind,
-      # records come and hardly ever wait.
+      # A broker that cannot read the table reports no watermark, so fall back to the last one seen. Exported rows count
+      # as activity too, because a slow clock makes the watermark stale without any lag.
       - alert: IcebergOffloadWatermarkStale
         expr: |
           time() - (
@@ -49,8 +48,8 @@ groups:
         annotations:
           summary: The watermark of an Iceberg table is more than an hour old
           description: >-
-            The topic has new records, and {{ $labels.table }} is complete only up to {{ $value | humanizeDuration }} ago: whoever waits for
-            its watermark waits as long.
+            The topic has new records, but {{ $labels.table }} is complete only up to {{ $value | humanizeDuration }}
+            ago. Jobs that wait for its watermark are delayed.
           runbook_url: docs/alerts/IcebergOffloadWatermarkStale.md
 
       - alert: IcebergOffloadNotRunning
@@ -59,8 +58,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No broker exports a topic that should be in an Iceberg table
-          description: '{{ $labels.table }} gets no records: no broker that answers Prometheus exports its topic.'
+          summary: An Iceberg export is not running
+          description: 'No broker that Prometheus can scrape is exporting to {{ $labels.table }}.'
           runbook_url: docs/alerts/IcebergOffloadNotRunning.md
 
       - alert: IcebergOffloadMismatch
@@ -70,13 +69,13 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: An Iceberg table does not have each record of its topic once
+          summary: An Iceberg table has missing or duplicated records
           description: >-
-            Verification found offsets that are missing in {{ $labels.table }} or there more than once: `flotilla lake verify` says which.
-            Ends a day after the last verification that finds any.
+            Verification found missing or duplicated offsets in {{ $labels.table }}. `flotilla lake verify` lists them.
+            The alert resolves a day after the last mismatch.
           runbook_url: docs/alerts/IcebergOffloadMismatch.md
 
-      # A broker that takes over finds losses before its first scrape: a series that is new counts from 0.
+      # A new exporter can detect losses before its first scrape, so a new series counts from 0.
       - alert: IcebergOffloadRecordsLost
         expr: |
           sum by (table) (
@@ -86,12 +85,13 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Records were deleted before they were in their Iceberg table
+          summary: Records were deleted before their export to Iceberg
           description: >-
-            Retention deleted {{ $value | printf "%.0f" }} records that {{ $labels.table }} does not have. Ends an hour after the last loss.
+            Retention deleted {{ $value | printf "%.0f" }} records before they reached {{ $labels.table }}. The alert
+            resolves an hour after the last loss.
           runbook_url: docs/alerts/IcebergOffloadRecordsLost.md
 
-      # The limit is that of a broker, for all tables together.
+      # The limit is per broker, across all tables.
       - alert: IcebergOffloadRecordsAtRisk
         expr: |
           sum by (table) (
@@ -103,8 +103,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Records will soon be deleted before they are in their Iceberg table
+          summary: Records may soon be deleted before their export to Iceberg
           description: >-
-            {{ $value | humanize1024 }}B of records wait for {{ $labels.table }} past their retention, and a broker that holds them is near
-            its limit.
+            {{ $value | humanize1024 }}B of expired records are waiting for export to {{ $labels.table }}, and a broker
+            that retains them is near its limit.
           runbook_url: docs/alerts/IcebergOffloadRecordsAtRisk.md

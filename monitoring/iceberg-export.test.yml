@@ -21,15 +21,15 @@ tests:
         exp_alerts:
           - exp_labels: { table: kafka.orders, severity: critical }
             exp_annotations:
-              summary: Exports into an Iceberg table fail
+              summary: An Iceberg export is failing
               description: >-
-                6 attempts to export into kafka.orders failed in 15 minutes, and none succeeded in the last 5. `flotilla lake status` says
-                why.
+                6 attempts to export into kafka.orders failed in 15 minutes, and none succeeded in the last 5. `flotilla
+                lake status` says why.
               runbook_url: docs/alerts/IcebergOffloadConsecutiveFailures.md
       - alertname: IcebergOffloadConsecutiveFailures
         eval_time: 33m
 
-  - name: Two errors are no reason, nor are more once they ended, although a slow interval has no new success yet
+  - name: Neither two errors nor past errors fire, even without a recent success
     interval: 1m
     input_series:
       - series: 'offload_errors_total{table="kafka.two", error_type="unavailable", instance="1"}'
@@ -45,7 +45,7 @@ tests:
       - { alertname: IcebergOffloadConsecutiveFailures, eval_time: 18m, exp_alerts: [] }
 
   # Broker 1 restarts in minute 4 and is gone in minute 8; broker 2 has no success yet that could be absent or 0.
-  - name: Errors count on when a broker restarts and when the export moves
+  - name: Errors accumulate when a broker restarts and when the export moves
     interval: 1m
     input_series:
       - series: 'offload_errors_total{table="kafka.orders", error_type="unavailable", instance="1"}'
@@ -59,10 +59,10 @@ tests:
         exp_alerts:
           - exp_labels: { table: kafka.orders, severity: critical }
             exp_annotations:
-              summary: Exports into an Iceberg table fail
+              summary: An Iceberg export is failing
               description: >-
-                3 attempts to export into kafka.orders failed in 15 minutes, and none succeeded in the last 5. `flotilla lake status` says
-                why.
+                3 attempts to export into kafka.orders failed in 15 minutes, and none succeeded in the last 5. `flotilla
+                lake status` says why.
               runbook_url: docs/alerts/IcebergOffloadConsecutiveFailures.md
 
   - name: A table is behind
@@ -83,18 +83,18 @@ tests:
           - exp_labels: { table: kafka.orders, severity: critical }
             exp_annotations:
               summary: An Iceberg table is more than 30 minutes behind its topic
-              description: kafka.orders misses records of the last 33 minutes.
+              description: 'kafka.orders is missing the last 33 minutes of records.'
               runbook_url: docs/alerts/IcebergOffloadLagCritical.md
 
   # The times of these tests begin at 0, and so do the watermarks.
-  - name: A watermark stands still
+  - name: A watermark stalls
     interval: 1m
     input_series:
       - series: 'watermark_timestamp_seconds{table="kafka.orders", instance="1"}'
         values: '0+60x10 600x20 stale'
       - series: 'offload_lag_records{table="kafka.orders", instance="1"}'
         values: '0x10 5x20 stale'
-      # Took over and can not read the table.
+      # Took over, but cannot read the table.
       - series: 'offload_lag_records{table="kafka.orders", instance="2"}'
         values: '_x31 900x80'
       - series: 'watermark_timestamp_seconds{table="kafka.idle", instance="1"}'
@@ -110,8 +110,8 @@ tests:
             exp_annotations:
               summary: The watermark of an Iceberg table is more than an hour old
               description: >-
-                The topic has new records, and kafka.orders is complete only up to 1h 3m 0s ago: whoever waits for its watermark waits
-                as long.
+                The topic has new records, but kafka.orders is complete only up to 1h 3m 0s ago. Jobs that wait for its
+                watermark are delayed.
               runbook_url: docs/alerts/IcebergOffloadWatermarkStale.md
 
   - name: The clock of a broker that exports without a lag is two hours behind
@@ -132,8 +132,8 @@ tests:
             exp_annotations:
               summary: The watermark of an Iceberg table is more than an hour old
               description: >-
-                The topic has new records, and kafka.orders is complete only up to 2h 1m 0s ago: whoever waits for its watermark waits
-                as long.
+                The topic has new records, but kafka.orders is complete only up to 2h 1m 0s ago. Jobs that wait for its
+                watermark are delayed.
               runbook_url: docs/alerts/IcebergOffloadWatermarkStale.md
 
   - name: Nobody exports
@@ -152,8 +152,8 @@ tests:
         exp_alerts:
           - exp_labels: { table: kafka.orders, severity: critical }
             exp_annotations:
-              summary: No broker exports a topic that should be in an Iceberg table
-              description: 'kafka.orders gets no records: no broker that answers Prometheus exports its topic.'
+              summary: An Iceberg export is not running
+              description: 'No broker that Prometheus can scrape is exporting to kafka.orders.'
               runbook_url: docs/alerts/IcebergOffloadNotRunning.md
       - { alertname: IcebergOffloadNotRunning, eval_time: 26m, exp_alerts: [] }
 
@@ -171,14 +171,14 @@ tests:
         exp_alerts:
           - exp_labels: { table: kafka.orders, severity: critical }
             exp_annotations:
-              summary: An Iceberg table does not have each record of its topic once
+              summary: An Iceberg table has missing or duplicated records
               description: >-
-                Verification found offsets that are missing in kafka.orders or there more than once: `flotilla lake verify` says which.
-                Ends a day after the last verification that finds any.
+                Verification found missing or duplicated offsets in kafka.orders. `flotilla lake verify` lists them. The
+                alert resolves a day after the last mismatch.
               runbook_url: docs/alerts/IcebergOffloadMismatch.md
       - { alertname: IcebergOffloadMismatch, eval_time: 26h, exp_alerts: [] }
 
-  - name: Records were lost, also before the first scrape of whoever took over
+  - name: Records were lost, also before the first scrape of a new exporter
     interval: 1m
     input_series:
       - series: 'offload_lost_records_total{table="kafka.orders", instance="1"}'
@@ -192,8 +192,10 @@ tests:
         exp_alerts:
           - exp_labels: { table: kafka.orders, severity: critical }
             exp_annotations:
-              summary: Records were deleted before they were in their Iceberg table
-              description: Retention deleted 250 records that kafka.orders does not have. Ends an hour after the last loss.
+              summary: Records were deleted before their export to Iceberg
+              description: >-
+                Retention deleted 250 records before they reached kafka.orders. The alert resolves an hour after the
+                last loss.
               runbook_url: docs/alerts/IcebergOffloadRecordsLost.md
       - { alertname: IcebergOffloadRecordsLost, eval_time: 165m, exp_alerts: [] }
 
