@@ -100,7 +100,10 @@ export async function failDisk(context: NemesisContext): Promise<void> {
       const failed = control.count(counter) - before;
       control.heal();
       if (!stopped) {
-        context.notes.push(`Broker ${broker} kept running after ${failed} failed ${isFlush ? 'flushes' : 'writes'}`);
+        if (failed > 0)
+          context.failures.push(
+            `Broker ${broker} kept running after ${failed} failed ${isFlush ? 'flushes' : 'writes'}`,
+          );
         await cluster.kill(broker);
       }
       if (losesPower) cluster.losePower(broker);
@@ -248,7 +251,7 @@ export async function loseDirectory(context: NemesisContext): Promise<void> {
       return 'its directory was gone';
     });
     if (!healed) {
-      context.notes.push(
+      context.failures.push(
         `Broker ${broker} was not healed ${READY_TIMEOUT_MS / 1000} s after it lost its directory: ${await context.reasonsNotReady()}`,
       );
       return;
